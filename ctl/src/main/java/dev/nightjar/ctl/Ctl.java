@@ -7,10 +7,9 @@ package dev.nightjar.ctl;
 import dev.nightjar.ctl.client.CtlException;
 import dev.nightjar.ctl.client.ExitCode;
 import dev.nightjar.ctl.client.RpcErrors;
+import dev.nightjar.ctl.command.CommandContext;
+import dev.nightjar.ctl.command.CommandLines;
 import dev.nightjar.ctl.command.Console;
-import dev.nightjar.ctl.command.GlobalEnvironment;
-import dev.nightjar.ctl.command.RootCommand;
-import dev.nightjar.ctl.command.UsageErrors;
 import io.grpc.StatusRuntimeException;
 import java.io.BufferedOutputStream;
 import java.io.FileDescriptor;
@@ -29,20 +28,21 @@ import picocli.CommandLine;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.RunLast;
 
-/** The entry to the command line client; runs on the thread that calls it. */
+/** Entry point of {@code nightjar ctl}: parses the command line, runs the command and maps failures to exit codes. */
 public final class Ctl {
 
     /**
-     * Libraries that would write about failed connections; the tool says itself what went wrong. Held, so that they
-     * stay quiet.
+     * Loggers disabled because ctl reports connection failures itself. Strongly referenced so that their level is not
+     * lost to GC.
      */
-    private static final List<Logger> QUIET = List.of(Logger.getLogger("io.grpc"), Logger.getLogger("io.netty"));
+    private static final List<Logger> SILENCED_LOGGERS =
+            List.of(Logger.getLogger("io.grpc"), Logger.getLogger("io.netty"));
 
     private Ctl() {}
 
-    /** Runs one command and ends the process. */
+    /** Runs one command and exits the JVM. */
     public static void main(String[] args) {
-        QUIET.forEach(logger -> logger.setLevel(Level.OFF));
+        SILENCED_LOGGERS.forEach(logger -> logger.setLevel(Level.OFF));
         PrintStream out = new PrintStream(
                 new BufferedOutputStream(new FileOutputStream(FileDescriptor.out)), false, StandardCharsets.UTF_8);
         PrintStream err = new PrintStream(new FileOutputStream(FileDescriptor.err), true, StandardCharsets.UTF_8);
@@ -54,10 +54,10 @@ public final class Ctl {
                 err,
                 System::nanoTime,
                 pause -> LockSupport.parkNanos(pause.toNanos()),
-                Ctl::hiddenLine,
+                Ctl::readHiddenLine,
                 action -> Runtime.getRuntime().addShutdownHook(new Thread(() -> {
                     action.run();
-                    Runtime.getRuntime().halt(exitCode.join()); // otherwise the code would be that of the signal
+                    Runtime.getRuntime().halt(exitCode.join()); // exit with the command's code, not the signal's
                 })));
         try {
             exitCode.complete(run(args, console));
@@ -67,7 +67,7 @@ public final class Ctl {
         System.exit(exitCode.join());
     }
 
-    private static @Nullable String hiddenLine() {
+    private static @Nullable String readHiddenLine() {
         return Optional.ofNullable(System.console())
                 .filter(java.io.Console::isTerminal)
                 .map(java.io.Console::readPassword)
@@ -75,21 +75,17 @@ public final class Ctl {
                 .orElse(null);
     }
 
-    /**
-     * Runs one command.
-     *
-     * @return the exit code
-     */
+    /** Runs one command on the calling thread and returns its exit code. */
     public static int run(String[] args, Console console) {
-        GlobalEnvironment environment = new GlobalEnvironment(console.environment());
+        EnvironmentDefaults environment = new EnvironmentDefaults(console.environment());
         RunLast strategy = new RunLast();
-        RootCommand root = new RootCommand(console);
-        CommandLine line = RootCommand.parser(root, List.of(args))
+        CommandContext context = new CommandContext(console);
+        CommandLine line = RootCommand.parser(context, List.of(args))
                 .setDefaultValueProvider(environment)
                 .setOut(new PrintWriter(console.out(), true, StandardCharsets.UTF_8))
                 .setErr(new PrintWriter(console.err(), true, StandardCharsets.UTF_8))
-                .setParameterExceptionHandler((e, arguments) -> usageError(e, console))
-                .setExecutionExceptionHandler((e, command, result) -> failure(e, root, console))
+                .setParameterExceptionHandler((e, arguments) -> reportUsageError(e, console))
+                .setExecutionExceptionHandler((e, command, result) -> failure(e, context, console))
                 .setExecutionStrategy(result -> {
                     try {
                         environment.requireNoConflict(result);
@@ -106,27 +102,28 @@ public final class Ctl {
         return code;
     }
 
-    private static int usageError(ParameterException e, Console console) {
-        console.err().print("Error: " + UsageErrors.text(e) + "\n");
+    private static int reportUsageError(ParameterException e, Console console) {
+        console.err().print("Error: " + CommandLines.usageError(e) + "\n");
         String name = e.getCommandLine().getCommandSpec().qualifiedName();
         console.err().print("Run '" + name + " --help' for usage.\n");
         return ExitCode.ERROR.code();
     }
 
-    private static int failure(Exception e, RootCommand root, Console console) throws Exception {
+    private static int failure(Exception e, CommandContext context, Console console) throws Exception {
         CtlException failure = switch (e) {
-            case CtlException known -> known;
-            case StatusRuntimeException refused -> RpcErrors.failure(refused);
+            case CtlException ctlError -> ctlError;
+            case StatusRuntimeException rpcError -> RpcErrors.failure(rpcError);
             default -> throw e;
         };
         int code = report(failure, console);
-        if (failure.getCause() instanceof StatusRuntimeException cause && RpcErrors.reachedNobody(cause.getStatus())) {
-            boolean tls = root.endpoints().contains("https://");
+        if (failure.getCause() instanceof StatusRuntimeException cause
+                && RpcErrors.isConnectTimeout(cause.getStatus())) {
+            boolean tls = context.endpoints().contains("https://");
             console.err()
-                    .print("No connection to " + root.endpoints() + ": is a server running there"
+                    .print("No connection to " + context.endpoints() + ": is a server running there"
                             + (tls
                                     ? ", and does this client trust its certificate?\n"
-                                    : "? For one with TLS, write https:// before its address.\n"));
+                                    : "? If it uses TLS, prefix the endpoint with https://.\n"));
         }
         return code;
     }

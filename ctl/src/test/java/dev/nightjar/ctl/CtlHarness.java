@@ -16,27 +16,27 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 
-/** A command that runs on a thread of its own, so that a test can watch it at work. */
+/** Runs commands in-process, optionally on a background thread, and captures their output. */
 final class CtlHarness {
 
-    /** What was written, with a way to wait for more. */
-    static final class Written extends OutputStream {
+    /** Captured output that a test can wait on. */
+    static final class CapturedOutput extends OutputStream {
 
-        private static final long LIMIT_NANOS = 60_000_000_000L;
+        private static final long TIMEOUT_NANOS = 60_000_000_000L;
 
         private final ByteArrayOutputStream bytes = new ByteArrayOutputStream(); // guarded by this
         private final CountDownLatch writer = new CountDownLatch(1);
         private volatile CountDownLatch gate = new CountDownLatch(0);
 
-        /** Lets nobody write until something has happened. */
-        void holdBack(CountDownLatch until) {
-            gate = until;
+        /** Blocks writers until the latch is released. */
+        void blockUntil(CountDownLatch latch) {
+            gate = latch;
         }
 
-        /** Waits until somebody wants to write. */
+        /** Waits for the first write attempt. */
         void awaitWriter() throws InterruptedException {
-            if (!writer.await(LIMIT_NANOS, TimeUnit.NANOSECONDS)) {
-                throw new AssertionError("nobody wrote");
+            if (!writer.await(TIMEOUT_NANOS, TimeUnit.NANOSECONDS)) {
+                throw new AssertionError("timed out waiting for a write");
             }
         }
 
@@ -49,17 +49,17 @@ final class CtlHarness {
         public void write(byte[] source, int offset, int length) throws IOException {
             writer.countDown();
             try {
-                if (!gate.await(LIMIT_NANOS, TimeUnit.NANOSECONDS)) {
-                    throw new IOException("held back too long");
+                if (!gate.await(TIMEOUT_NANOS, TimeUnit.NANOSECONDS)) {
+                    throw new IOException("timed out while blocked");
                 }
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
                 throw new IOException(e);
             }
-            keep(source, offset, length);
+            append(source, offset, length);
         }
 
-        private synchronized void keep(byte[] source, int offset, int length) {
+        private synchronized void append(byte[] source, int offset, int length) {
             bytes.write(source, offset, length);
             notifyAll();
         }
@@ -68,29 +68,29 @@ final class CtlHarness {
             return bytes.toString(StandardCharsets.UTF_8);
         }
 
-        /** Waits until the text holds something. */
+        /** Waits until the output contains {@code part}. */
         synchronized void await(String part) throws InterruptedException {
-            long end = System.nanoTime() + LIMIT_NANOS;
+            long end = System.nanoTime() + TIMEOUT_NANOS;
             while (!text().contains(part)) {
-                long left = end - System.nanoTime();
-                if (left <= 0) {
+                long remaining = end - System.nanoTime();
+                if (remaining <= 0) {
                     throw new AssertionError("no " + part + " in: " + text());
                 }
-                wait(left / 1_000_000 + 1);
+                wait(remaining / 1_000_000 + 1);
             }
         }
     }
 
     private final CompletableFuture<Runnable> onInterrupt = new CompletableFuture<>();
-    final Written out = new Written();
-    final Written err = new Written();
+    final CapturedOutput out = new CapturedOutput();
+    final CapturedOutput err = new CapturedOutput();
 
-    /** Does what Ctrl-C does to a command that wants to hear of it, as soon as it does. */
+    /** Simulates Ctrl-C once the command has registered its interrupt handler. */
     void interrupt() throws Exception {
-        onInterrupt.get(Written.LIMIT_NANOS, TimeUnit.NANOSECONDS).run();
+        onInterrupt.get(CapturedOutput.TIMEOUT_NANOS, TimeUnit.NANOSECONDS).run();
     }
 
-    /** Starts a command and returns its exit code when it has ended. */
+    /** Starts a command in the background and returns a future for its exit code. */
     CompletableFuture<Integer> start(InputStream in, String... args) {
         CompletableFuture<Integer> exit = new CompletableFuture<>();
         Thread.ofVirtual().start(() -> exit.complete(run(in, args)));

@@ -7,8 +7,8 @@ package dev.nightjar.ctl;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.ctl.Script.Exchange;
-import dev.nightjar.ctl.ScriptPlayer.Outcome;
-import dev.nightjar.ctl.ScriptPlayer.Result;
+import dev.nightjar.ctl.ScriptRunner.Outcome;
+import dev.nightjar.ctl.ScriptRunner.Result;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
@@ -27,37 +27,34 @@ import org.junit.jupiter.api.TestFactory;
 import org.junit.jupiter.api.TestInstance;
 
 /**
- * Plays every script with etcd's own client, to prove that the scripts say what it does. Not part of a build: runs with
- * {@code -Dnightjar.excludedTags=none -Dtest=EtcdctlScriptTest}, and {@code -Dnightjar.etcdctl} names an etcdctl 3.7;
- * with {@code -Dnightjar.etcdctl.record=true} it writes what that does into the scripts.
+ * Runs the scripts against the real etcdctl to verify their expectations. Excluded from the build; run it with
+ * {@code -Dnightjar.excludedTags=none -Dtest=EtcdctlScriptTest} and set {@code -Dnightjar.etcdctl} to an etcdctl 3.7
+ * binary. {@code -Dnightjar.etcdctl.record=true} rewrites the scripts with the observed behavior.
  */
 @Tag("etcdctl")
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class EtcdctlScriptTest {
 
-    private static final long LIMIT_SECONDS = 60;
-    /**
-     * Of the library; and of the program by which it keeps a terminal from showing a password, where there is no
-     * terminal.
-     */
+    private static final long TIMEOUT_SECONDS = 60;
+    /** Log lines of etcd's client library, and stty's errors when there is no terminal. */
     private static final Pattern LOG_LINE = Pattern.compile("(?m)^(\\{\"level\":|stty: ).*\\n");
 
     private static final Pattern TIME = Pattern.compile("\\b\\d+(\\.\\d+)?(µs|ms)");
 
-    private final ScriptPlayer player;
+    private final ScriptRunner runner;
     private final String etcdctl = System.getProperty("nightjar.etcdctl", "");
 
     EtcdctlScriptTest() throws IOException {
-        player = new ScriptPlayer();
+        runner = new ScriptRunner();
     }
 
     @AfterAll
     void close() throws IOException {
-        player.close();
+        runner.close();
     }
 
     @TestFactory
-    Stream<DynamicContainer> everyScriptIsTrueOfEtcdctl() {
+    Stream<DynamicContainer> scripts_match_etcdctl() {
         return ScriptFiles.all().stream().map(this::container);
     }
 
@@ -76,13 +73,13 @@ class EtcdctlScriptTest {
     }
 
     private void check(Script script) throws Exception {
-        Outcome outcome = usual(player.play(script, this::run));
+        Outcome outcome = normalize(runner.run(script, this::run));
         if (Boolean.getBoolean("nightjar.etcdctl.record")) {
             record(script, outcome);
             return;
         }
 
-        assertThat(outcome).isEqualTo(ScriptPlayer.expected(script));
+        assertThat(outcome).isEqualTo(ScriptRunner.expected(script));
     }
 
     private static void record(Script script, Outcome outcome) {
@@ -108,15 +105,15 @@ class EtcdctlScriptTest {
         command.addFirst(etcdctl);
         ProcessBuilder builder = new ProcessBuilder(command);
         builder.environment().keySet().removeIf(name -> name.startsWith("ETCDCTL_"));
-        script.environment.forEach((name, value) -> builder.environment().put(name, player.real(value)));
+        script.environment.forEach((name, value) -> builder.environment().put(name, runner.expandPorts(value)));
         Process process = builder.start();
         try {
             CompletableFuture<byte[]> output = CompletableFuture.supplyAsync(() -> read(process.getInputStream()));
             CompletableFuture<byte[]> error = CompletableFuture.supplyAsync(() -> read(process.getErrorStream()));
             process.getOutputStream().write(input);
             process.getOutputStream().close();
-            assertThat(process.waitFor(LIMIT_SECONDS, TimeUnit.SECONDS))
-                    .as("ends in time")
+            assertThat(process.waitFor(TIMEOUT_SECONDS, TimeUnit.SECONDS))
+                    .as("exits before the timeout")
                     .isTrue();
             return new Result(output.get(), error.get(), process.exitValue());
         } finally {
@@ -124,12 +121,12 @@ class EtcdctlScriptTest {
         }
     }
 
-    /** Without what differs from run to run: log lines of the library, and times. */
-    private static Outcome usual(Outcome outcome) {
-        return new Outcome(outcome.requests(), usual(outcome.output()), usual(outcome.error()), outcome.exit());
+    /** Removes log lines and normalizes durations, which vary between runs. */
+    private static Outcome normalize(Outcome outcome) {
+        return new Outcome(outcome.requests(), normalize(outcome.output()), normalize(outcome.error()), outcome.exit());
     }
 
-    private static String usual(String text) {
+    private static String normalize(String text) {
         return TIME.matcher(LOG_LINE.matcher(text).replaceAll("")).replaceAll("1.234567ms");
     }
 

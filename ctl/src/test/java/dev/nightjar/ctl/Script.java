@@ -14,35 +14,35 @@ import java.util.TreeMap;
 import java.util.stream.Stream;
 
 /**
- * One command, what it and a server say to each other, and what it prints. Mutable; owned by the thread of its test.
+ * One test case: a command, its exchanges with the servers and its expected output. Not thread-safe.
  *
- * <p>The form in a file, each line with a mark that says what it is:
+ * <p>In a script file, each line starts with a marker:
  *
  * <pre>
- *   === a title
- *   # a remark
- *   differs: why etcd's own client does it another way; without this line, both must do the same
+ *   === title
+ *   # comment
+ *   differs: how etcdctl differs; without this line, both clients must behave identically
  *   env NAME=value
  *   $ get --prefix "a b"
  *   &lt;&lt; a line of standard input
- *   &gt; KV/Range key: "a"                    the request expected next by the first server; &gt;2 for the second
- *   &lt; kvs { key: "a" value: "b" }          an answer to it
- *   &lt;! NOT_FOUND etcdserver: no such thing  the end of the call
- *   | a line of standard output; with |~ no line end follows
+ *   &gt; KV/Range key: "a"                    next request expected by server 1; &gt;2 for server 2
+ *   &lt; kvs { key: "a" value: "b" }          a response
+ *   &lt;! NOT_FOUND etcdserver: no such thing  the status that ends the call
+ *   | a line of standard output; |~ omits the newline
  *   ! a line of standard error
  *   exit 1
  * </pre>
  *
- * <p>The endpoints of the servers are written {@code 127.0.0.1:PORT1}, {@code 127.0.0.1:PORT2} and, where nobody
- * listens, {@code 127.0.0.1:PORT0}.
+ * <p>{@code 127.0.0.1:PORT1} and {@code 127.0.0.1:PORT2} stand for the servers, and {@code 127.0.0.1:PORT0} for a
+ * closed port.
  */
 final class Script {
 
-    /** A request and the answers to it. */
+    /** A request and its responses. */
     static final class Exchange {
         final int server;
         String request;
-        final List<String> answers = new ArrayList<>();
+        final List<String> responses = new ArrayList<>();
 
         Exchange(int server, String request) {
             this.server = server;
@@ -51,7 +51,7 @@ final class Script {
     }
 
     final String title;
-    final List<String> remarks = new ArrayList<>();
+    final List<String> comments = new ArrayList<>();
     final Map<String, String> environment = new TreeMap<>();
     final List<Exchange> exchanges = new ArrayList<>();
     final StringBuilder input = new StringBuilder();
@@ -82,23 +82,25 @@ final class Script {
     }
 
     private void add(String line) {
-        int blank = line.indexOf(' ');
-        String mark = blank < 0 ? line : line.substring(0, blank);
-        String rest = blank < 0 ? "" : line.substring(blank + 1);
+        int space = line.indexOf(' ');
+        String mark = space < 0 ? line : line.substring(0, space);
+        String content = space < 0 ? "" : line.substring(space + 1);
         switch (mark) {
-            case "#" -> remarks.add(rest);
-            case "differs:" -> differs = rest;
-            case "env" -> environment.put(rest.substring(0, rest.indexOf('=')), rest.substring(rest.indexOf('=') + 1));
-            case "$" -> command = rest;
-            case "<<" -> input.append(rest).append('\n');
-            case ">" -> exchanges.add(new Exchange(1, rest));
-            case ">2" -> exchanges.add(new Exchange(2, rest));
-            case "<", "<!" -> exchanges.getLast().answers.add(line);
-            case "|" -> output.append(rest).append('\n');
-            case "|~" -> output.append(rest);
-            case "!" -> error.append(rest).append('\n');
-            case "exit" -> exit = Integer.parseInt(rest);
-            default -> throw new IllegalArgumentException("a line with an unknown mark: " + line);
+            case "#" -> comments.add(content);
+            case "differs:" -> differs = content;
+            case "env" ->
+                environment.put(
+                        content.substring(0, content.indexOf('=')), content.substring(content.indexOf('=') + 1));
+            case "$" -> command = content;
+            case "<<" -> input.append(content).append('\n');
+            case ">" -> exchanges.add(new Exchange(1, content));
+            case ">2" -> exchanges.add(new Exchange(2, content));
+            case "<", "<!" -> exchanges.getLast().responses.add(line);
+            case "|" -> output.append(content).append('\n');
+            case "|~" -> output.append(content);
+            case "!" -> error.append(content).append('\n');
+            case "exit" -> exit = Integer.parseInt(content);
+            default -> throw new IllegalArgumentException("unknown line marker: " + line);
         }
     }
 
@@ -115,7 +117,7 @@ final class Script {
 
     private void appendTo(List<String> lines) {
         lines.add("=== " + title);
-        remarks.forEach(remark -> lines.add("# " + remark));
+        comments.forEach(remark -> lines.add("# " + remark));
         if (!differs.isEmpty()) {
             lines.add("differs: " + differs);
         }
@@ -124,7 +126,7 @@ final class Script {
         input.toString().lines().forEach(line -> lines.add(marked("<<", line)));
         for (Exchange exchange : exchanges) {
             lines.add(marked(exchange.server == 1 ? ">" : ">" + exchange.server, exchange.request));
-            lines.addAll(exchange.answers);
+            lines.addAll(exchange.responses);
         }
         text(output, "|", lines);
         text(error, "!", lines);
@@ -146,7 +148,7 @@ final class Script {
         return text.isEmpty() ? mark : mark + " " + text;
     }
 
-    /** The words of the command: parted by blanks, in double quotes with blanks and escapes such as {@code \n}. */
+    /** Splits the command on spaces, honoring double quotes and escapes such as {@code \n}. */
     List<String> words() {
         List<String> words = new ArrayList<>();
         StringBuilder word = new StringBuilder();

@@ -11,15 +11,15 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** Where the scripts lie. */
+/** Locates the script files. */
 final class ScriptFiles {
 
-    private static final Path FOLDER = Path.of("src/test/resources/scripts");
+    private static final Path DIRECTORY = Path.of("src/test/resources/scripts");
 
     private ScriptFiles() {}
 
     static List<Path> all() {
-        try (Stream<Path> files = Files.list(FOLDER)) {
+        try (Stream<Path> files = Files.list(DIRECTORY)) {
             return files.sorted().toList();
         } catch (IOException e) {
             throw new UncheckedIOException(e);

@@ -6,8 +6,8 @@ package dev.nightjar.ctl;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.ctl.ScriptPlayer.Outcome;
-import dev.nightjar.ctl.ScriptPlayer.Result;
+import dev.nightjar.ctl.ScriptRunner.Outcome;
+import dev.nightjar.ctl.ScriptRunner.Result;
 import dev.nightjar.ctl.command.Console;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -26,31 +26,31 @@ import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.TestFactory;
 import org.junit.jupiter.api.TestInstance;
 
-/** Plays every script with the client of this project, inside this process. */
+/** Runs every script against ctl in-process. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class ScriptTest {
 
-    /** How far the clock of a command goes each time it is read. */
+    /** The fake clock advances by this amount on each read. */
     private static final long TICK_NANOS = 1_234_567;
 
-    private final ScriptPlayer player;
+    private final ScriptRunner runner;
 
     ScriptTest() throws IOException {
-        player = new ScriptPlayer();
+        runner = new ScriptRunner();
     }
 
     @AfterAll
     void close() throws IOException {
-        player.close();
+        runner.close();
     }
 
     @BeforeAll
-    void thereAreScripts() {
+    void requireScripts() {
         assertThat(ScriptFiles.all()).isNotEmpty();
     }
 
     @TestFactory
-    Stream<DynamicContainer> everyScriptPlays() {
+    Stream<DynamicContainer> scripts_match_ctl() {
         return ScriptFiles.all().stream()
                 .map(file -> DynamicContainer.dynamicContainer(
                         file.getFileName().toString(),
@@ -59,9 +59,9 @@ class ScriptTest {
     }
 
     private void check(Script script) throws Exception {
-        Outcome outcome = player.play(script, this::run);
+        Outcome outcome = runner.run(script, this::run);
 
-        assertThat(outcome).isEqualTo(ScriptPlayer.expected(script));
+        assertThat(outcome).isEqualTo(ScriptRunner.expected(script));
     }
 
     private Result run(Script script, List<String> words, byte[] input) {
@@ -69,7 +69,7 @@ class ScriptTest {
         ByteArrayOutputStream err = new ByteArrayOutputStream();
         AtomicLong clock = new AtomicLong();
         Map<String, String> environment = new HashMap<>(script.environment);
-        environment.replaceAll((name, value) -> player.real(value));
+        environment.replaceAll((name, value) -> runner.expandPorts(value));
         Console console = new Console(
                 environment,
                 new ByteArrayInputStream(input),

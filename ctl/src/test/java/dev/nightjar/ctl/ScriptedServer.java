@@ -37,30 +37,29 @@ import javax.net.ssl.SSLSession;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A server that answers as a script says, whatever it is asked, and keeps what it was asked. Calls come on threads of
- * gRPC and take the lock of this object, for as long as it takes to queue the answers of one request.
+ * A gRPC server that records requests and returns scripted responses in order, regardless of the request. Thread-safe.
  */
 final class ScriptedServer implements AutoCloseable {
 
     private static final Metadata.Key<String> HAS_LEADER = key("hasleader");
     private static final Metadata.Key<String> TOKEN = key("token");
 
-    private static final long LIMIT_NANOS = 60_000_000_000L;
+    private static final long TIMEOUT_NANOS = 60_000_000_000L;
 
     private final Server server;
     private final List<String> requests = new ArrayList<>(); // guarded by this
     private final List<String> peerCertificates = new ArrayList<>(); // guarded by this
-    private final Queue<List<String>> answers = new ArrayDeque<>(); // guarded by this
+    private final Queue<List<String>> responses = new ArrayDeque<>(); // guarded by this
 
     ScriptedServer() throws IOException {
         this(builder -> {});
     }
 
-    /** With something special about how it listens. */
-    ScriptedServer(Consumer<NettyServerBuilder> special) throws IOException {
+    /** Creates a server with a customized builder, for example for TLS. */
+    ScriptedServer(Consumer<NettyServerBuilder> customizer) throws IOException {
         NettyServerBuilder builder =
                 NettyServerBuilder.forAddress(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
-        special.accept(builder);
+        customizer.accept(builder);
         List.of(
                         KVGrpc.getServiceDescriptor(),
                         WatchGrpc.getServiceDescriptor(),
@@ -76,33 +75,33 @@ final class ScriptedServer implements AutoCloseable {
         return server.getPort();
     }
 
-    /** Forgets what was, and answers the next requests in this order. */
+    /** Clears the recorded requests and sets the responses for the next ones. */
     synchronized void script(List<List<String>> next) {
         requests.clear();
         peerCertificates.clear();
-        answers.clear();
-        answers.addAll(next);
+        responses.clear();
+        responses.addAll(next);
     }
 
-    /** The names in the certificates that clients showed since the last script. */
+    /** Returns the subjects of the client certificates presented since the last script was set. */
     synchronized List<String> peerCertificates() {
         return List.copyOf(peerCertificates);
     }
 
-    /** What was asked since the last script. */
+    /** Returns the requests received since the last script was set. */
     synchronized List<String> requests() {
         return List.copyOf(requests);
     }
 
-    /** Waits until something has been asked that begins like this. */
-    synchronized void awaitRequest(String start) throws InterruptedException {
-        long end = System.nanoTime() + LIMIT_NANOS;
-        while (requests.stream().noneMatch(request -> request.startsWith(start))) {
-            long left = end - System.nanoTime();
-            if (left <= 0) {
-                throw new AssertionError("no " + start + " in: " + requests);
+    /** Waits for a request with the given prefix. */
+    synchronized void awaitRequest(String prefix) throws InterruptedException {
+        long end = System.nanoTime() + TIMEOUT_NANOS;
+        while (requests.stream().noneMatch(request -> request.startsWith(prefix))) {
+            long remaining = end - System.nanoTime();
+            if (remaining <= 0) {
+                throw new AssertionError("no " + prefix + " in: " + requests);
             }
-            wait(left / 1_000_000 + 1);
+            wait(remaining / 1_000_000 + 1);
         }
     }
 
@@ -125,22 +124,22 @@ final class ScriptedServer implements AutoCloseable {
         definition.addMethod(typed, new Handler(typed));
     }
 
-    private synchronized void keepCertificate(@Nullable SSLSession session) {
+    private synchronized void recordCertificate(@Nullable SSLSession session) {
         if (session == null) {
             return;
         }
         try {
             peerCertificates.add(session.getPeerPrincipal().getName());
         } catch (SSLPeerUnverifiedException e) {
-            // The client showed none, which the list shows well enough.
+            // The client presented no certificate.
             return;
         }
     }
 
-    private synchronized List<String> answer(String request) {
+    private synchronized List<String> response(String request) {
         requests.add(request);
         notifyAll();
-        List<String> next = answers.poll();
+        List<String> next = responses.poll();
         return next == null ? List.of("<! UNIMPLEMENTED nothing scripted") : next;
     }
 
@@ -152,7 +151,7 @@ final class ScriptedServer implements AutoCloseable {
 
         private final String name;
         private final boolean streaming;
-        private final Message answerPrototype;
+        private final Message responsePrototype;
 
         Handler(io.grpc.MethodDescriptor<Message, Message> method) {
             String full = method.getFullMethodName();
@@ -161,7 +160,7 @@ final class ScriptedServer implements AutoCloseable {
             MethodDescriptor descriptor = ((ProtoMethodDescriptorSupplier)
                             Objects.requireNonNull(method.getSchemaDescriptor()))
                     .getMethodDescriptor();
-            this.answerPrototype = prototype(method, descriptor);
+            this.responsePrototype = prototype(method, descriptor);
         }
 
         private static Message prototype(
@@ -173,7 +172,7 @@ final class ScriptedServer implements AutoCloseable {
 
         @Override
         public ServerCall.Listener<Message> startCall(ServerCall<Message, Message> call, Metadata headers) {
-            keepCertificate(call.getAttributes().get(Grpc.TRANSPORT_ATTR_SSL_SESSION));
+            recordCertificate(call.getAttributes().get(Grpc.TRANSPORT_ATTR_SSL_SESSION));
             call.request(1);
             return new ServerCall.Listener<>() {
                 private boolean open;
@@ -181,7 +180,7 @@ final class ScriptedServer implements AutoCloseable {
 
                 @Override
                 public void onMessage(Message message) {
-                    for (String line : answer(words(message, headers))) {
+                    for (String line : response(description(message, headers))) {
                         if (line.startsWith("<! ")) {
                             ended = true;
                             end(call, line.substring(3));
@@ -210,35 +209,38 @@ final class ScriptedServer implements AutoCloseable {
             };
         }
 
-        private String words(Message message, Metadata headers) {
-            StringBuilder words = new StringBuilder(name);
+        private String description(Message message, Metadata headers) {
+            StringBuilder description = new StringBuilder(name);
             if (headers.containsKey(HAS_LEADER)) {
-                words.append(" [hasleader: ").append(headers.get(HAS_LEADER)).append(']');
+                description
+                        .append(" [hasleader: ")
+                        .append(headers.get(HAS_LEADER))
+                        .append(']');
             }
             if (headers.containsKey(TOKEN)) {
-                words.append(" [token: ").append(headers.get(TOKEN)).append(']');
+                description.append(" [token: ").append(headers.get(TOKEN)).append(']');
             }
             String text = TextFormat.printer().emittingSingleLine(true).printToString(message);
             return text.isEmpty()
-                    ? words.toString()
-                    : words.append(' ').append(text).toString();
+                    ? description.toString()
+                    : description.append(' ').append(text).toString();
         }
 
         private Message parse(String text) {
             try {
-                Message.Builder answer = answerPrototype.newBuilderForType();
-                TextFormat.merge(text, answer);
-                return answer.build();
+                Message.Builder response = responsePrototype.newBuilderForType();
+                TextFormat.merge(text, response);
+                return response.build();
             } catch (TextFormat.ParseException e) {
-                throw new IllegalStateException("an answer that is none: " + text, e);
+                throw new IllegalStateException("malformed scripted response: " + text, e);
             }
         }
 
         private static void end(ServerCall<Message, Message> call, String line) {
-            int blank = line.indexOf(' ');
-            Status.Code code = Status.Code.valueOf(blank < 0 ? line : line.substring(0, blank));
+            int space = line.indexOf(' ');
+            Status.Code code = Status.Code.valueOf(space < 0 ? line : line.substring(0, space));
             call.close(
-                    Status.fromCode(code).withDescription(blank < 0 ? "" : line.substring(blank + 1)), new Metadata());
+                    Status.fromCode(code).withDescription(space < 0 ? "" : line.substring(space + 1)), new Metadata());
         }
     }
 }

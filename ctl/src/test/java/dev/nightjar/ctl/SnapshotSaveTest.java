@@ -20,7 +20,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** {@code snapshot save} against a server that answers as the test says. */
+/** Tests {@code snapshot save} against a scripted server. */
 class SnapshotSaveTest {
     private static final String CONTENT = "x".repeat(1024);
 
@@ -57,7 +57,7 @@ class SnapshotSaveTest {
         }
     }
 
-    private static String piece(String blob) {
+    private static String chunk(String blob) {
         return "< blob: \"" + blob + "\" version: \"3.7.0\"";
     }
 
@@ -70,9 +70,9 @@ class SnapshotSaveTest {
     }
 
     @Test
-    void a_snapshot_is_saved_for_its_owner_alone() throws Exception {
+    void snapshot_file_is_readable_only_by_its_owner() throws Exception {
         server.script(
-                List.of(List.of(piece(CONTENT.substring(0, 1000)), piece(CONTENT.substring(1000)), piece(checksum()))));
+                List.of(List.of(chunk(CONTENT.substring(0, 1000)), chunk(CONTENT.substring(1000)), chunk(checksum()))));
         assertThat(save(file())).isZero();
         assertThat(ctl.out.text()).isEqualTo("Snapshot saved at " + file() + "\nServer version 3.7.0\n");
         assertThat(files()).containsExactly("backup");
@@ -82,24 +82,24 @@ class SnapshotSaveTest {
     }
 
     @Test
-    void what_is_not_complete_gets_no_name() throws Exception {
+    void incomplete_snapshot_leaves_no_file() throws Exception {
         server.script(List.of(
-                List.of(piece(CONTENT), piece("x".repeat(32))),
-                List.of(piece(CONTENT)),
-                List.of(piece(CONTENT), "<! UNAVAILABLE etcdserver: server stopped")));
+                List.of(chunk(CONTENT), chunk("x".repeat(32))),
+                List.of(chunk(CONTENT)),
+                List.of(chunk(CONTENT), "<! UNAVAILABLE etcdserver: server stopped")));
         for (int i = 0; i < 3; i++) {
             assertThat(save(file())).isEqualTo(5);
             assertThat(files()).isEmpty();
         }
         assertThat(ctl.err.text()).isEqualTo("""
-                Error: could not save the snapshot: what came is not complete, its checksum does not match
-                Error: could not save the snapshot: what came is not complete, its checksum does not match
+                Error: could not save the snapshot: incomplete download: checksum mismatch
+                Error: could not save the snapshot: incomplete download: checksum mismatch
                 Error: etcdserver: server stopped
                 """);
     }
 
     @Test
-    void nobody_there_is_told_at_once() throws IOException {
+    void unreachable_server_fails_immediately() throws IOException {
         String endpoint = "127.0.0.1:" + server.port();
         server.close();
         assertThat(ctl.run(InputStream.nullInputStream(), "--endpoints=" + endpoint, "snapshot", "save", file()))
@@ -109,7 +109,7 @@ class SnapshotSaveTest {
     }
 
     @Test
-    void one_file_and_one_server_are_needed() {
+    void exactly_one_file_and_one_endpoint_are_required() {
         assertThat(save()).isEqualTo(128);
         assertThat(save("a", "b")).isEqualTo(128);
         assertThat(save(file(), "--endpoints=a:1,b:2")).isEqualTo(128);

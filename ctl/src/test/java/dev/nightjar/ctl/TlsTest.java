@@ -31,14 +31,12 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.io.TempDir;
 
-/**
- * The client on connections with TLS; the certificate of the server signs itself and serves as that of the client too.
- */
+/** Tests TLS connections. One self-signed certificate serves as both server and client certificate. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class TlsTest {
 
     private static final String PASSWORD = "changeit";
-    private static final long LIMIT_SECONDS = 60;
+    private static final long TIMEOUT_SECONDS = 60;
 
     private final Path certificate;
     private final Path key;
@@ -46,11 +44,11 @@ class TlsTest {
     private final ScriptedServer server;
     private final CtlHarness ctl = new CtlHarness();
 
-    TlsTest(@TempDir Path folder) throws Exception {
-        certificate = folder.resolve("certificate.pem");
-        key = folder.resolve("key.pem");
-        store = folder.resolve("store.p12");
-        makeCertificate(store);
+    TlsTest(@TempDir Path directory) throws Exception {
+        certificate = directory.resolve("certificate.pem");
+        key = directory.resolve("key.pem");
+        store = directory.resolve("store.p12");
+        generateCertificate(store);
         SslContext tls = GrpcSslContexts.forServer(certificate.toFile(), key.toFile())
                 .trustManager(certificate.toFile())
                 .clientAuth(ClientAuth.OPTIONAL)
@@ -69,19 +67,19 @@ class TlsTest {
     }
 
     @Test
-    void aTrustedServerIsTalkedTo() {
+    void trusted_server_is_accepted() {
         assertThat(get("https://" + authority(), "--cacert", certificate.toString()))
                 .isZero();
         assertThat(ctl.out.text()).endsWith("a\none\n");
     }
 
     @Test
-    void trustAloneAsksForTlsWhereNoSchemeSaysOtherwise() {
+    void cacert_enables_tls_for_endpoints_without_a_scheme() {
         assertThat(get(authority(), "--cacert", certificate.toString())).isZero();
     }
 
     @Test
-    void theClientShowsItsCertificate() {
+    void client_presents_its_certificate() {
         assertThat(get(
                         "https://" + authority(),
                         "--cacert",
@@ -95,54 +93,54 @@ class TlsTest {
     }
 
     @Test
-    void aServerThatNobodyVouchesForIsRefused() {
+    void untrusted_server_is_rejected() {
         assertThat(get("https://" + authority(), "--command-timeout", "500ms")).isEqualTo(1);
         assertThat(ctl.err.text()).contains("does this client trust its certificate?");
         assertThat(server.requests()).isEmpty();
     }
 
     @Test
-    void anyServerIsTakenWhenToldSo() {
+    void skip_verify_accepts_any_certificate() {
         assertThat(get(authority(), "--insecure-skip-tls-verify")).isZero();
     }
 
     @Test
-    void plainEndpointsStayPlain() {
+    void http_endpoints_ignore_tls_flags() {
         assertThat(get("http://" + authority(), "--cacert", certificate.toString(), "--command-timeout", "500ms"))
                 .isEqualTo(1);
         assertThat(server.requests()).isEmpty();
     }
 
     @Test
-    void endpointsWithAndWithoutTlsDoNotMix() {
+    void mixed_tls_and_plaintext_endpoints_are_rejected() {
         assertThat(get("http://127.0.0.1:1,https://127.0.0.1:1")).isEqualTo(2);
         assertThat(ctl.err.text()).contains("cannot be used together");
     }
 
     @Test
-    void aCertificateNeedsItsKey() {
+    void cert_requires_key() {
         assertThat(get("https://" + authority(), "--cert", certificate.toString()))
                 .isEqualTo(128);
     }
 
     @Test
-    void aFileThatIsNoCertificateIsRefused() {
+    void invalid_ca_file_is_rejected() {
         assertThat(get("https://" + authority(), "--cacert", key.toString())).isEqualTo(2);
         assertThat(ctl.err.text()).contains("cannot set up TLS");
     }
 
     @Test
-    void watchersAreAskedForOverTlsToo() throws Exception {
-        HttpsServer pages = HttpsServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
-        pages.setHttpsConfigurator(new HttpsConfigurator(serverContext()));
-        pages.createContext("/debug/watchers", exchange -> {
+    void watchers_command_supports_tls() throws Exception {
+        HttpsServer httpServer = HttpsServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+        httpServer.setHttpsConfigurator(new HttpsConfigurator(serverContext()));
+        httpServer.createContext("/debug/watchers", exchange -> {
             exchange.sendResponseHeaders(200, 2);
             exchange.getResponseBody().write(new byte[] {'{', '}'});
             exchange.close();
         });
-        pages.start();
+        httpServer.start();
         try {
-            String endpoint = "https://127.0.0.1:" + pages.getAddress().getPort();
+            String endpoint = "https://127.0.0.1:" + httpServer.getAddress().getPort();
             String[] command = {"--endpoints", endpoint, "watchers", "-w", "json"};
             assertThat(ctl.run(InputStream.nullInputStream(), command)).isEqualTo(1);
             assertThat(ctl.err.text()).contains("does this client trust its certificate?");
@@ -154,7 +152,7 @@ class TlsTest {
             }
             assertThat(ctl.out.text()).contains("{}");
         } finally {
-            pages.stop(0);
+            httpServer.stop(0);
         }
     }
 
@@ -180,7 +178,7 @@ class TlsTest {
         return "127.0.0.1:" + server.port();
     }
 
-    private void makeCertificate(Path store) throws IOException, InterruptedException, GeneralSecurityException {
+    private void generateCertificate(Path store) throws IOException, InterruptedException, GeneralSecurityException {
         Process keytool = new ProcessBuilder(
                         Path.of(System.getProperty("java.home"), "bin", "keytool")
                                 .toString(),
@@ -203,7 +201,7 @@ class TlsTest {
                         PASSWORD)
                 .redirectErrorStream(true)
                 .start();
-        assertThat(keytool.waitFor(LIMIT_SECONDS, TimeUnit.SECONDS)).isTrue();
+        assertThat(keytool.waitFor(TIMEOUT_SECONDS, TimeUnit.SECONDS)).isTrue();
         KeyStore keys = KeyStore.getInstance(store.toFile(), PASSWORD.toCharArray());
         pem(certificate, "CERTIFICATE", keys.getCertificate("nightjar").getEncoded());
         pem(key, "PRIVATE KEY", keys.getKey("nightjar", PASSWORD.toCharArray()).getEncoded());

@@ -22,10 +22,10 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** Watches that last: those fed by a user at the keyboard, and those that outlive a server. */
+/** Tests interactive watches and resumption after a server failure. */
 class WatchInteractiveTest {
 
-    private static final long LIMIT_SECONDS = 60;
+    private static final long TIMEOUT_SECONDS = 60;
 
     private final ScriptedServer server;
     private final CtlHarness ctl = new CtlHarness();
@@ -44,7 +44,7 @@ class WatchInteractiveTest {
     }
 
     @Test
-    void everyLineStartsAWatcherOfItsOwn() throws Exception {
+    void each_line_creates_a_watcher() throws Exception {
         server.script(List.of(
                 List.of("< header { revision: 7 } created: true", event(0, "a", 8)),
                 List.of("< header { revision: 8 } watch_id: 1 created: true", event(1, "b", 9))));
@@ -56,7 +56,7 @@ class WatchInteractiveTest {
         ctl.out.await("PUT\nb\nv9\nseen \"b\"\n");
         keyboard.close();
 
-        assertThat(exit.get(LIMIT_SECONDS, TimeUnit.SECONDS)).isEqualTo(3);
+        assertThat(exit.get(TIMEOUT_SECONDS, TimeUnit.SECONDS)).isEqualTo(3);
         assertThat(ctl.err.text()).isEqualTo("Error: error reading watch request line: EOF\n");
         assertThat(server.requests())
                 .containsExactly(
@@ -65,16 +65,16 @@ class WatchInteractiveTest {
     }
 
     @Test
-    void aWatchThatFindsNoServerSaysSoAndWaits() throws Exception {
+    void unreachable_server_is_reported_and_the_watch_waits() throws Exception {
         CompletableFuture<Integer> exit = ctl.start(input, "--endpoints", "127.0.0.1:1", "watch", "-i");
         type("watch a");
-        ctl.err.await("no server has answered yet; the watch begins when one does\n");
+        ctl.err.await("no response from the server yet; still waiting to start the watch\n");
         keyboard.close();
-        assertThat(exit.get(LIMIT_SECONDS, TimeUnit.SECONDS)).isEqualTo(3);
+        assertThat(exit.get(TIMEOUT_SECONDS, TimeUnit.SECONDS)).isEqualTo(3);
     }
 
     @Test
-    void progressIsAskedForAndPrinted() throws Exception {
+    void progress_is_requested_and_printed() throws Exception {
         server.script(List.of(
                 List.of("< header { revision: 7 } created: true", event(0, "a", 8)),
                 List.of("< header { revision: 12 } watch_id: -1")));
@@ -87,12 +87,12 @@ class WatchInteractiveTest {
         ctl.out.await("progress notify: 12\n");
         keyboard.close();
 
-        assertThat(exit.get(LIMIT_SECONDS, TimeUnit.SECONDS)).isEqualTo(3);
+        assertThat(exit.get(TIMEOUT_SECONDS, TimeUnit.SECONDS)).isEqualTo(3);
         assertThat(server.requests().getLast()).startsWith("Watch/Watch [hasleader: true] progress_request");
     }
 
     @Test
-    void oneWatcherMayEndWithoutTheOthers() throws Exception {
+    void canceled_watcher_does_not_affect_others() throws Exception {
         server.script(List.of(
                 List.of("< header { revision: 7 } created: true"),
                 List.of(
@@ -105,12 +105,12 @@ class WatchInteractiveTest {
         ctl.out.await("PUT\na\nv8\n");
         keyboard.close();
 
-        assertThat(exit.get(LIMIT_SECONDS, TimeUnit.SECONDS)).isEqualTo(3);
+        assertThat(exit.get(TIMEOUT_SECONDS, TimeUnit.SECONDS)).isEqualTo(3);
         assertThat(ctl.err.text()).startsWith("watch was canceled (no)\n");
     }
 
     @Test
-    void linesThatAreNoRequestsAreReportedAndOverlooked() throws Exception {
+    void invalid_commands_are_reported_and_skipped() throws Exception {
         server.script(List.of(List.of("< header { revision: 7 } created: true", event(0, "a", 8))));
         CompletableFuture<Integer> exit = ctl.start(input, "--endpoints", endpoint(), "watch", "-i");
 
@@ -121,16 +121,16 @@ class WatchInteractiveTest {
         ctl.out.await("v8\n");
         type("watch --colour");
 
-        assertThat(exit.get(LIMIT_SECONDS, TimeUnit.SECONDS)).isEqualTo(128);
+        assertThat(exit.get(TIMEOUT_SECONDS, TimeUnit.SECONDS)).isEqualTo(128);
         assertThat(ctl.err.text()).endsWith("Error: unknown flag: --colour\n");
     }
 
     @Test
-    void moreLinesThanFitInTheQueueWaitForTheirTurn() throws Exception {
+    void input_blocks_while_the_queue_is_full() throws Exception {
         int lines = 40;
         StringBuilder expected = new StringBuilder();
         CountDownLatch open = new CountDownLatch(1);
-        ctl.err.holdBack(open);
+        ctl.err.blockUntil(open);
         CompletableFuture<Integer> exit = ctl.start(input, "--endpoints", endpoint(), "watch", "-i");
 
         for (int i = 0; i < lines; i++) {
@@ -141,12 +141,12 @@ class WatchInteractiveTest {
         open.countDown();
         keyboard.close();
 
-        assertThat(exit.get(LIMIT_SECONDS, TimeUnit.SECONDS)).isEqualTo(3);
+        assertThat(exit.get(TIMEOUT_SECONDS, TimeUnit.SECONDS)).isEqualTo(3);
         assertThat(ctl.err.text()).startsWith(expected.toString());
     }
 
     @Test
-    void everyWatcherGoesOnAtTheNextEndpointWhenItsServerDies() throws Exception {
+    void watchers_resume_on_the_next_endpoint() throws Exception {
         try (ScriptedServer other = new ScriptedServer()) {
             server.script(List.of(
                     List.of("< header { revision: 7 } created: true"),
@@ -164,7 +164,7 @@ class WatchInteractiveTest {
             ctl.out.await("v11\n");
             keyboard.close();
 
-            assertThat(exit.get(LIMIT_SECONDS, TimeUnit.SECONDS)).isEqualTo(3);
+            assertThat(exit.get(TIMEOUT_SECONDS, TimeUnit.SECONDS)).isEqualTo(3);
             assertThat(ctl.out.text()).isEqualTo("PUT\nb\nv9\nPUT\na\nv10\nPUT\nb\nv11\n");
             assertThat(other.requests())
                     .containsExactlyInAnyOrder(
@@ -174,29 +174,29 @@ class WatchInteractiveTest {
     }
 
     @Test
-    void readerThatIsGoneEndsTheWatch() throws Exception {
+    void broken_pipe_ends_the_watch() throws Exception {
         server.script(List.of(List.of("< header { revision: 7 } created: true", event(0, "a", 8), event(0, "a", 9))));
-        PrintStream gone = new PrintStream(new OutputStream() {
+        PrintStream brokenPipe = new PrintStream(new OutputStream() {
             @Override
             public void write(int b) throws IOException {
                 throw new IOException("broken pipe");
             }
         });
-        CtlHarness.Written err = new CtlHarness.Written();
+        CtlHarness.CapturedOutput err = new CtlHarness.CapturedOutput();
 
         CompletableFuture<Integer> exit = CompletableFuture.supplyAsync(() -> Ctl.run(
                 new String[] {"--endpoints", endpoint(), "watch", "a"},
                 new Console(
                         Map.of(),
                         InputStream.nullInputStream(),
-                        gone,
+                        brokenPipe,
                         new PrintStream(err, true, StandardCharsets.UTF_8),
                         System::nanoTime,
                         pause -> {},
                         () -> null,
                         interrupt -> {})));
 
-        assertThat(exit.get(LIMIT_SECONDS, TimeUnit.SECONDS)).isEqualTo(6);
+        assertThat(exit.get(TIMEOUT_SECONDS, TimeUnit.SECONDS)).isEqualTo(6);
         assertThat(err.text()).isEqualTo("Error: cannot write to standard output\n");
     }
 

@@ -19,10 +19,10 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** {@code watchers} against a server that answers as the test says. */
+/** Tests {@code watchers} against a stub HTTP server. */
 class WatchersTest {
 
-    private static final String PAGE = """
+    private static final String LISTING = """
             {"revision":9,"totals":{"streams":2,"watchers":3,"unsynced":0,"victims":1,"queued_bytes":65536},\
             "streams":[{"stream":4,"client":"10.0.0.7:4711","watchers":1,"lagging":1,"queued_bytes":65536,"takes_events":false}],\
             "watchers":[{"lag":7,"state":"victim","next_revision":3,"key_base64":"/wA=","client":"10.0.0.7:4711","stream":4,\
@@ -30,10 +30,10 @@ class WatchersTest {
             """;
 
     private final CtlHarness ctl = new CtlHarness();
-    private final List<String> asked = Collections.synchronizedList(new ArrayList<>());
+    private final List<String> requests = Collections.synchronizedList(new ArrayList<>());
     private final HttpServer server;
     private int status = 200;
-    private String answer = PAGE;
+    private String response = LISTING;
 
     WatchersTest() throws IOException {
         server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
@@ -42,8 +42,8 @@ class WatchersTest {
     @BeforeEach
     void start() {
         server.createContext("/", exchange -> {
-            asked.add(exchange.getRequestURI().toString());
-            byte[] body = answer.getBytes(StandardCharsets.UTF_8);
+            requests.add(exchange.getRequestURI().toString());
+            byte[] body = response.getBytes(StandardCharsets.UTF_8);
             exchange.sendResponseHeaders(status, body.length);
             exchange.getResponseBody().write(body);
             exchange.close();
@@ -67,9 +67,9 @@ class WatchersTest {
     }
 
     @Test
-    void theListingIsATable() {
+    void default_format_is_a_table() {
         assertThat(run()).isZero();
-        assertThat(asked).containsExactly("/debug/watchers?limit=100");
+        assertThat(requests).containsExactly("/debug/watchers?limit=100");
         assertThat(ctl.out.text())
                 .startsWith(endpoint() + ": revision 9, streams 2, watchers 3, unsynced 0, victims 1, queued 66 kB\n┌")
                 .contains("│ LAG │ STATE  │ NEXT REVISION │     KEY     │ RANGE END │    CLIENT     │")
@@ -77,39 +77,39 @@ class WatchersTest {
     }
 
     @Test
-    void jsonComesAsTheServerWroteIt() {
+    void json_is_printed_unchanged() {
         assertThat(run("--limit", "5", "-w", "json")).isZero();
-        assertThat(asked).containsExactly("/debug/watchers?limit=5");
-        assertThat(ctl.out.text()).isEqualTo(PAGE);
+        assertThat(requests).containsExactly("/debug/watchers?limit=5");
+        assertThat(ctl.out.text()).isEqualTo(LISTING);
     }
 
     @Test
-    void aServerWithoutThePageIsToldHowToGetIt() {
+    void not_found_suggests_enable_pprof() {
         status = 404;
         assertThat(run()).isEqualTo(1);
         assertThat(ctl.err.text())
-                .isEqualTo("Failed to get the watchers of endpoint " + endpoint() + " (it does not list its watchers:"
-                        + " a Nightjar does when started with --enable-pprof)\n");
+                .isEqualTo("Failed to get the watchers of endpoint " + endpoint() + " (watcher listing is unavailable;"
+                        + " it requires a Nightjar server started with --enable-pprof)\n");
     }
 
     @Test
-    void whatTheServerSaysOfAWrongLimitIsPassedOn() {
+    void server_error_for_an_invalid_limit_is_printed() {
         status = 400;
-        answer = "limit must be a number from 1 to 10000\n";
+        response = "limit must be a number from 1 to 10000\n";
         assertThat(run("--limit", "0")).isEqualTo(1);
         assertThat(ctl.err.text()).contains("(limit must be a number from 1 to 10000)");
     }
 
     @Test
-    void nobodyThereIsAnError() {
+    void unreachable_server_is_an_error() {
         stop();
         assertThat(run()).isEqualTo(1);
         assertThat(ctl.err.text()).contains("is a server running there?");
     }
 
     @Test
-    void aFormatWithoutAFormIsRefusedBeforeAnythingIsAsked() {
+    void unsupported_format_is_rejected_before_any_request() {
         assertThat(run("-w", "protobuf")).isEqualTo(4);
-        assertThat(asked).isEmpty();
+        assertThat(requests).isEmpty();
     }
 }

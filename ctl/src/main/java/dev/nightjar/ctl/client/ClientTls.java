@@ -18,30 +18,29 @@ import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 
-/** Whether to use TLS, and whom to trust; stateless, any thread. */
+/** Builds client TLS contexts from the connection options. */
 final class ClientTls {
     private ClientTls() {}
 
     /**
-     * For gRPC.
+     * Returns the TLS context for gRPC, or null if the endpoints use plaintext.
      *
-     * @return null if the endpoints are to be reached without TLS
-     * @throws CtlException if the options contradict each other or a file cannot be used
+     * @throws CtlException if the options conflict or a certificate or key file is unusable
      */
-    static @Nullable SslContext forCalls(ConnectionOptions options) {
-        if (!isWanted(options)) {
+    static @Nullable SslContext forGrpc(ConnectionOptions options) {
+        if (!isTlsEnabled(options)) {
             return null;
         }
         try {
             return GrpcSslContexts.configure(builder(options.tls())).build();
         } catch (SSLException | IllegalArgumentException e) {
-            throw unusable(e);
+            throw setupFailure(e);
         }
     }
 
-    /** For pages; see {@link #forCalls}. */
-    static @Nullable SSLContext forPages(ConnectionOptions options) {
-        if (!isWanted(options)) {
+    /** Returns the equivalent of {@link #forGrpc} for the JDK HTTP client. */
+    static @Nullable SSLContext forHttp(ConnectionOptions options) {
+        if (!isTlsEnabled(options)) {
             return null;
         }
         try {
@@ -49,28 +48,27 @@ final class ClientTls {
                     builder(options.tls()).sslProvider(SslProvider.JDK).build();
             return ((JdkSslContext) context).context();
         } catch (SSLException | IllegalArgumentException e) {
-            throw unusable(e);
+            throw setupFailure(e);
         }
     }
 
-    private static CtlException unusable(Exception cause) {
+    private static CtlException setupFailure(Exception cause) {
         return new CtlException(ExitCode.BAD_CONNECTION, "cannot set up TLS: " + cause.getMessage(), cause);
     }
 
-    private static boolean isWanted(ConnectionOptions options) {
-        List<Boolean> wishes = options.endpoints().stream()
+    private static boolean isTlsEnabled(ConnectionOptions options) {
+        List<Boolean> modes = options.endpoints().stream()
                 .map(endpoint -> switch (endpoint.security()) {
                     case Security.PLAIN -> false;
                     case Security.TLS -> true;
-                    case Security.UNSAID -> options.tls().asked();
+                    case Security.UNSPECIFIED -> options.tls().isConfigured();
                 })
                 .distinct()
                 .toList();
-        if (wishes.size() > 1) {
-            throw new CtlException(
-                    ExitCode.BAD_CONNECTION, "endpoints with TLS and endpoints without cannot be used together");
+        if (modes.size() > 1) {
+            throw new CtlException(ExitCode.BAD_CONNECTION, "TLS and plaintext endpoints cannot be used together");
         }
-        return wishes.getFirst();
+        return modes.getFirst();
     }
 
     private static SslContextBuilder builder(ConnectionOptions.Tls tls) {
@@ -81,7 +79,7 @@ final class ClientTls {
             try {
                 builder.trustManager(ServerChainChecker.trustManagers(tls.trustedCertificates()));
             } catch (IOException | GeneralSecurityException e) {
-                throw unusable(e);
+                throw setupFailure(e);
             }
         }
         if (tls.certificate() != null && tls.key() != null) {

@@ -28,19 +28,22 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A channel to the cluster and the stubs on it; may be shared by threads.
+ * A gRPC channel to the cluster and a factory for its stubs. Thread-safe.
  *
- * <p>Nothing is dialled before the first call. Calls wait for a connection to any of the endpoints, up to the command
- * timeout.
+ * <p>The channel connects lazily. Unless noted otherwise, a stub waits for a connection to any endpoint, and its
+ * deadline is the command timeout counted from the stub's creation, so obtain a new stub for each call.
  */
 public final class Connection implements AutoCloseable {
 
     private static final Metadata.Key<String> CLIENT_VERSION = key("client-api-version");
     private static final Metadata.Key<String> HAS_LEADER = key("hasleader");
     private static final String API_VERSION = "3.7";
-    private static final String REASON = " desc = ";
+    private static final String DESCRIPTION_SEPARATOR = " desc = ";
 
-    /** Reads may be asked again while there is no leader; writes may not, for they might be done twice. */
+    /**
+     * Service config that retries idempotent calls on UNAVAILABLE. Writes are not retried because they could be applied
+     * twice.
+     */
     private static final Map<String, ?> RETRY_READS = Map.of(
             "methodConfig",
             List.of(Map.of(
@@ -68,73 +71,68 @@ public final class Connection implements AutoCloseable {
     private final ManagedChannel channel;
     private final Duration commandTimeout;
     private final Metadata headers = new Metadata();
-    private final @Nullable Login login;
+    private final @Nullable AuthInterceptor authInterceptor;
 
     private Connection(ManagedChannel channel, ConnectionOptions options) {
         this.channel = channel;
         this.commandTimeout = options.commandTimeout();
         headers.put(CLIENT_VERSION, API_VERSION);
         Credentials credentials = options.credentials();
-        login = credentials == null ? null : new Login(credentials, this::auth);
+        authInterceptor = credentials == null ? null : new AuthInterceptor(credentials, this::auth);
     }
 
     /**
-     * Prepares a channel and, if there are credentials, signs in.
+     * Creates a channel and authenticates if the options contain credentials.
      *
-     * @throws CtlException if the options make no sense or signing in fails
+     * @throws CtlException if the options are invalid or authentication fails
      */
     public static Connection open(ConnectionOptions options) {
         Connection connection = new Connection(channel(options), options);
-        if (connection.login != null) {
+        if (connection.authInterceptor != null) {
             try {
-                connection.login.signIn();
+                connection.authInterceptor.authenticate();
             } catch (StatusRuntimeException e) {
                 connection.close();
-                throw new CtlException(ExitCode.BAD_CONNECTION, RpcErrors.text(e.getStatus()), e);
+                throw new CtlException(ExitCode.BAD_CONNECTION, RpcErrors.format(e.getStatus()), e);
             }
         }
         return connection;
     }
 
-    /** Calls on keys, each within the command timeout from now. */
-    public KVGrpc.KVBlockingStub keys() {
-        return limited(KVGrpc.newBlockingStub(channel));
+    public KVGrpc.KVBlockingStub kv() {
+        return withDeadline(KVGrpc.newBlockingStub(channel));
     }
 
-    /** Calls on members, each within the command timeout from now. */
     public ClusterGrpc.ClusterBlockingStub cluster() {
-        return limited(ClusterGrpc.newBlockingStub(channel));
+        return withDeadline(ClusterGrpc.newBlockingStub(channel));
     }
 
-    /** Calls of operators, each within the command timeout from now. */
     public MaintenanceGrpc.MaintenanceBlockingStub maintenance() {
-        return limited(MaintenanceGrpc.newBlockingStub(channel));
+        return withDeadline(MaintenanceGrpc.newBlockingStub(channel));
     }
 
-    /** Calls of operators that take as long as they have to; without a server they fail at once. */
-    public MaintenanceGrpc.MaintenanceBlockingStub lastingMaintenance() {
-        return signed(MaintenanceGrpc.newBlockingStub(channel));
+    /** Returns a Maintenance stub without a deadline, which fails fast if no server is reachable. */
+    public MaintenanceGrpc.MaintenanceBlockingStub maintenanceWithoutDeadline() {
+        return withHeaders(MaintenanceGrpc.newBlockingStub(channel));
     }
 
-    /** Calls on leases, each within the command timeout from now. */
     public LeaseGrpc.LeaseBlockingStub leases() {
-        return limited(LeaseGrpc.newBlockingStub(channel));
+        return withDeadline(LeaseGrpc.newBlockingStub(channel));
     }
 
-    /** Calls on users and roles, each within the command timeout from now. */
     public AuthGrpc.AuthBlockingStub auth() {
-        return limited(AuthGrpc.newBlockingStub(channel));
+        return withDeadline(AuthGrpc.newBlockingStub(channel));
     }
 
-    /** Watch streams without a limit of time, which end when their member loses sight of a leader. */
+    /** Returns a Watch stub without a deadline. Its streams fail when the member loses its leader. */
     public WatchGrpc.WatchStub watch() {
-        return needingLeader(signed(WatchGrpc.newStub(channel)).withWaitForReady());
+        return requireLeader(withHeaders(WatchGrpc.newStub(channel)).withWaitForReady());
     }
 
-    /** One watcher that waits to be read. */
-    public KeyWatch watch(WatchCreateRequest.Builder watcher) throws InterruptedException {
+    /** Creates a single watcher on a dedicated stream. */
+    public BlockingWatch watch(WatchCreateRequest.Builder watcher) throws InterruptedException {
         WatchGrpc.WatchStub stub = watch();
-        return KeyWatch.open(
+        return BlockingWatch.open(
                 this,
                 ClientCalls.blockingBidiStreamingCall(
                         stub.getChannel(), WatchGrpc.getWatchMethod(), stub.getCallOptions()),
@@ -143,20 +141,21 @@ public final class Connection implements AutoCloseable {
     }
 
     /**
-     * Signs in anew if that is what a server asks for that cancelled a watcher.
+     * Reauthenticates if a watcher was canceled because of a stale or missing token.
      *
-     * @return whether it makes sense to ask for the watcher again, on another stream
+     * @return whether the watcher should be created again on a new stream
      */
-    public boolean signedInAgain(String cancelReason) {
-        int words = cancelReason.indexOf(REASON);
-        if (login == null || words < 0) {
+    public boolean tryReauthenticate(String cancelReason) {
+        int reasonIndex = cancelReason.indexOf(DESCRIPTION_SEPARATOR);
+        if (authInterceptor == null || reasonIndex < 0) {
             return false;
         }
         try {
-            return login.signInAgain(cancelReason.substring(words + REASON.length()), login.token());
+            return authInterceptor.tryReauthenticate(
+                    cancelReason.substring(reasonIndex + DESCRIPTION_SEPARATOR.length()), authInterceptor.token());
         } catch (StatusRuntimeException e) {
-            if (RpcErrors.unreached(e.getStatus())) {
-                return true; // the next call will tell that the token is still too old
+            if (RpcErrors.isUnavailable(e.getStatus())) {
+                return true; // the next call fails with the stale token and triggers another attempt
             }
             throw e;
         }
@@ -167,20 +166,20 @@ public final class Connection implements AutoCloseable {
         channel.shutdownNow();
     }
 
-    /** The same calls, which a member refuses that sees no leader. */
-    static <S extends AbstractStub<S>> S needingLeader(S stub) {
-        Metadata wish = new Metadata();
-        wish.put(HAS_LEADER, "true");
-        return stub.withInterceptors(MetadataUtils.newAttachHeadersInterceptor(wish));
+    /** Adds the {@code hasleader} header, which makes a member without a leader reject the call. */
+    static <S extends AbstractStub<S>> S requireLeader(S stub) {
+        Metadata metadata = new Metadata();
+        metadata.put(HAS_LEADER, "true");
+        return stub.withInterceptors(MetadataUtils.newAttachHeadersInterceptor(metadata));
     }
 
-    private <S extends AbstractStub<S>> S limited(S stub) {
-        return signed(stub).withWaitForReady().withDeadlineAfter(commandTimeout.toNanos(), TimeUnit.NANOSECONDS);
+    private <S extends AbstractStub<S>> S withDeadline(S stub) {
+        return withHeaders(stub).withWaitForReady().withDeadlineAfter(commandTimeout.toNanos(), TimeUnit.NANOSECONDS);
     }
 
-    private <S extends AbstractStub<S>> S signed(S stub) {
-        S known = stub.withInterceptors(MetadataUtils.newAttachHeadersInterceptor(headers));
-        return login == null ? known : known.withInterceptors(login);
+    private <S extends AbstractStub<S>> S withHeaders(S stub) {
+        S versioned = stub.withInterceptors(MetadataUtils.newAttachHeadersInterceptor(headers));
+        return authInterceptor == null ? versioned : versioned.withInterceptors(authInterceptor);
     }
 
     private static ManagedChannel channel(ConnectionOptions options) {
@@ -193,7 +192,7 @@ public final class Connection implements AutoCloseable {
                 .keepAliveTimeout(options.keepAliveTimeout().toNanos(), TimeUnit.NANOSECONDS)
                 .defaultServiceConfig(RETRY_READS)
                 .maxInboundMessageSize(Integer.MAX_VALUE);
-        SslContext tls = ClientTls.forCalls(options);
+        SslContext tls = ClientTls.forGrpc(options);
         return tls == null
                 ? builder.usePlaintext().build()
                 : builder.sslContext(tls).build();

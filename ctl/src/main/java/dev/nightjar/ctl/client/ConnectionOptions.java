@@ -10,13 +10,13 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How to reach the cluster; immutable, any thread.
+ * Settings for connecting to the cluster.
  *
- * @param dialTimeout how long one attempt to connect to one endpoint may take
- * @param commandTimeout how long one call may take, waiting for a connection included
- * @param keepAliveTime after how long without a sign of life a busy connection is tested
- * @param keepAliveTimeout how long such a test may take
- * @param credentials who calls; null for nobody in particular
+ * @param dialTimeout timeout of one connection attempt to one endpoint
+ * @param commandTimeout timeout of one call, including the wait for a connection
+ * @param keepAliveTime idle time after which a connection with active calls is pinged
+ * @param keepAliveTimeout timeout for the ping response
+ * @param credentials null for unauthenticated access
  */
 public record ConnectionOptions(
         List<Endpoint> endpoints,
@@ -28,12 +28,12 @@ public record ConnectionOptions(
         @Nullable Credentials credentials) {
 
     /**
-     * What is known for TLS; all null and false when nothing was said.
+     * TLS settings; null or false where the flag is not set.
      *
-     * @param trustedCertificates a file with the certificates to trust instead of those of the system
-     * @param certificate a file with the certificate of the client
-     * @param key a file with the private key of the client
-     * @param trustAll take any certificate of the server
+     * @param trustedCertificates CA bundle that replaces the system trust store
+     * @param certificate client certificate file
+     * @param key client private key file
+     * @param trustAll whether to skip verification of the server certificate
      */
     public record Tls(
             @Nullable Path trustedCertificates,
@@ -41,15 +41,15 @@ public record ConnectionOptions(
             @Nullable Path key,
             boolean trustAll) {
 
-        boolean asked() {
+        boolean isConfigured() {
             return trustedCertificates != null || certificate != null || key != null || trustAll;
         }
     }
 
-    /** Who calls; no text of it shows a secret. */
+    /** Client credentials. {@code toString} never reveals the secret. */
     public sealed interface Credentials {}
 
-    /** A user and the password in clear. */
+    /** A user name and plaintext password. */
     public record Password(String user, String password) implements Credentials {
 
         @Override
@@ -58,7 +58,7 @@ public record ConnectionOptions(
         }
     }
 
-    /** What a server would give for a password. */
+    /** A previously issued auth token. */
     public record Token(String token) implements Credentials {
 
         @Override
@@ -67,19 +67,17 @@ public record ConnectionOptions(
         }
     }
 
-    /** The same, but for one endpoint only. */
-    public ConnectionOptions only(Endpoint endpoint) {
+    public ConnectionOptions withEndpoint(Endpoint endpoint) {
         return withEndpoints(List.of(endpoint));
     }
 
-    /** The same, but a call may take another time. */
-    public ConnectionOptions withCommandTimeout(Duration other) {
-        return new ConnectionOptions(endpoints, dialTimeout, other, keepAliveTime, keepAliveTimeout, tls, credentials);
+    public ConnectionOptions withCommandTimeout(Duration timeout) {
+        return new ConnectionOptions(
+                endpoints, dialTimeout, timeout, keepAliveTime, keepAliveTimeout, tls, credentials);
     }
 
-    /** The same, but for other endpoints. */
-    public ConnectionOptions withEndpoints(List<Endpoint> others) {
+    public ConnectionOptions withEndpoints(List<Endpoint> newEndpoints) {
         return new ConnectionOptions(
-                others, dialTimeout, commandTimeout, keepAliveTime, keepAliveTimeout, tls, credentials);
+                newEndpoints, dialTimeout, commandTimeout, keepAliveTime, keepAliveTimeout, tls, credentials);
     }
 }

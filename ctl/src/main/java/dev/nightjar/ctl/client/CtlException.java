@@ -6,7 +6,7 @@ package dev.nightjar.ctl.client;
 
 import java.io.Serial;
 
-/** Ends the command with a message for the user and an exit code; any thread. */
+/** Terminates a command with an exit code and an error message. An empty message is not printed. */
 public final class CtlException extends RuntimeException {
 
     @Serial
@@ -21,14 +21,13 @@ public final class CtlException extends RuntimeException {
         this.code = exitCode.code();
     }
 
-    /** With the code by which a program of the user ended, to be passed on. */
+    /** Creates an exception that propagates the exit code of a subprocess. */
     public CtlException(int code, String message) {
         super(message);
         this.exitCode = ExitCode.ERROR;
         this.code = code;
     }
 
-    /** With the failure that led here. */
     public CtlException(ExitCode exitCode, String message, Throwable cause) {
         super(message, cause);
         this.exitCode = exitCode;
@@ -39,13 +38,23 @@ public final class CtlException extends RuntimeException {
         return exitCode;
     }
 
-    /** The number for the operating system. */
+    /** Returns the process exit status. */
     public int code() {
         return code;
     }
 
-    /** The message, never null. */
+    /** Returns the message, never null. */
     public String text() {
         return String.valueOf(getMessage());
+    }
+
+    public static CtlException badArguments(String message) {
+        return new CtlException(ExitCode.BAD_ARGUMENTS, message);
+    }
+
+    /** Restores the thread's interrupt status and returns the exception to throw. */
+    public static CtlException interrupted(InterruptedException cause) {
+        Thread.currentThread().interrupt();
+        return new CtlException(ExitCode.INTERRUPTED, "interrupted", cause);
     }
 }

@@ -10,10 +10,10 @@ import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** Durations in the notation of etcd's tools, such as 1.5s, 1m30s or 250ms; stateless, any thread. */
+/** Parses and formats durations in Go syntax, such as {@code 1.5s}, {@code 1m30s} or {@code 250ms}. */
 public final class Durations {
 
-    private static final Map<String, Long> NANOS = Map.of(
+    private static final Map<String, Long> NANOS_PER_UNIT = Map.of(
             "ns", 1L,
             "us", 1_000L,
             "µs", 1_000L,
@@ -21,38 +21,35 @@ public final class Durations {
             "s", 1_000_000_000L,
             "m", 60_000_000_000L,
             "h", 3_600_000_000_000L);
-    private static final Pattern PART = Pattern.compile("(\\d+(?:\\.\\d*)?|\\.\\d+)(ns|us|µs|ms|s|m|h)");
-    private static final Pattern WHOLE = Pattern.compile("(?:" + PART.pattern() + ")+");
+    private static final Pattern COMPONENT = Pattern.compile("(\\d+(?:\\.\\d*)?|\\.\\d+)(ns|us|µs|ms|s|m|h)");
+    private static final Pattern DURATION = Pattern.compile("(?:" + COMPONENT.pattern() + ")+");
 
     private Durations() {}
 
     /**
-     * Reads a duration.
+     * Parses a duration.
      *
-     * @throws IllegalArgumentException if it is not one, or is longer than a long can count in nanoseconds
+     * @throws IllegalArgumentException if the text is malformed or exceeds {@code Long.MAX_VALUE} nanoseconds
      */
     public static Duration parse(String text) {
         if (text.equals("0")) {
             return Duration.ZERO;
         }
-        if (!WHOLE.matcher(text).matches()) {
-            throw new IllegalArgumentException("not a duration such as 5s or 1m30s");
+        if (!DURATION.matcher(text).matches()) {
+            throw new IllegalArgumentException("expected a duration such as 5s or 1m30s");
         }
         BigDecimal nanos = BigDecimal.ZERO;
-        Matcher parts = PART.matcher(text);
+        Matcher parts = COMPONENT.matcher(text);
         while (parts.find()) {
             nanos = nanos.add(new BigDecimal(parts.group(1)).multiply(BigDecimal.valueOf(unit(parts.group(2)))));
         }
         if (nanos.compareTo(BigDecimal.valueOf(Long.MAX_VALUE)) > 0) {
-            throw new IllegalArgumentException("too long a duration");
+            throw new IllegalArgumentException("duration is too long");
         }
         return Duration.ofNanos(nanos.longValue());
     }
 
-    /**
-     * Writes a duration that is not negative, in the largest unit below an hour that gives a whole part, and no
-     * trailing zeros.
-     */
+    /** Formats a non-negative duration like Go's {@code Duration.String}. */
     public static String format(long nanos) {
         if (nanos == 0) {
             return "0s";
@@ -75,15 +72,15 @@ public final class Durations {
     }
 
     private static long unit(String name) {
-        Long nanos = NANOS.get(name);
+        Long nanos = NANOS_PER_UNIT.get(name);
         if (nanos == null) {
             throw new IllegalArgumentException("unknown unit " + name);
         }
         return nanos;
     }
 
-    private static String decimal(long value, int places) {
-        BigDecimal number = BigDecimal.valueOf(value, places).stripTrailingZeros();
+    private static String decimal(long value, int scale) {
+        BigDecimal number = BigDecimal.valueOf(value, scale).stripTrailingZeros();
         return number.toPlainString();
     }
 }

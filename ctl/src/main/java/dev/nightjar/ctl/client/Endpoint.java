@@ -9,53 +9,53 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Where one member listens for clients; immutable, any thread.
+ * The client address of a member.
  *
- * @param text as the user wrote it
- * @param host a name or an address, without the brackets of an IPv6 address
- * @param security what the scheme says about TLS
+ * @param text the endpoint as given by the user
+ * @param host host name or IP address, without IPv6 brackets
+ * @param security the transport security implied by the scheme
  */
 public record Endpoint(String text, String host, int port, Security security) {
 
-    /** What the scheme of an endpoint says about TLS. */
+    /** The transport security implied by an endpoint's scheme. */
     public enum Security {
-        /** {@code http://}: never. */
+        /** {@code http://}. */
         PLAIN,
-        /** {@code https://}: always. */
+        /** {@code https://}. */
         TLS,
-        /** No scheme: if there is anything else that asks for it. */
-        UNSAID
+        /** No scheme: TLS is used if any TLS flag is set. */
+        UNSPECIFIED
     }
 
-    private static final Pattern FORM =
+    private static final Pattern PATTERN =
             Pattern.compile("(?:(?<scheme>https?)://)?(?<host>\\[[^\\[\\]]+]|[^:/\\[\\]]+):(?<port>\\d{1,5})/?");
     private static final int MAX_PORT = 65_535;
 
     /**
-     * Reads one endpoint: {@code host:port}, {@code http://host:port} or {@code https://host:port}.
+     * Parses {@code host:port}, {@code http://host:port} or {@code https://host:port}.
      *
-     * @throws CtlException if it has another form
+     * @throws CtlException if the text is malformed
      */
     public static Endpoint parse(String text) {
-        Matcher form = FORM.matcher(text.strip());
-        if (!form.matches() || Integer.parseInt(form.group("port")) > MAX_PORT) {
+        Matcher matcher = PATTERN.matcher(text.strip());
+        if (!matcher.matches() || Integer.parseInt(matcher.group("port")) > MAX_PORT) {
             throw new CtlException(
                     ExitCode.BAD_ARGUMENTS,
                     "bad endpoint \"" + text + "\", expecting host:port, http://host:port or https://host:port");
         }
-        String host = form.group("host");
-        String scheme = form.group("scheme");
+        String host = matcher.group("host");
+        String scheme = matcher.group("scheme");
         return new Endpoint(
                 text.strip(),
                 host.startsWith("[") ? host.substring(1, host.length() - 1) : host,
-                Integer.parseInt(form.group("port")),
-                scheme == null ? Security.UNSAID : scheme.equals("https") ? Security.TLS : Security.PLAIN);
+                Integer.parseInt(matcher.group("port")),
+                scheme == null ? Security.UNSPECIFIED : scheme.equals("https") ? Security.TLS : Security.PLAIN);
     }
 
     /**
-     * Reads a list of endpoints, none of them empty.
+     * Parses a list of endpoints, skipping blank entries.
      *
-     * @throws CtlException if there is none, or one has another form
+     * @throws CtlException if an entry is malformed or no endpoint remains
      */
     public static List<Endpoint> parseAll(List<String> texts) {
         List<Endpoint> endpoints = texts.stream()
@@ -68,7 +68,7 @@ public record Endpoint(String text, String host, int port, Security security) {
         return endpoints;
     }
 
-    /** Host and port, with brackets around an IPv6 address. */
+    /** Returns {@code host:port}, with an IPv6 address in brackets. */
     public String authority() {
         return (host.contains(":") ? "[" + host + "]" : host) + ":" + port;
     }

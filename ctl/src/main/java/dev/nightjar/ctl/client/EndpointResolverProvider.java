@@ -4,9 +4,12 @@
  */
 package dev.nightjar.ctl.client;
 
+import io.grpc.Attributes;
+import io.grpc.EquivalentAddressGroup;
 import io.grpc.NameResolver;
 import io.grpc.NameResolverProvider;
 import io.grpc.NameResolverRegistry;
+import io.grpc.StatusOr;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
 import java.net.URI;
@@ -17,7 +20,7 @@ import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** Teaches gRPC targets of the form {@code nightjar-endpoints:///host:port,host:port}; stateless, any thread. */
+/** Resolves gRPC targets of the form {@code nightjar-endpoints:///host:port,host:port}. */
 final class EndpointResolverProvider extends NameResolverProvider {
 
     private static final String SCHEME = "nightjar-endpoints";
@@ -29,14 +32,14 @@ final class EndpointResolverProvider extends NameResolverProvider {
 
     private EndpointResolverProvider() {}
 
-    /** The target for a channel over the endpoints. */
+    /** Returns the channel target for the endpoints. */
     static String target(List<Endpoint> endpoints) {
         String path = "/"
                 + String.join(",", endpoints.stream().map(Endpoint::authority).toList());
         try {
             return new URI(SCHEME, "", path, null).toString();
         } catch (URISyntaxException e) {
-            throw new IllegalArgumentException("endpoints that make no target: " + endpoints, e);
+            throw new IllegalArgumentException("invalid endpoints: " + endpoints, e);
         }
     }
 
@@ -67,7 +70,41 @@ final class EndpointResolverProvider extends NameResolverProvider {
 
     @Override
     protected int priority() {
-        // Below that of DNS, which stays the default for targets without a scheme.
+        // Lower than DNS, which must remain the default for targets without a scheme.
         return DEFAULT_PRIORITY - 1;
+    }
+
+    /** Resolves to a fixed endpoint list, across which gRPC fails over. */
+    private static final class EndpointResolver extends NameResolver {
+
+        private final List<Endpoint> endpoints;
+
+        EndpointResolver(List<Endpoint> endpoints) {
+            this.endpoints = endpoints;
+        }
+
+        @Override
+        public String getServiceAuthority() {
+            return endpoints.getFirst().authority();
+        }
+
+        @Override
+        public void start(Listener2 listener) {
+            List<EquivalentAddressGroup> addresses = endpoints.stream()
+                    .map(endpoint -> new EquivalentAddressGroup(
+                            new InetSocketAddress(endpoint.host(), endpoint.port()),
+                            Attributes.newBuilder()
+                                    .set(EquivalentAddressGroup.ATTR_AUTHORITY_OVERRIDE, endpoint.authority())
+                                    .build()))
+                    .toList();
+            listener.onResult(ResolutionResult.newBuilder()
+                    .setAddressesOrError(StatusOr.fromValue(addresses))
+                    .build());
+        }
+
+        @Override
+        public void shutdown() {
+            // No resources to release.
+        }
     }
 }

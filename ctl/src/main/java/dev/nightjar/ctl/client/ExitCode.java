@@ -4,23 +4,22 @@
  */
 package dev.nightjar.ctl.client;
 
-/** The exit codes of the tool, the same as those of etcdctl; any thread. */
+/** Process exit codes, identical to etcdctl's. */
 public enum ExitCode {
-    /** All went well. */
     SUCCESS(0),
-    /** The server refused, or something else went wrong. */
+    /** The server rejected the request, or another error occurred. */
     ERROR(1),
-    /** There is no usable endpoint. */
+    /** No endpoint is usable, or authentication failed. */
     BAD_CONNECTION(2),
-    /** What came on standard input made no sense. */
+    /** Standard input is malformed. */
     INVALID_INPUT(3),
-    /** The wish is understood but not supported. */
+    /** An output format or option value is not supported. */
     UNSUPPORTED(4),
-    /** A watch was ended by the server. */
+    /** A watch or snapshot stream was aborted. */
     INTERRUPTED(5),
-    /** Reading or writing failed. */
+    /** Reading input or writing output failed. */
     IO(6),
-    /** The arguments made no sense. */
+    /** The command-line arguments are invalid. */
     BAD_ARGUMENTS(128);
 
     private final int code;
@@ -29,7 +28,7 @@ public enum ExitCode {
         this.code = code;
     }
 
-    /** The number for the operating system. */
+    /** Returns the process exit status. */
     public int code() {
         return code;
     }

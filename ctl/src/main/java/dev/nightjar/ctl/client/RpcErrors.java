@@ -8,28 +8,28 @@ import io.grpc.Status;
 import io.grpc.StatusException;
 import io.grpc.StatusRuntimeException;
 
-/** The words of etcdctl for failed calls; stateless, any thread. */
+/** Classifies gRPC errors and formats them like etcdctl. */
 public final class RpcErrors {
 
     private static final String SERVER_PREFIX = "etcdserver: ";
 
-    /** What the library says of a call whose time ended while it still looked for a connection. */
+    /** Text that grpc-java adds to DEADLINE_EXCEEDED if the call was still waiting for a connection. */
     private static final String STILL_WAITING = "was_still_waiting";
 
     private RpcErrors() {}
 
-    /** The failure of a call as the end of the command. */
+    /** Converts a failed call to a command failure. */
     public static CtlException failure(StatusRuntimeException e) {
-        return new CtlException(ExitCode.ERROR, text(e.getStatus()), e);
+        return new CtlException(ExitCode.ERROR, format(e.getStatus()), e);
     }
 
-    /** The failure of a call as the end of the command. */
+    /** Converts a failed call to a command failure. */
     public static CtlException failure(StatusException e) {
-        return new CtlException(ExitCode.ERROR, text(e.getStatus()), e);
+        return new CtlException(ExitCode.ERROR, format(e.getStatus()), e);
     }
 
-    /** What to tell the user: the server's own words, or the code together with those of the library. */
-    public static String text(Status status) {
+    /** Returns an etcd server error verbatim, and any other status in grpc-go's format. */
+    public static String format(Status status) {
         String description = status.getDescription();
         if (status.getCode() == Status.Code.DEADLINE_EXCEEDED) {
             return "context deadline exceeded";
@@ -40,23 +40,30 @@ public final class RpcErrors {
         return "rpc error: code = " + name(status.getCode()) + " desc = " + (description == null ? "" : description);
     }
 
-    /** Whether the time of a call ended before there was a connection to any server. */
-    public static boolean reachedNobody(Status status) {
+    /** Returns the message to print for a failed call or a {@link CtlException}. */
+    public static String message(RuntimeException e) {
+        return e instanceof StatusRuntimeException rpcError
+                ? format(rpcError.getStatus())
+                : String.valueOf(e.getMessage());
+    }
+
+    /** Returns whether the deadline expired before any connection was established. */
+    public static boolean isConnectTimeout(Status status) {
         String description = status.getDescription();
         return status.getCode() == Status.Code.DEADLINE_EXCEEDED
                 && description != null
                 && description.contains(STILL_WAITING);
     }
 
-    /** Whether a call failed because no server could do it just then. */
-    public static boolean unreached(Status status) {
+    /** Returns whether the call failed because the cluster was temporarily unavailable. */
+    public static boolean isUnavailable(Status status) {
         return status.getCode() == Status.Code.UNAVAILABLE || status.getCode() == Status.Code.DEADLINE_EXCEEDED;
     }
 
-    /** Whether a stream ended with a connection or a server, and not for what was asked. */
-    public static boolean broke(Status status) {
+    /** Returns whether a stream failed because of the connection or the server rather than the request. */
+    public static boolean isStreamFailure(Status status) {
         return switch (status.getCode()) {
-            // A server that is stopped may cancel its streams; this side never does and then waits for more.
+            // CANCELLED comes from a stopping server: ctl never reads from a stream that it has canceled itself.
             case UNAVAILABLE, INTERNAL, CANCELLED -> true;
             default -> false;
         };

@@ -36,8 +36,8 @@ import javax.net.ssl.X509TrustManager;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Adds what etcdctl checks and the JDK's PKIX validator does not: validity and constraints of the trust anchor, extended
- * key usage of issuers, and weak digests. The validator clones it for each path.
+ * Adds what etcdctl checks and the JDK's PKIX validator does not: validity and constraints of the trust anchor,
+ * extended key usage of issuers, and weak digests. The validator clones it for each path.
  */
 final class ServerChainChecker extends PKIXCertPathChecker {
     private static final String EXTENDED_KEY_USAGE = "2.5.29.37";
@@ -55,7 +55,7 @@ final class ServerChainChecker extends PKIXCertPathChecker {
 
     private final List<X509Certificate> anchors;
 
-    /** The anchors that allow the path so far. */
+    /** The anchors whose constraints permit the path checked so far. */
     private List<X509Certificate> candidates = List.of();
 
     private int depth;
@@ -64,7 +64,11 @@ final class ServerChainChecker extends PKIXCertPathChecker {
         this.anchors = anchors;
     }
 
-    /** @param file trust anchors; null for those of the Java runtime */
+    /**
+     * Returns trust managers that apply this checker.
+     *
+     * @param file PEM file of trust anchors, or null for the JDK's default trust store
+     */
     static TrustManagerFactory trustManagers(@Nullable Path file) throws IOException, GeneralSecurityException {
         List<X509Certificate> anchors = new ArrayList<>();
         for (X509Certificate certificate : file == null ? systemAnchors() : read(file)) {
@@ -210,7 +214,7 @@ final class ServerChainChecker extends PKIXCertPathChecker {
         return selector.match(anchor);
     }
 
-    /** Encodes a DNS name in DER, because the selector refuses wildcards and underscores in text form. */
+    /** Encodes a DNS name in DER, because the selector rejects wildcards and underscores in text form. */
     private static byte[] ia5String(String name) throws IOException {
         if (name.length() > 0xff) {
             throw new IOException("DNS name is too long");

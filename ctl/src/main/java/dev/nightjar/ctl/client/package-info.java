@@ -3,10 +3,8 @@
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
 /**
- * The connection to the cluster: endpoints, channel, credentials, and the words for what goes wrong.
- *
- * <p>Owned by the thread that runs the command; a {@link dev.nightjar.ctl.client.Connection} may be shared. Start
- * reading there.
+ * Client-side access to a cluster: endpoints, TLS, authentication, key ranges and error mapping. Start with
+ * {@link dev.nightjar.ctl.client.Connection}.
  */
 @org.jspecify.annotations.NullMarked
 package dev.nightjar.ctl.client;

@@ -14,14 +14,14 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * All that a command knows of the world around it; used by the thread that runs the command.
+ * The process environment of a command, replaceable in tests.
  *
- * @param environment the variables of the environment
- * @param nanoTime a clock that only ever goes forward, in nanoseconds
- * @param pause waits, so that the user can interrupt
- * @param hiddenLine reads a line from the terminal without showing it; null if there is no terminal
- * @param onInterrupt takes what to do when the user interrupts, on another thread; the process then ends only when the
- *     command does, and with its exit code
+ * @param environment environment variables
+ * @param nanoTime monotonic clock in nanoseconds
+ * @param pause sleeps for a duration
+ * @param hiddenLine reads a line from the terminal without echo; returns null if there is no terminal
+ * @param onInterrupt registers a handler that runs on another thread on SIGINT or SIGTERM; the process then waits for
+ *     the command and exits with its exit code
  */
 public record Console(
         Map<String, String> environment,

@@ -5,41 +5,36 @@
 package dev.nightjar.ctl.command;
 
 import dev.nightjar.ctl.client.CtlException;
-import dev.nightjar.ctl.client.ExitCode;
-import java.util.concurrent.Callable;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Spec;
 
-/** What all commands share: the way to the options of the tool. Owned by the thread that runs the command. */
-abstract class CtlCommand implements Callable<Integer> {
+/** Base class of all commands. A command instance is confined to the thread that runs it. */
+public abstract class CtlCommand implements Runnable {
 
     @Spec
     private @Nullable CommandSpec spec;
 
-    /** Does what the user asked for and returns the exit code. */
     @Override
-    public final Integer call() {
-        run(RootCommand.of(spec()));
-        return ExitCode.SUCCESS.code();
+    public final void run() {
+        run(context());
     }
 
     /**
-     * Does what the user asked for.
+     * Runs the command.
      *
-     * @throws CtlException if it cannot be done
-     * @throws io.grpc.StatusRuntimeException if the server refuses
+     * @throws CtlException if the command fails
+     * @throws io.grpc.StatusRuntimeException if an RPC fails
      */
-    abstract void run(RootCommand root);
+    protected abstract void run(CommandContext context);
 
-    final CommandSpec spec() {
-        if (spec == null) {
-            throw new IllegalStateException("not part of a command line");
-        }
-        return spec;
+    protected final CommandContext context() {
+        CommandSpec mixin = Objects.requireNonNull(spec().root().mixins().get(CommandContext.MIXIN_NAME));
+        return (CommandContext) mixin.userObject();
     }
 
-    static CtlException badArguments(String message) {
-        return new CtlException(ExitCode.BAD_ARGUMENTS, message);
+    protected final CommandSpec spec() {
+        return Objects.requireNonNull(spec, "not part of a command line");
     }
 }

@@ -32,15 +32,13 @@ import dev.nightjar.api.mvccpb.KeyValue;
 import java.util.List;
 import java.util.stream.Collectors;
 
-/** Every field of a response as a line {@code "Name" : value}; owned by the thread that runs the command. */
-final class FieldsPrinter
-        implements KeyPrinter, MemberPrinter, AlarmPrinter, EndpointPrinter, LeasePrinter, AuthPrinter {
+/** The {@code fields} format: one {@code "Name" : value} line per field. */
+final class FieldsPrinter extends Printer {
 
-    private final Output output;
     private final boolean hex;
 
     FieldsPrinter(Output output, boolean hex) {
-        this.output = output;
+        super(output);
         this.hex = hex;
     }
 
@@ -86,7 +84,7 @@ final class FieldsPrinter
     public void watch(WatchResponse response) {
         header(response.getHeader());
         for (Event event : response.getEventsList()) {
-            field("Type", Events.typeName(event));
+            field("Type", Formats.eventType(event));
             if (event.hasPrevKv()) {
                 keyValue("Prev", event.getPrevKv());
             }
@@ -96,7 +94,7 @@ final class FieldsPrinter
     }
 
     @Override
-    public void members(MemberListResponse response) {
+    public void memberList(MemberListResponse response) {
         header(response.getHeader());
         for (Member member : response.getMembersList()) {
             field("ID", id(member.getID()));
@@ -113,13 +111,13 @@ final class FieldsPrinter
         header(response.getHeader());
         for (AlarmMember alarm : response.getAlarmsList()) {
             field("MemberID", id(alarm.getMemberID()));
-            field("AlarmType", Alarms.type(alarm));
+            field("AlarmType", Formats.alarmType(alarm));
             output.line("");
         }
     }
 
     @Override
-    public void hashKv(List<EndpointHashKv> endpoints) {
+    public void endpointHashKv(List<EndpointHashKv> endpoints) {
         for (EndpointHashKv endpoint : endpoints) {
             header(endpoint.hash().getHeader());
             field("Endpoint", Quoted.of(endpoint.endpoint()));
@@ -130,7 +128,7 @@ final class FieldsPrinter
     }
 
     @Override
-    public void health(List<EndpointHealth> endpoints) {
+    public void endpointHealth(List<EndpointHealth> endpoints) {
         for (EndpointHealth endpoint : endpoints) {
             field("Endpoint", Quoted.of(endpoint.endpoint()));
             field("Health", Boolean.toString(endpoint.healthy()));
@@ -141,7 +139,7 @@ final class FieldsPrinter
     }
 
     @Override
-    public void status(List<EndpointStatus> endpoints) {
+    public void endpointStatus(List<EndpointStatus> endpoints) {
         for (EndpointStatus endpoint : endpoints) {
             StatusResponse status = endpoint.status();
             header(status.getHeader());
@@ -163,19 +161,19 @@ final class FieldsPrinter
     }
 
     @Override
-    public void granted(LeaseGrantResponse response) {
+    public void leaseGrant(LeaseGrantResponse response) {
         header(response.getHeader());
         field("ID", lease(response.getID()));
         field("TTL", Long.toString(response.getTTL()));
     }
 
     @Override
-    public void revoked(long lease, LeaseRevokeResponse response) {
+    public void leaseRevoke(long lease, LeaseRevokeResponse response) {
         header(response.getHeader());
     }
 
     @Override
-    public void timeToLive(LeaseTimeToLiveResponse response, boolean keys) {
+    public void leaseTimeToLive(LeaseTimeToLiveResponse response, boolean keys) {
         header(response.getHeader());
         field("ID", lease(response.getID()));
         field("TTL", Long.toString(response.getTTL()));
@@ -184,13 +182,13 @@ final class FieldsPrinter
     }
 
     @Override
-    public void leases(LeaseLeasesResponse response) {
+    public void leaseList(LeaseLeasesResponse response) {
         header(response.getHeader());
         response.getLeasesList().forEach(lease -> field("ID", lease(lease.getID())));
     }
 
     @Override
-    public void renewed(LeaseKeepAliveResponse response) {
+    public void leaseKeepAlive(LeaseKeepAliveResponse response) {
         header(response.getHeader());
         field("ID", lease(response.getID()));
         field("TTL", Long.toString(response.getTTL()));
@@ -198,23 +196,23 @@ final class FieldsPrinter
     }
 
     @Override
-    public void changed(ByteString sentence, Message response) {
+    public void authChange(ByteString confirmation, Message response) {
         FieldDescriptor header = response.getDescriptorForType().findFieldByName("header");
         header((ResponseHeader) response.getField(header));
     }
 
     @Override
-    public void role(String name, AuthRoleGetResponse response) {
+    public void roleGet(String name, AuthRoleGetResponse response) {
         header(response.getHeader());
         for (Permission permission : response.getPermList()) {
-            field("PermType", " " + permission.getPermType().name()); // etcdctl has two blanks here
+            field("PermType", " " + permission.getPermType().name()); // etcdctl prints two spaces here
             field("Key", Quoted.of(permission.getKey()));
             field("RangeEnd", Quoted.of(permission.getRangeEnd()));
         }
     }
 
     @Override
-    public void roles(AuthRoleListResponse response) {
+    public void roleList(AuthRoleListResponse response) {
         header(response.getHeader());
         output.line("\"Roles\" :"
                 + response.getRolesList().stream()
@@ -241,11 +239,11 @@ final class FieldsPrinter
     }
 
     private String lease(long id) {
-        return hex ? Hex.lease(id) : Long.toString(id);
+        return hex ? Formats.leaseId(id) : Long.toString(id);
     }
 
     private String id(long id) {
-        return hex ? Hex.id(id) : Long.toUnsignedString(id);
+        return hex ? Formats.hexId(id) : Long.toUnsignedString(id);
     }
 
     private void field(String name, String value) {

@@ -23,16 +23,15 @@ import java.io.UncheckedIOException;
 import java.util.List;
 import java.util.Set;
 
-/** One JSON value a response; owned by the thread that runs the command. */
-final class JsonPrinter extends MessagePrinter implements EndpointPrinter, WatcherPrinter {
+/** The {@code json} format: one JSON value per line. */
+final class JsonPrinter extends Printer {
 
     private static final Set<String> ID_FIELDS = Set.of("cluster_id", "member_id", "ID");
 
-    private final Output output;
     private final boolean hex;
 
     JsonPrinter(Output output, boolean hex) {
-        this.output = output;
+        super(output);
         this.hex = hex;
     }
 
@@ -67,17 +66,17 @@ final class JsonPrinter extends MessagePrinter implements EndpointPrinter, Watch
     }
 
     @Override
-    public void members(MemberListResponse response) {
+    public void memberList(MemberListResponse response) {
         withIds(response);
     }
 
     @Override
-    public void added(String name, String peerUrls, MemberAddResponse response) {
+    public void memberAdd(String name, String peerUrls, MemberAddResponse response) {
         withIds(response);
     }
 
     @Override
-    public void membersChanged(String sentence, Message response) {
+    public void memberChange(String confirmation, Message response) {
         withIds(response);
     }
 
@@ -87,7 +86,7 @@ final class JsonPrinter extends MessagePrinter implements EndpointPrinter, Watch
     }
 
     @Override
-    public void health(List<EndpointHealth> endpoints) {
+    public void endpointHealth(List<EndpointHealth> endpoints) {
         print(json -> {
             json.writer().beginArray();
             for (EndpointHealth endpoint : endpoints) {
@@ -107,7 +106,7 @@ final class JsonPrinter extends MessagePrinter implements EndpointPrinter, Watch
     }
 
     @Override
-    public void hashKv(List<EndpointHashKv> endpoints) {
+    public void endpointHashKv(List<EndpointHashKv> endpoints) {
         print(json -> {
             if (endpoints.isEmpty()) {
                 json.writer().nullValue();
@@ -127,7 +126,7 @@ final class JsonPrinter extends MessagePrinter implements EndpointPrinter, Watch
     }
 
     @Override
-    public void status(List<EndpointStatus> endpoints) {
+    public void endpointStatus(List<EndpointStatus> endpoints) {
         print(json -> {
             json.writer().beginArray();
             for (EndpointStatus endpoint : endpoints) {
@@ -143,7 +142,7 @@ final class JsonPrinter extends MessagePrinter implements EndpointPrinter, Watch
     }
 
     @Override
-    public void granted(LeaseGrantResponse response) {
+    public void leaseGrant(LeaseGrantResponse response) {
         lease(response.getHeader(), json -> {
             json.writer().name("ID").value(response.getID());
             json.writer().name("TTL").value(response.getTTL());
@@ -153,7 +152,7 @@ final class JsonPrinter extends MessagePrinter implements EndpointPrinter, Watch
     }
 
     @Override
-    public void renewed(LeaseKeepAliveResponse response) {
+    public void leaseKeepAlive(LeaseKeepAliveResponse response) {
         lease(response.getHeader(), json -> {
             json.writer().name("ID").value(response.getID());
             json.writer().name("TTL").value(response.getTTL());
@@ -161,7 +160,7 @@ final class JsonPrinter extends MessagePrinter implements EndpointPrinter, Watch
     }
 
     @Override
-    public void timeToLive(LeaseTimeToLiveResponse response, boolean keys) {
+    public void leaseTimeToLive(LeaseTimeToLiveResponse response, boolean keys) {
         lease(response.getHeader(), json -> {
             json.writer().name("id").value(response.getID());
             json.writer().name("ttl").value(response.getTTL());
@@ -180,7 +179,7 @@ final class JsonPrinter extends MessagePrinter implements EndpointPrinter, Watch
     }
 
     @Override
-    public void leases(LeaseLeasesResponse response) {
+    public void leaseList(LeaseLeasesResponse response) {
         lease(response.getHeader(), json -> {
             json.writer().name("leases").beginArray();
             for (LeaseStatus lease : response.getLeasesList()) {
@@ -190,7 +189,7 @@ final class JsonPrinter extends MessagePrinter implements EndpointPrinter, Watch
         });
     }
 
-    /** An answer about leases: the fields of the header lie beside the others. */
+    /** Prints a lease response. etcd's client embeds the header, so its fields appear at the top level. */
     private void lease(ResponseHeader header, Body fields) {
         print(json -> {
             json.writer().beginObject();
@@ -200,15 +199,15 @@ final class JsonPrinter extends MessagePrinter implements EndpointPrinter, Watch
         });
     }
 
-    /** As the server wrote it. */
+    /** Prints the server's JSON unchanged. */
     @Override
-    public void watchers(String endpoint, String page) {
-        output.line(page);
+    public void watchers(String endpoint, String json) {
+        output.line(json);
         output.flush();
     }
 
     private interface Body {
-        void write(JsonMessages json) throws IOException;
+        void write(JsonEncoder json) throws IOException;
     }
 
     private void print(Body body) {
@@ -218,7 +217,7 @@ final class JsonPrinter extends MessagePrinter implements EndpointPrinter, Watch
     private void print(Set<String> hexFields, Body body) {
         StringWriter text = new StringWriter();
         try (JsonWriter writer = new JsonWriter(text)) {
-            body.write(new JsonMessages(writer, hexFields));
+            body.write(new JsonEncoder(writer, hexFields));
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

@@ -12,9 +12,7 @@ import java.io.PrintStream;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 
-/**
- * Standard output as UTF-8 text and raw bytes, and standard error beside it; owned by the thread that runs the command.
- */
+/** Writes UTF-8 text and raw bytes to standard output and standard error. */
 public final class Output {
 
     private final PrintStream out;
@@ -25,19 +23,17 @@ public final class Output {
         this.err = err;
     }
 
-    /** Writes text and a line end. */
     void line(String text) {
         bytes(text.getBytes(StandardCharsets.UTF_8));
         out.write('\n');
     }
 
-    /** Writes bytes as they are and a line end. */
     void line(ByteString bytes) {
         raw(bytes);
         out.write('\n');
     }
 
-    /** Writes bytes as they are. */
+    /** Writes bytes without a trailing newline. */
     void raw(ByteString bytes) {
         try {
             bytes.writeTo(out);
@@ -46,16 +42,15 @@ public final class Output {
         }
     }
 
-    /** Writes text and a line end to standard error. */
     void errorLine(String text) {
         byte[] utf8 = (text + "\n").getBytes(StandardCharsets.UTF_8);
         err.write(utf8, 0, utf8.length);
     }
 
     /**
-     * Hands everything to the reader of standard output.
+     * Flushes standard output.
      *
-     * @throws CtlException if there is no reader any more
+     * @throws CtlException if a write has failed, for example on a closed pipe
      */
     void flush() {
         if (out.checkError()) {

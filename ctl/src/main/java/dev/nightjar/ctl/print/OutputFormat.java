@@ -8,42 +8,18 @@ import dev.nightjar.ctl.client.CtlException;
 import dev.nightjar.ctl.client.ExitCode;
 import java.util.Locale;
 
-/** The formats to choose from; any thread. */
+/** The values of {@code --write-out} and the kinds of response that each supports. */
 public enum OutputFormat {
-    /** Lines for people and for simple scripts. */
     SIMPLE,
-    /** A name and a value a line; not for changes of the cluster. */
     FIELDS,
-    /** One JSON value, bytes in base64. */
     JSON,
-    /** The message of the server as it is; not for endpoints. */
     PROTOBUF,
-    /** A table with a frame; only for members, endpoints and watchers. */
     TABLE;
 
     /**
-     * A printer for one subject, such as members.
+     * Returns the format with the given name.
      *
-     * @throws CtlException if the format has no form for it
-     */
-    public <P> P printer(Class<P> subject, Output output, boolean hex) {
-        Object printer = switch (this) {
-            case SIMPLE -> subject == WatcherPrinter.class ? new TablePrinter(output) : new SimplePrinter(output, hex);
-            case FIELDS -> new FieldsPrinter(output, hex);
-            case JSON -> new JsonPrinter(output, hex);
-            case PROTOBUF -> new ProtobufPrinter(output);
-            case TABLE -> new TablePrinter(output);
-        };
-        if (!subject.isInstance(printer)) {
-            throw new CtlException(ExitCode.UNSUPPORTED, label() + " not supported as output format");
-        }
-        return subject.cast(printer);
-    }
-
-    /**
-     * The format of a name.
-     *
-     * @throws CtlException if there is none
+     * @throws CtlException if the name is unknown
      */
     public static OutputFormat of(String name) {
         for (OutputFormat format : values()) {
@@ -52,6 +28,36 @@ public enum OutputFormat {
             }
         }
         throw new CtlException(ExitCode.UNSUPPORTED, "unsupported output format");
+    }
+
+    /**
+     * Returns a printer for one kind of response.
+     *
+     * @param hex whether to print keys, values and IDs in hexadecimal, where the format allows it
+     * @throws CtlException if this format does not support the kind
+     */
+    public Printer printer(Printer.Kind kind, Output output, boolean hex) {
+        if (!supports(kind)) {
+            throw new CtlException(ExitCode.UNSUPPORTED, label() + " not supported as output format");
+        }
+        return switch (this) {
+            case SIMPLE ->
+                kind == Printer.Kind.WATCHERS ? new TablePrinter(output) : new SimplePrinter(output, hex, false);
+            case FIELDS -> new FieldsPrinter(output, hex);
+            case JSON -> new JsonPrinter(output, hex);
+            case PROTOBUF -> new ProtobufPrinter(output);
+            case TABLE -> new TablePrinter(output);
+        };
+    }
+
+    private boolean supports(Printer.Kind kind) {
+        return switch (kind) {
+            case KV, LEASE, ALARM, ROLE -> this != TABLE;
+            case USER, CLUSTER_CHANGE -> this != TABLE && this != FIELDS;
+            case MEMBER_LIST -> true;
+            case ENDPOINT -> this != PROTOBUF;
+            case WATCHERS -> this != PROTOBUF && this != FIELDS;
+        };
     }
 
     private String label() {

@@ -6,13 +6,11 @@ package dev.nightjar.ctl.print;
 
 import com.google.protobuf.Message;
 
-/** The message of the server as it is, with nothing before or after it; owned by the thread that runs the command. */
-final class ProtobufPrinter extends MessagePrinter {
-
-    private final Output output;
+/** The {@code protobuf} format: the serialized response without framing. */
+final class ProtobufPrinter extends Printer {
 
     ProtobufPrinter(Output output) {
-        this.output = output;
+        super(output);
     }
 
     @Override

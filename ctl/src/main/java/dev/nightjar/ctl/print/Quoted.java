@@ -5,12 +5,10 @@
 package dev.nightjar.ctl.print;
 
 import com.google.protobuf.ByteString;
+import dev.nightjar.ctl.client.RawText;
 import java.nio.charset.StandardCharsets;
 
-/**
- * Bytes as a quoted text of one line, in the notation of Go: printable characters stay, others are escaped, and bytes
- * that are no UTF-8 become {@code \xff}. Stateless, any thread.
- */
+/** Quotes strings and bytes like Go's {@code strconv.Quote}. Unprintable characters and invalid UTF-8 are escaped. */
 public final class Quoted {
 
     private static final int MAX_ASCII = 0x7f;
@@ -18,23 +16,21 @@ public final class Quoted {
 
     private Quoted() {}
 
-    /** Quotes text. */
     public static String of(String text) {
         return of(ByteString.copyFromUtf8(text));
     }
 
-    /** Quotes bytes. */
     public static String of(ByteString bytes) {
         StringBuilder quoted = new StringBuilder(bytes.size() + 2).append('"');
-        for (int at = 0; at < bytes.size(); ) {
-            int length = Utf8.characterLength(bytes, at);
+        for (int index = 0; index < bytes.size(); ) {
+            int length = RawText.characterLength(bytes, index);
             if (length == 0) {
-                quoted.append("\\x%02x".formatted(bytes.byteAt(at) & 0xff));
-                at++;
+                quoted.append("\\x%02x".formatted(bytes.byteAt(index) & 0xff));
+                index++;
             } else {
-                String character = bytes.substring(at, at + length).toString(StandardCharsets.UTF_8);
+                String character = bytes.substring(index, index + length).toString(StandardCharsets.UTF_8);
                 append(quoted, character.codePointAt(0));
-                at += length;
+                index += length;
             }
         }
         return quoted.append('"').toString();
@@ -64,7 +60,9 @@ public final class Quoted {
         }
     }
 
-    /** Letters, marks, numbers, punctuation and symbols of any script, and the plain space. */
+    /**
+     * Equivalent of Go's {@code unicode.IsPrint}: letters, marks, numbers, punctuation, symbols and the ASCII space.
+     */
     private static boolean isPrintable(int character) {
         return switch (Character.getType(character)) {
             case Character.SPACE_SEPARATOR -> character == ' ';

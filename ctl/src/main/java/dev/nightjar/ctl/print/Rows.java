@@ -7,9 +7,12 @@ package dev.nightjar.ctl.print;
 import dev.nightjar.api.etcdserverpb.MemberListResponse;
 import dev.nightjar.api.etcdserverpb.StatusResponse;
 import dev.nightjar.ctl.client.Durations;
+import dev.nightjar.ctl.print.Printer.EndpointHashKv;
+import dev.nightjar.ctl.print.Printer.EndpointHealth;
+import dev.nightjar.ctl.print.Printer.EndpointStatus;
 import java.util.List;
 
-/** Members and endpoints as rows of cells, for the formats that show rows; stateless, any thread. */
+/** Converts members and endpoint results to the rows shared by the {@code simple} and {@code table} formats. */
 final class Rows {
 
     static final List<String> MEMBER_COLUMNS =
@@ -39,7 +42,7 @@ final class Rows {
     static List<List<String>> members(MemberListResponse response) {
         return response.getMembersList().stream()
                 .map(member -> List.of(
-                        Hex.id(member.getID()),
+                        Formats.hexId(member.getID()),
                         member.getName().isEmpty() ? "unstarted" : "started",
                         member.getName(),
                         String.join(",", member.getPeerURLsList()),
@@ -63,13 +66,13 @@ final class Rows {
         StatusResponse status = endpoint.status();
         return List.of(
                 endpoint.endpoint(),
-                Hex.id(status.getHeader().getMemberId()),
+                Formats.hexId(status.getHeader().getMemberId()),
                 status.getVersion(),
                 status.getStorageVersion(),
-                Sizes.format(status.getDbSize()),
-                Sizes.format(status.getDbSizeInUse()),
+                Formats.size(status.getDbSize()),
+                Formats.size(status.getDbSizeInUse()),
                 notInUse(status),
-                Sizes.format(status.getDbSizeQuota()),
+                Formats.size(status.getDbSizeQuota()),
                 Boolean.toString(status.getHeader().getMemberId() == status.getLeader()),
                 Boolean.toString(status.getIsLearner()),
                 Long.toUnsignedString(status.getRaftTerm()),

@@ -6,6 +6,7 @@ package dev.nightjar.ctl.print;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.Message;
+import dev.nightjar.api.authpb.Permission;
 import dev.nightjar.api.etcdserverpb.AlarmResponse;
 import dev.nightjar.api.etcdserverpb.AuthRoleGetResponse;
 import dev.nightjar.api.etcdserverpb.AuthRoleListResponse;
@@ -28,33 +29,25 @@ import dev.nightjar.api.etcdserverpb.TxnResponse;
 import dev.nightjar.api.etcdserverpb.WatchResponse;
 import dev.nightjar.api.mvccpb.Event;
 import dev.nightjar.api.mvccpb.KeyValue;
+import dev.nightjar.ctl.client.KeyRange;
 import java.util.List;
 import java.util.stream.Collectors;
 
-/** Lines for people and for simple scripts: a key, then its value; owned by the thread that runs the command. */
-public final class SimplePrinter
-        implements KeyPrinter,
-                MemberPrinter,
-                ClusterPrinter,
-                AlarmPrinter,
-                EndpointPrinter,
-                LeasePrinter,
-                AuthPrinter,
-                UserPrinter {
+/** The {@code simple} format, which is the default. */
+public final class SimplePrinter extends Printer {
 
-    private static final ByteString BLANK = ByteString.copyFromUtf8(" ");
+    private static final ByteString SPACE = ByteString.copyFromUtf8(" ");
 
-    private final Output output;
     private final boolean hex;
     private final boolean valuesOnly;
 
-    SimplePrinter(Output output, boolean hex) {
-        this(output, hex, false);
-    }
-
-    /** With the choice to leave the keys out. */
+    /**
+     * Creates a printer.
+     *
+     * @param valuesOnly whether to omit the keys of range responses
+     */
     public SimplePrinter(Output output, boolean hex, boolean valuesOnly) {
-        this.output = output;
+        super(output);
         this.hex = hex;
         this.valuesOnly = valuesOnly;
     }
@@ -96,7 +89,7 @@ public final class SimplePrinter
     @Override
     public void watch(WatchResponse response) {
         for (Event event : response.getEventsList()) {
-            output.line(Events.typeName(event));
+            output.line(Formats.eventType(event));
             if (event.hasPrevKv()) {
                 keyValue(event.getPrevKv(), false);
             }
@@ -106,13 +99,13 @@ public final class SimplePrinter
     }
 
     @Override
-    public void members(MemberListResponse response) {
+    public void memberList(MemberListResponse response) {
         Rows.members(response).forEach(row -> output.line(String.join(", ", row)));
     }
 
-    /** The settings are for the environment of the new member, or for a file that a shell reads. */
+    /** Prints the new member's startup settings as shell variable assignments. */
     @Override
-    public void added(String name, String peerUrls, MemberAddResponse response) {
+    public void memberAdd(String name, String peerUrls, MemberAddResponse response) {
         Member added = response.getMember();
         output.line("Member %16x added%sto cluster %16x"
                 .formatted(
@@ -131,27 +124,27 @@ public final class SimplePrinter
     }
 
     @Override
-    public void membersChanged(String sentence, Message response) {
-        output.line(sentence);
+    public void memberChange(String confirmation, Message response) {
+        output.line(confirmation);
     }
 
     @Override
-    public void done(String sentence, Message response) {
-        output.line(sentence);
+    public void clusterChange(String confirmation, Message response) {
+        output.line(confirmation);
     }
 
     @Override
     public void alarms(AlarmResponse response) {
-        response.getAlarmsList().forEach(alarm -> output.line(Alarms.text(alarm)));
+        response.getAlarmsList().forEach(alarm -> output.line(Formats.alarm(alarm)));
     }
 
     @Override
-    public void hashKv(List<EndpointHashKv> endpoints) {
+    public void endpointHashKv(List<EndpointHashKv> endpoints) {
         endpoints.forEach(endpoint -> output.line(String.join(", ", Rows.hashKv(endpoint))));
     }
 
     @Override
-    public void health(List<EndpointHealth> endpoints) {
+    public void endpointHealth(List<EndpointHealth> endpoints) {
         for (EndpointHealth endpoint : endpoints) {
             if (endpoint.healthy()) {
                 output.line(endpoint.endpoint() + " is healthy: successfully committed proposal: took = "
@@ -163,23 +156,23 @@ public final class SimplePrinter
     }
 
     @Override
-    public void status(List<EndpointStatus> endpoints) {
+    public void endpointStatus(List<EndpointStatus> endpoints) {
         endpoints.forEach(endpoint -> output.line(String.join(", ", Rows.status(endpoint))));
     }
 
     @Override
-    public void granted(LeaseGrantResponse response) {
-        output.line("lease " + Hex.lease(response.getID()) + " granted with TTL(" + response.getTTL() + "s)");
+    public void leaseGrant(LeaseGrantResponse response) {
+        output.line("lease " + Formats.leaseId(response.getID()) + " granted with TTL(" + response.getTTL() + "s)");
     }
 
     @Override
-    public void revoked(long lease, LeaseRevokeResponse response) {
-        output.line("lease " + Hex.lease(lease) + " revoked");
+    public void leaseRevoke(long lease, LeaseRevokeResponse response) {
+        output.line("lease " + Formats.leaseId(lease) + " revoked");
     }
 
     @Override
-    public void timeToLive(LeaseTimeToLiveResponse response, boolean keys) {
-        String lease = "lease " + Hex.lease(response.getID());
+    public void leaseTimeToLive(LeaseTimeToLiveResponse response, boolean keys) {
+        String lease = "lease " + Formats.leaseId(response.getID());
         if (response.getTTL() == -1 && response.getGrantedTTL() == 0) {
             output.line(lease + " already expired");
             return;
@@ -192,58 +185,78 @@ public final class SimplePrinter
     private static ByteString attached(List<ByteString> keys) {
         ByteString text = ByteString.copyFromUtf8(", attached keys([");
         for (int i = 0; i < keys.size(); i++) {
-            text = text.concat(i == 0 ? ByteString.EMPTY : BLANK).concat(keys.get(i));
+            text = text.concat(i == 0 ? ByteString.EMPTY : SPACE).concat(keys.get(i));
         }
         return text.concat(ByteString.copyFromUtf8("])"));
     }
 
     @Override
-    public void leases(LeaseLeasesResponse response) {
+    public void leaseList(LeaseLeasesResponse response) {
         output.line("found " + response.getLeasesCount() + " leases");
-        response.getLeasesList().forEach(lease -> output.line(Hex.lease(lease.getID())));
+        response.getLeasesList().forEach(lease -> output.line(Formats.leaseId(lease.getID())));
     }
 
     @Override
-    public void renewed(LeaseKeepAliveResponse response) {
-        output.line("lease " + Hex.lease(response.getID()) + " keepalived with TTL(" + response.getTTL() + ")");
+    public void leaseKeepAlive(LeaseKeepAliveResponse response) {
+        output.line("lease " + Formats.leaseId(response.getID()) + " keepalived with TTL(" + response.getTTL() + ")");
         output.flush();
     }
 
     @Override
-    public void gone(long lease) {
-        output.line("lease " + Hex.lease(lease) + " expired or revoked.");
+    public void leaseExpired(long lease) {
+        output.line("lease " + Formats.leaseId(lease) + " expired or revoked.");
     }
 
     @Override
-    public void changed(ByteString sentence, Message response) {
-        output.line(sentence);
+    public void authChange(ByteString confirmation, Message response) {
+        output.line(confirmation);
     }
 
     @Override
-    public void role(String name, AuthRoleGetResponse response) {
+    public void roleGet(String name, AuthRoleGetResponse response) {
         output.line("Role " + name);
-        Permissions.print(response.getPermList(), output);
+        output.line("KV Read:");
+        printPermissions(response.getPermList(), Permission.Type.WRITE);
+        output.line("KV Write:");
+        printPermissions(response.getPermList(), Permission.Type.READ);
+    }
+
+    private void printPermissions(List<Permission> permissions, Permission.Type excluded) {
+        for (Permission permission : permissions) {
+            if (permission.getPermType() != excluded) {
+                output.line(Formats.utf8("\t").concat(permissionKeys(permission.getKey(), permission.getRangeEnd())));
+            }
+        }
+    }
+
+    private static ByteString permissionKeys(ByteString key, ByteString end) {
+        if (end.isEmpty()) {
+            return key;
+        }
+        ByteString range = Formats.keyRange(key, end);
+        boolean prefix = !key.isEmpty() && KeyRange.prefixEnd(key).equals(end);
+        return prefix ? range.concat(Formats.utf8(" (prefix ")).concat(key).concat(Formats.utf8(")")) : range;
     }
 
     @Override
-    public void roles(AuthRoleListResponse response) {
+    public void roleList(AuthRoleListResponse response) {
         response.getRolesList().forEach(output::line);
     }
 
     @Override
-    public void status(AuthStatusResponse response) {
+    public void authStatus(AuthStatusResponse response) {
         output.line("Authentication Status: " + response.getEnabled());
         output.line("AuthRevision: " + Long.toUnsignedString(response.getAuthRevision()));
     }
 
     @Override
-    public void user(String name, AuthUserGetResponse response) {
+    public void userGet(String name, AuthUserGetResponse response) {
         output.line("User: " + name);
         output.line("Roles:" + response.getRolesList().stream().map(" "::concat).collect(Collectors.joining()));
     }
 
     @Override
-    public void users(AuthUserListResponse response) {
+    public void userList(AuthUserListResponse response) {
         response.getUsersList().forEach(output::line);
     }
 
@@ -255,6 +268,6 @@ public final class SimplePrinter
     }
 
     private ByteString bytes(ByteString bytes) {
-        return hex ? Hex.escaped(bytes) : bytes;
+        return hex ? Formats.hexEscape(bytes) : bytes;
     }
 }

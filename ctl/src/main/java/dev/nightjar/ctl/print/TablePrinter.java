@@ -4,74 +4,128 @@
  */
 package dev.nightjar.ctl.print;
 
+import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
+import com.google.gson.JsonParser;
 import dev.nightjar.api.etcdserverpb.MemberListResponse;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import java.util.stream.StreamSupport;
 
-/**
- * Tables in a frame, heads in the middle of their columns and cells at the right; owned by the thread that runs the
- * command.
- */
-final class TablePrinter implements MemberPrinter, EndpointPrinter, WatcherPrinter {
+/** The {@code printTable} format, with centered headers and right-aligned cells. */
+final class TablePrinter extends Printer {
 
-    private final Output output;
+    static final List<String> WATCHER_COLUMNS = List.of(
+            "LAG", "STATE", "NEXT REVISION", "KEY", "RANGE END", "CLIENT", "STREAM", "WATCH ID", "QUEUED", "READS");
 
     TablePrinter(Output output) {
-        this.output = output;
+        super(output);
     }
 
     @Override
-    public void members(MemberListResponse response) {
-        table(Rows.MEMBER_COLUMNS, Rows.members(response));
+    public void memberList(MemberListResponse response) {
+        printTable(Rows.MEMBER_COLUMNS, Rows.members(response));
     }
 
     @Override
-    public void health(List<EndpointHealth> endpoints) {
-        table(Rows.HEALTH_COLUMNS, endpoints.stream().map(Rows::health).toList());
+    public void endpointHealth(List<EndpointHealth> endpoints) {
+        printTable(Rows.HEALTH_COLUMNS, endpoints.stream().map(Rows::health).toList());
     }
 
     @Override
-    public void hashKv(List<EndpointHashKv> endpoints) {
-        table(Rows.HASH_COLUMNS, endpoints.stream().map(Rows::hashKv).toList());
+    public void endpointHashKv(List<EndpointHashKv> endpoints) {
+        printTable(Rows.HASH_COLUMNS, endpoints.stream().map(Rows::hashKv).toList());
     }
 
     @Override
-    public void status(List<EndpointStatus> endpoints) {
-        table(Rows.STATUS_COLUMNS, endpoints.stream().map(Rows::status).toList());
+    public void endpointStatus(List<EndpointStatus> endpoints) {
+        printTable(Rows.STATUS_COLUMNS, endpoints.stream().map(Rows::status).toList());
     }
 
     @Override
-    public void watchers(String endpoint, String page) {
-        JsonObject parsed = WatcherRows.parse(page);
-        output.line(WatcherRows.sums(endpoint, parsed));
-        table(WatcherRows.COLUMNS, WatcherRows.of(parsed));
+    public void watchers(String endpoint, String json) {
+        JsonObject parsed = JsonParser.parseString(json).getAsJsonObject();
+        output.line(watcherSummary(endpoint, parsed));
+        printTable(WATCHER_COLUMNS, watcherRows(parsed));
     }
 
-    private void table(List<String> heads, List<List<String>> cells) {
+    /** Returns the line that summarizes all watchers of the server. */
+    static String watcherSummary(String endpoint, JsonObject json) {
+        JsonObject totals = json.getAsJsonObject("totals");
+        return endpoint + ": revision " + stringField(json, "revision") + ", streams " + stringField(totals, "streams")
+                + ", watchers " + stringField(totals, "watchers") + ", unsynced " + stringField(totals, "unsynced")
+                + ", victims "
+                + stringField(totals, "victims") + ", queued "
+                + Formats.size(totals.get("queued_bytes").getAsLong());
+    }
+
+    static List<List<String>> watcherRows(JsonObject json) {
+        Map<String, JsonObject> streams = new HashMap<>();
+        json.getAsJsonArray("streams")
+                .forEach(stream ->
+                        streams.put(stringField(stream.getAsJsonObject(), "stream"), stream.getAsJsonObject()));
+        return StreamSupport.stream(json.getAsJsonArray("watchers").spliterator(), false)
+                .map(JsonElement::getAsJsonObject)
+                .map(watcher ->
+                        watcherRow(watcher, streams.getOrDefault(stringField(watcher, "stream"), new JsonObject())))
+                .toList();
+    }
+
+    private static List<String> watcherRow(JsonObject watcher, JsonObject stream) {
+        List<String> cells = new ArrayList<>();
+        cells.add(stringField(watcher, "lag"));
+        cells.add(stringField(watcher, "state"));
+        cells.add(stringField(watcher, "next_revision"));
+        cells.add(keyField(watcher, "key"));
+        cells.add(keyField(watcher, "range_end"));
+        cells.add(stringField(watcher, "client"));
+        cells.add(stringField(watcher, "stream"));
+        cells.add(stringField(watcher, "watch_id"));
+        cells.add(
+                stream.has("queued_bytes")
+                        ? Formats.size(stream.get("queued_bytes").getAsLong())
+                        : "");
+        cells.add(stringField(stream, "takes_events"));
+        return cells;
+    }
+
+    /** Returns a key field as text, or with a {@code base64:} prefix if it is binary. */
+    private static String keyField(JsonObject object, String name) {
+        return object.has(name + "_base64")
+                ? "base64:" + stringField(object, name + "_base64")
+                : stringField(object, name);
+    }
+
+    private static String stringField(JsonObject object, String name) {
+        return object.has(name) ? object.get(name).getAsString() : "";
+    }
+
+    private void printTable(List<String> headers, List<List<String>> cells) {
         List<List<String>> rows = cells.stream()
                 .map(row -> row.stream().map(String::strip).toList())
                 .toList();
         List<Integer> widths = new ArrayList<>();
-        for (int column = 0; column < heads.size(); column++) {
-            int place = column;
-            widths.add(Stream.concat(Stream.of(heads), rows.stream())
-                    .mapToInt(row -> width(row.get(place)))
+        for (int column = 0; column < headers.size(); column++) {
+            int index = column;
+            widths.add(Stream.concat(Stream.of(headers), rows.stream())
+                    .mapToInt(row -> width(row.get(index)))
                     .max()
                     .orElse(0));
         }
-        rule(widths, "┌", "┬", "┐");
-        row(widths, heads, TablePrinter::centred);
+        printBorder(widths, "┌", "┬", "┐");
+        row(widths, headers, TablePrinter::center);
         if (!rows.isEmpty()) {
-            rule(widths, "├", "┼", "┤");
+            printBorder(widths, "├", "┼", "┤");
         }
-        rows.forEach(row -> row(widths, row, TablePrinter::right));
-        rule(widths, "└", "┴", "┘");
+        rows.forEach(row -> row(widths, row, TablePrinter::alignRight));
+        printBorder(widths, "└", "┴", "┘");
     }
 
-    private void rule(List<Integer> widths, String left, String middle, String end) {
+    private void printBorder(List<Integer> widths, String left, String middle, String end) {
         output.line(widths.stream().map(width -> "─".repeat(width + 2)).collect(Collectors.joining(middle, left, end)));
     }
 
@@ -89,11 +143,11 @@ final class TablePrinter implements MemberPrinter, EndpointPrinter, WatcherPrint
         String pad(String cell, int width);
     }
 
-    private static String right(String cell, int width) {
+    private static String alignRight(String cell, int width) {
         return " ".repeat(width - width(cell)) + cell;
     }
 
-    private static String centred(String cell, int width) {
+    private static String center(String cell, int width) {
         int left = (width - width(cell)) / 2;
         return " ".repeat(left) + cell + " ".repeat(width - width(cell) - left);
     }

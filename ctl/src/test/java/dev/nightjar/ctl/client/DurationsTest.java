@@ -27,13 +27,13 @@ class DurationsTest {
         "7µs, PT0.000007S",
         "9ns, PT0.000000009S"
     })
-    void readsEveryUnit(String text, Duration expected) {
+    void parses_all_units(String text, Duration expected) {
         assertThat(Durations.parse(text)).isEqualTo(expected);
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"", "5", "s", "5x", "-5s", "1s ", "1.2.3s", "3000000h", "99999999999h"})
-    void refusesWhatIsNoDuration(String text) {
+    void rejects_invalid_durations(String text) {
         assertThatIllegalArgumentException().isThrownBy(() -> Durations.parse(text));
     }
 
@@ -54,7 +54,7 @@ class DurationsTest {
         "3661500000000, 1h1m1.5s",
         "36000000000000, 10h0m0s"
     })
-    void writesTheLargestUnitThatFits(long nanos, String expected) {
+    void formats_with_the_largest_unit(long nanos, String expected) {
         assertThat(Durations.format(nanos)).isEqualTo(expected);
     }
 }

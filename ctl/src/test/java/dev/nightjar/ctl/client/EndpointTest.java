@@ -18,14 +18,14 @@ class EndpointTest {
 
     @ParameterizedTest
     @CsvSource({
-        "localhost:2379, localhost, 2379, UNSAID, localhost:2379",
+        "localhost:2379, localhost, 2379, UNSPECIFIED, localhost:2379",
         "http://10.0.0.1:1, 10.0.0.1, 1, PLAIN, 10.0.0.1:1",
         "https://a.example:65535, a.example, 65535, TLS, a.example:65535",
         "https://a.example:2379/, a.example, 2379, TLS, a.example:2379",
-        "[::1]:2379, ::1, 2379, UNSAID, [::1]:2379",
+        "[::1]:2379, ::1, 2379, UNSPECIFIED, [::1]:2379",
         "http://[fe80::1%eth0]:2379, fe80::1%eth0, 2379, PLAIN, [fe80::1%eth0]:2379"
     })
-    void readsEveryForm(String text, String host, int port, Security security, String authority) {
+    void parses_valid_endpoints(String text, String host, int port, Security security, String authority) {
         Endpoint endpoint = Endpoint.parse(text);
 
         assertThat(endpoint).isEqualTo(new Endpoint(text, host, port, security));
@@ -44,7 +44,7 @@ class EndpointTest {
                 "a:1/path",
                 "::1:2379"
             })
-    void refusesEverythingElse(String text) {
+    void rejects_malformed_endpoints(String text) {
         assertThatExceptionOfType(CtlException.class)
                 .isThrownBy(() -> Endpoint.parse(text))
                 .withMessageContaining(text)
@@ -52,7 +52,7 @@ class EndpointTest {
     }
 
     @Test
-    void targetsNameEveryEndpoint() {
+    void target_lists_all_endpoints() {
         List<Endpoint> endpoints = Endpoint.parseAll(List.of("a:1", "", "[::1]:2"));
 
         assertThat(EndpointResolverProvider.target(endpoints)).isEqualTo("nightjar-endpoints:///a:1,%5B::1%5D:2");

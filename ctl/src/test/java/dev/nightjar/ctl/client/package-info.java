@@ -2,6 +2,6 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-/** Tests of the parts that scripts do not reach on every side. */
+/** Unit tests for edge cases that the scripts do not cover. */
 @org.jspecify.annotations.NullMarked
 package dev.nightjar.ctl.client;

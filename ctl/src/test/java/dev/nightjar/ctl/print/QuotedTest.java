@@ -12,18 +12,18 @@ import org.junit.jupiter.api.Test;
 class QuotedTest {
 
     @Test
-    void bytesThatEndInTheMiddleOfACharacterAreEscaped() {
+    void truncated_utf8_is_escaped() {
         assertThat(Quoted.of(bytes(0xe2, 0x82))).isEqualTo("\"\\xe2\\x82\"");
         assertThat(Quoted.of(bytes(0xf0, 0x9f, 0x90, 0xa6, 0xf0))).isEqualTo("\"🐦\\xf0\"");
     }
 
     @Test
-    void bytesThatNeverBeginACharacterAreEscaped() {
+    void invalid_lead_bytes_are_escaped() {
         assertThat(Quoted.of(bytes(0x80, 'a', 0xff, 0xc0, 0xaf))).isEqualTo("\"\\x80a\\xff\\xc0\\xaf\"");
     }
 
     @Test
-    void charactersThatCannotBeSeenAreEscapedByNumber() {
+    void unprintable_characters_are_escaped() {
         assertThat(Quoted.of("\u00ad\u2028\ue000")).isEqualTo("\"\\u00ad\\u2028\\ue000\"");
         assertThat(Quoted.of(new String(Character.toChars(0xe0001)))).isEqualTo("\"\\U000e0001\"");
     }

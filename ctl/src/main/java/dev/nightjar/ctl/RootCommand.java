@@ -1,0 +1,104 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.ctl;
+
+import dev.nightjar.ctl.command.CommandContext;
+import dev.nightjar.ctl.command.CommandGroup;
+import dev.nightjar.ctl.command.CommandLines;
+import dev.nightjar.ctl.command.auth.AuthCommand;
+import dev.nightjar.ctl.command.auth.RoleCommand;
+import dev.nightjar.ctl.command.auth.UserCommand;
+import dev.nightjar.ctl.command.cluster.AlarmCommand;
+import dev.nightjar.ctl.command.cluster.CheckCommand;
+import dev.nightjar.ctl.command.cluster.DefragCommand;
+import dev.nightjar.ctl.command.cluster.DowngradeCommand;
+import dev.nightjar.ctl.command.cluster.EndpointCommand;
+import dev.nightjar.ctl.command.cluster.MemberCommand;
+import dev.nightjar.ctl.command.cluster.MoveLeaderCommand;
+import dev.nightjar.ctl.command.cluster.SnapshotCommand;
+import dev.nightjar.ctl.command.cluster.StatusCommand;
+import dev.nightjar.ctl.command.kv.CompactionCommand;
+import dev.nightjar.ctl.command.kv.DelCommand;
+import dev.nightjar.ctl.command.kv.GetCommand;
+import dev.nightjar.ctl.command.kv.PutCommand;
+import dev.nightjar.ctl.command.kv.TxnCommand;
+import dev.nightjar.ctl.command.lease.ElectCommand;
+import dev.nightjar.ctl.command.lease.LeaseCommand;
+import dev.nightjar.ctl.command.lease.LockCommand;
+import dev.nightjar.ctl.command.watch.WatchCommand;
+import dev.nightjar.ctl.command.watch.WatchersCommand;
+import java.util.List;
+import java.util.Map;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.ScopeType;
+
+/** The top-level command, which declares the global options and registers the subcommands. */
+@Command(
+        name = "nightjar ctl",
+        customSynopsis = "nightjar ctl [OPTION...] COMMAND",
+        description = "A command-line client for the etcd v3 API.")
+public final class RootCommand extends CommandGroup {
+
+    /** Subcommands by name, in help order. */
+    static final List<Map.Entry<String, Class<?>>> COMMANDS = List.of(
+            Map.entry("put", PutCommand.class),
+            Map.entry("get", GetCommand.class),
+            Map.entry("del", DelCommand.class),
+            Map.entry("txn", TxnCommand.class),
+            Map.entry("watch", WatchCommand.class),
+            Map.entry("lease", LeaseCommand.class),
+            Map.entry("lock", LockCommand.class),
+            Map.entry("elect", ElectCommand.class),
+            Map.entry("compaction", CompactionCommand.class),
+            Map.entry("defrag", DefragCommand.class),
+            Map.entry("snapshot", SnapshotCommand.class),
+            Map.entry("alarm", AlarmCommand.class),
+            Map.entry("endpoint", EndpointCommand.class),
+            Map.entry("member", MemberCommand.class),
+            Map.entry("move-leader", MoveLeaderCommand.class),
+            Map.entry("downgrade", DowngradeCommand.class),
+            Map.entry("check", CheckCommand.class),
+            Map.entry("auth", AuthCommand.class),
+            Map.entry("user", UserCommand.class),
+            Map.entry("role", RoleCommand.class),
+            Map.entry("status", StatusCommand.class),
+            Map.entry("watchers", WatchersCommand.class),
+            Map.entry("version", VersionCommand.class));
+
+    @Mixin(name = CommandContext.MIXIN_NAME)
+    private final CommandContext context;
+
+    @Option(
+            names = {"-h", "--help"},
+            usageHelp = true,
+            scope = ScopeType.INHERIT,
+            description = "Print this help.")
+    @SuppressWarnings("UnusedVariable") // Handled by picocli.
+    private boolean help;
+
+    private RootCommand(CommandContext context) {
+        this.context = context;
+    }
+
+    /**
+     * Creates a parser. To reduce startup time, only subcommands whose name occurs in the arguments are registered,
+     * unless none occurs or help is requested.
+     */
+    public static CommandLine parser(CommandContext context, List<String> arguments) {
+        boolean all = arguments.contains("-h")
+                || arguments.contains("--help")
+                || COMMANDS.stream().noneMatch(command -> arguments.contains(command.getKey()));
+        CommandLine line = new CommandLine(new RootCommand(context));
+        for (Map.Entry<String, Class<?>> command : COMMANDS) {
+            if (all || arguments.contains(command.getKey())) {
+                line.addSubcommand(command.getKey(), command.getValue());
+            }
+        }
+        return CommandLines.configure(line);
+    }
+}

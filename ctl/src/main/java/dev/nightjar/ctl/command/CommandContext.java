@@ -1,0 +1,200 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.ctl.command;
+
+import dev.nightjar.ctl.client.Connection;
+import dev.nightjar.ctl.client.ConnectionOptions;
+import dev.nightjar.ctl.client.ConnectionOptions.Credentials;
+import dev.nightjar.ctl.client.ConnectionOptions.Password;
+import dev.nightjar.ctl.client.ConnectionOptions.Tls;
+import dev.nightjar.ctl.client.ConnectionOptions.Token;
+import dev.nightjar.ctl.client.Endpoint;
+import dev.nightjar.ctl.print.Output;
+import dev.nightjar.ctl.print.OutputFormat;
+import dev.nightjar.ctl.print.Printer;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.ScopeType;
+
+/**
+ * The global options and the services derived from them: console, printers and connections. A picocli mixin of the root
+ * command.
+ */
+public final class CommandContext {
+
+    /** The mixin name under which the root command must declare its context. */
+    public static final String MIXIN_NAME = "context";
+
+    private final Console console;
+
+    @Option(
+            names = "--endpoints",
+            split = ",",
+            scope = ScopeType.INHERIT,
+            paramLabel = "LIST",
+            description = "Comma-separated endpoints: host:port, http://host:port or https://host:port."
+                    + " Default: ${DEFAULT-VALUE}.",
+            defaultValue = "127.0.0.1:2379")
+    private List<String> endpoints = List.of();
+
+    @Option(
+            names = "--dial-timeout",
+            scope = ScopeType.INHERIT,
+            paramLabel = "TIME",
+            description = "Timeout for each connection attempt. Default: ${DEFAULT-VALUE}.",
+            defaultValue = "2s")
+    private Duration dialTimeout = Duration.ZERO;
+
+    @Option(
+            names = "--command-timeout",
+            scope = ScopeType.INHERIT,
+            paramLabel = "TIME",
+            description = "Timeout for each request; does not apply to watch. Default: ${DEFAULT-VALUE}.",
+            defaultValue = "5s")
+    private Duration commandTimeout = Duration.ZERO;
+
+    @Option(
+            names = "--keepalive-time",
+            scope = ScopeType.INHERIT,
+            paramLabel = "TIME",
+            description = "Idle time before a keepalive ping; at least 10s. Default: ${DEFAULT-VALUE}.",
+            defaultValue = "10s")
+    private Duration keepAliveTime = Duration.ZERO;
+
+    @Option(
+            names = "--keepalive-timeout",
+            scope = ScopeType.INHERIT,
+            paramLabel = "TIME",
+            description = "Timeout for a keepalive ping. Default: ${DEFAULT-VALUE}.",
+            defaultValue = "6s")
+    private Duration keepAliveTimeout = Duration.ZERO;
+
+    @Option(
+            names = "--user",
+            scope = ScopeType.INHERIT,
+            paramLabel = "NAME[:PASSWORD]",
+            description = "User for authentication. Prompts for the password if it is omitted.")
+    private @Nullable String user;
+
+    @Option(
+            names = "--password",
+            scope = ScopeType.INHERIT,
+            paramLabel = "PASSWORD",
+            description = "Password for authentication. If set, --user is the user name only.")
+    private @Nullable String password;
+
+    @Option(
+            names = "--auth-jwt-token",
+            scope = ScopeType.INHERIT,
+            paramLabel = "TOKEN",
+            defaultValue = "",
+            description = "JWT to use instead of a user name and password.")
+    private String token = "";
+
+    @Option(
+            names = "--cacert",
+            scope = ScopeType.INHERIT,
+            paramLabel = "FILE",
+            description = "CA bundle for verifying server certificates.")
+    private @Nullable Path trustedCertificates;
+
+    @Option(names = "--cert", scope = ScopeType.INHERIT, paramLabel = "FILE", description = "Client TLS certificate.")
+    private @Nullable Path certificate;
+
+    @Option(names = "--key", scope = ScopeType.INHERIT, paramLabel = "FILE", description = "Client TLS private key.")
+    private @Nullable Path key;
+
+    @Option(
+            names = "--insecure-skip-tls-verify",
+            scope = ScopeType.INHERIT,
+            description = "Skip server certificate verification. For testing only.")
+    private boolean trustAll;
+
+    @Option(
+            names = {"-w", "--write-out"},
+            scope = ScopeType.INHERIT,
+            paramLabel = "FORMAT",
+            description = "Output format: simple, fields, json, protobuf or table. Default: ${DEFAULT-VALUE}.",
+            defaultValue = "simple")
+    private String writeOut = "simple";
+
+    @Option(names = "--hex", scope = ScopeType.INHERIT, description = "Print keys, values and IDs in hexadecimal.")
+    private boolean hex;
+
+    public CommandContext(Console console) {
+        this.console = console;
+    }
+
+    public Console console() {
+        return console;
+    }
+
+    public boolean hex() {
+        return hex;
+    }
+
+    public OutputFormat format() {
+        return OutputFormat.of(writeOut);
+    }
+
+    public Output output() {
+        return new Output(console.out(), console.err());
+    }
+
+    /**
+     * Returns a printer for the format selected by {@code --write-out}. Call this before sending a request, so that an
+     * unsupported format fails without side effects.
+     *
+     * @throws CtlException if the format does not support this kind of response
+     */
+    public Printer printer(Printer.Kind kind) {
+        return format().printer(kind, output(), hex);
+    }
+
+    /** Returns the unparsed value of {@code --endpoints}. */
+    public String endpoints() {
+        return String.join(",", endpoints);
+    }
+
+    /** Opens a connection that fails over across all endpoints. */
+    public Connection connect() {
+        return Connection.open(connectionOptions());
+    }
+
+    /** Returns the connection options, prompting for the password if {@code --user} has none. */
+    public ConnectionOptions connectionOptions() {
+        return new ConnectionOptions(
+                Endpoint.parseAll(endpoints),
+                dialTimeout,
+                commandTimeout,
+                keepAliveTime,
+                keepAliveTimeout,
+                new Tls(trustedCertificates, certificate, key, trustAll),
+                credentials());
+    }
+
+    private @Nullable Credentials credentials() {
+        if (!token.isEmpty()) {
+            return new Token(token);
+        }
+        if (user == null) {
+            return null;
+        }
+        int colon = user.indexOf(':');
+        Password credentials;
+        if (password != null) {
+            credentials = new Password(user, password);
+        } else if (colon < 0) {
+            credentials = new Password(user, new PasswordReader(console).prompt("Password: "));
+        } else {
+            credentials = new Password(user.substring(0, colon), user.substring(colon + 1));
+        }
+        // As in etcdctl, an empty name or password means no credentials.
+        return credentials.user().isEmpty() || credentials.password().isEmpty() ? null : credentials;
+    }
+}

@@ -1,0 +1,51 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.ctl.command;
+
+import com.google.protobuf.ByteString;
+import dev.nightjar.ctl.client.CtlException;
+import dev.nightjar.ctl.client.ExitCode;
+import dev.nightjar.ctl.client.RawText;
+import java.io.BufferedInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import org.jspecify.annotations.Nullable;
+
+/** Reads standard input line by line as {@link RawText}. Not thread-safe. */
+public final class LineReader {
+
+    /** Well above the server's request size limit; bounds memory use on malformed input. */
+    static final int MAX_LINE_BYTES = 16 * 1024 * 1024;
+
+    private final InputStream in;
+
+    public LineReader(InputStream in) {
+        this.in = new BufferedInputStream(in);
+    }
+
+    /**
+     * Returns the next line without its newline, or null at end of input. An unterminated last line is discarded.
+     *
+     * @throws CtlException if reading fails or the line is too long
+     */
+    public @Nullable String readLine() {
+        ByteString.Output line = ByteString.newOutput();
+        try {
+            for (int b = in.read(); b != '\n'; b = in.read()) {
+                if (b < 0) {
+                    return null;
+                }
+                if (line.size() == MAX_LINE_BYTES) {
+                    throw new CtlException(
+                            ExitCode.INVALID_INPUT, "a line is longer than " + MAX_LINE_BYTES + " bytes");
+                }
+                line.write(b);
+            }
+        } catch (IOException e) {
+            throw new CtlException(ExitCode.IO, "cannot read the input: " + e.getMessage(), e);
+        }
+        return RawText.of(line.toByteString());
+    }
+}

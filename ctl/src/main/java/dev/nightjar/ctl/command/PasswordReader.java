@@ -1,0 +1,79 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.ctl.command;
+
+import dev.nightjar.ctl.client.CtlException;
+import dev.nightjar.ctl.client.ExitCode;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+
+/**
+ * Reads passwords from the terminal or standard input. Reads are unbuffered because the command may consume the
+ * remaining input.
+ */
+public final class PasswordReader {
+
+    /** Bounds memory use on malformed input. */
+    static final int MAX_PASSWORD_BYTES = 4096;
+
+    private final Console console;
+
+    public PasswordReader(Console console) {
+        this.console = console;
+    }
+
+    /** Prompts for a password, without echo if there is a terminal. */
+    String prompt(String prompt) {
+        console.out().print(prompt);
+        console.out().flush();
+        String typed = console.hiddenLine().get();
+        if (typed != null) {
+            return typed;
+        }
+        String readLine = readLine();
+        console.out().print("\n");
+        return readLine;
+    }
+
+    /**
+     * Prompts for a new password and its confirmation.
+     *
+     * @throws CtlException if the password is empty or the entries differ
+     */
+    public String promptForNew(String user) {
+        String password = prompt("Password of " + user + ": ");
+        if (password.isEmpty()) {
+            throw CtlException.badArguments("empty password");
+        }
+        if (!password.equals(prompt("Type password of " + user + " again for confirmation: "))) {
+            throw CtlException.badArguments("given passwords are different");
+        }
+        return password;
+    }
+
+    /** Returns the first word of the next input line, without prompting. */
+    public String readWord() {
+        return readLine().strip().split("\\s", 2)[0];
+    }
+
+    private String readLine() {
+        ByteArrayOutputStream readLine = new ByteArrayOutputStream();
+        try {
+            for (int b = console.in().read();
+                    b >= 0 && b != '\n';
+                    b = console.in().read()) {
+                if (readLine.size() == MAX_PASSWORD_BYTES) {
+                    throw new CtlException(
+                            ExitCode.INVALID_INPUT, "a password is longer than " + MAX_PASSWORD_BYTES + " bytes");
+                }
+                readLine.write(b);
+            }
+        } catch (IOException e) {
+            throw new CtlException(ExitCode.IO, "cannot read the password: " + e.getMessage(), e);
+        }
+        return readLine.toString(StandardCharsets.UTF_8);
+    }
+}

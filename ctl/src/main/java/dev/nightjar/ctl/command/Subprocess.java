@@ -1,0 +1,52 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.ctl.command;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.PrintStream;
+import java.io.UncheckedIOException;
+import java.util.List;
+import java.util.Map;
+
+/** Runs a user-supplied program with empty input and forwards its output to the console. */
+public final class Subprocess {
+
+    private static final int CHUNK_BYTES = 8192;
+
+    private Subprocess() {}
+
+    /**
+     * Runs a program to completion and returns its exit code.
+     *
+     * @param arguments the program and its arguments
+     * @param variables additional environment variables
+     * @throws IOException if the program cannot be started
+     */
+    public static int run(List<String> arguments, Map<String, String> variables, Console console)
+            throws IOException, InterruptedException {
+        ProcessBuilder builder = new ProcessBuilder(arguments);
+        builder.environment().putAll(variables);
+        Process process = builder.start();
+        process.getOutputStream().close();
+        Thread errors = Thread.ofVirtual().start(() -> copy(process.getErrorStream(), console.err()));
+        copy(process.getInputStream(), console.out());
+        errors.join();
+        return process.waitFor();
+    }
+
+    /** Flushes after each read so that the output of a long-running program appears promptly. */
+    private static void copy(InputStream from, PrintStream to) {
+        byte[] chunk = new byte[CHUNK_BYTES];
+        try (from) {
+            for (int length = from.read(chunk); length >= 0; length = from.read(chunk)) {
+                to.write(chunk, 0, length);
+                to.flush();
+            }
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+}

@@ -1,0 +1,219 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.ctl.command.cluster;
+
+import com.google.protobuf.ByteString;
+import dev.nightjar.api.etcdserverpb.AlarmMember;
+import dev.nightjar.api.etcdserverpb.AlarmRequest;
+import dev.nightjar.api.etcdserverpb.HashKVRequest;
+import dev.nightjar.api.etcdserverpb.MemberListRequest;
+import dev.nightjar.api.etcdserverpb.RangeRequest;
+import dev.nightjar.api.etcdserverpb.StatusRequest;
+import dev.nightjar.ctl.client.Connection;
+import dev.nightjar.ctl.client.ConnectionOptions;
+import dev.nightjar.ctl.client.CtlException;
+import dev.nightjar.ctl.client.Endpoint;
+import dev.nightjar.ctl.client.ExitCode;
+import dev.nightjar.ctl.client.RpcErrors;
+import dev.nightjar.ctl.command.CommandContext;
+import dev.nightjar.ctl.command.CommandGroup;
+import dev.nightjar.ctl.print.Printer;
+import dev.nightjar.ctl.print.Printer.EndpointHashKv;
+import dev.nightjar.ctl.print.Printer.EndpointHealth;
+import dev.nightjar.ctl.print.Printer.EndpointStatus;
+import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.function.BiConsumer;
+import java.util.function.LongSupplier;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.ScopeType;
+
+/** The {@code endpoint} commands, which query each endpoint individually. */
+@Command(
+        name = "endpoint",
+        customSynopsis = "nightjar ctl endpoint [OPTION...] COMMAND",
+        description = "Endpoint commands.")
+public final class EndpointCommand extends CommandGroup {
+
+    /** The key need not exist; the linearizable read itself proves that there is a quorum. */
+    private static final ByteString HEALTH_KEY = ByteString.copyFromUtf8("health");
+
+    @Option(names = "--cluster", scope = ScopeType.INHERIT, description = "Use the endpoints of all cluster members.")
+    private boolean allMembers;
+
+    @Command(
+            name = "status",
+            customSynopsis = "nightjar ctl endpoint status [OPTION...]",
+            description = {
+                "Prints the status of each endpoint.",
+                "Columns of the simple format: endpoint, ID, version, storage version, DB size, size in use,"
+                        + " percentage not in use, quota, is leader, is learner, Raft term, Raft index, applied index, errors,"
+                        + " downgrade target version, downgrade enabled."
+            })
+    void status() {
+        printStatus(context(), allMembers);
+    }
+
+    /** Prints the status of each reachable endpoint, and fails if any is unreachable. */
+    static void printStatus(CommandContext context, boolean allMembers) {
+        Printer printer = context.printer(Printer.Kind.ENDPOINT);
+        List<EndpointStatus> statuses = new ArrayList<>();
+        List<String> errors = queryEach(
+                context,
+                allMembers,
+                "status",
+                (endpoint, connection) -> statuses.add(new EndpointStatus(
+                        endpoint, connection.maintenance().status(StatusRequest.getDefaultInstance()))));
+        printer.endpointStatus(statuses);
+        if (!errors.isEmpty()) {
+            throw new CtlException(ExitCode.ERROR, "");
+        }
+    }
+
+    @Command(
+            name = "hashkv",
+            customSynopsis = "nightjar ctl endpoint hashkv [OPTION...]",
+            description = {
+                "Prints the hash of each endpoint's key-value history.",
+                "Columns of the simple format: endpoint, hash, hash revision."
+            })
+    void hashKv(
+            @Parameters(hidden = true, arity = "0..*") @Nullable List<String> ignored,
+            @Option(
+                            names = "--rev",
+                            paramLabel = "REVISION",
+                            defaultValue = "0",
+                            description = "Maximum revision to hash. Default: the latest.")
+                    long revision) {
+        Printer printer = context().printer(Printer.Kind.ENDPOINT);
+        HashKVRequest request = HashKVRequest.newBuilder().setRevision(revision).build();
+        List<EndpointHashKv> hashes = new ArrayList<>();
+        List<String> errors = queryEach(
+                context(),
+                allMembers,
+                "hash",
+                (endpoint, connection) -> hashes.add(
+                        new EndpointHashKv(endpoint, connection.maintenance().hashKV(request))));
+        printer.endpointHashKv(hashes);
+        if (!errors.isEmpty()) {
+            throw new CtlException(ExitCode.ERROR, errors.getLast());
+        }
+    }
+
+    @Command(
+            name = "health",
+            customSynopsis = "nightjar ctl endpoint health [OPTION...]",
+            description = "Checks that each endpoint serves a linearizable read and reports no alarms.")
+    void health() {
+        Printer printer = context().printer(Printer.Kind.ENDPOINT);
+        ConnectionOptions options = targets(context(), allMembers);
+        LongSupplier nanoTime = context().console().nanoTime();
+        List<EndpointHealth> results = new ArrayList<>();
+        try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
+            List<Future<EndpointHealth>> pending = options.endpoints().stream()
+                    .map(endpoint -> threads.submit(() -> checkHealth(endpoint, options, nanoTime)))
+                    .toList();
+            for (Future<EndpointHealth> result : pending) {
+                results.add(result.get());
+            }
+        } catch (InterruptedException e) {
+            throw CtlException.interrupted(e);
+        } catch (ExecutionException e) {
+            throw new IllegalStateException(e.getCause());
+        }
+        printer.endpointHealth(results);
+        if (!results.stream().allMatch(EndpointHealth::healthy)) {
+            throw new CtlException(ExitCode.ERROR, "unhealthy cluster");
+        }
+    }
+
+    private static EndpointHealth checkHealth(Endpoint endpoint, ConnectionOptions options, LongSupplier nanoTime) {
+        long start = nanoTime.getAsLong();
+        String error;
+        try (Connection connection = Connection.open(options.withEndpoint(endpoint))) {
+            readWithQuorum(connection);
+            error = alarms(connection);
+        } catch (StatusRuntimeException | CtlException e) {
+            error = RpcErrors.message(e);
+        }
+        return new EndpointHealth(endpoint.text(), error.isEmpty(), nanoTime.getAsLong() - start, error);
+    }
+
+    /** As in etcdctl, PERMISSION_DENIED counts as healthy. */
+    private static void readWithQuorum(Connection connection) {
+        try {
+            connection.kv().range(RangeRequest.newBuilder().setKey(HEALTH_KEY).build());
+        } catch (StatusRuntimeException e) {
+            if (e.getStatus().getCode() != Status.Code.PERMISSION_DENIED) {
+                throw e;
+            }
+        }
+    }
+
+    private static String alarms(Connection connection) {
+        List<AlarmMember> alarms;
+        try {
+            alarms = connection
+                    .maintenance()
+                    .alarm(AlarmRequest.getDefaultInstance())
+                    .getAlarmsList();
+        } catch (StatusRuntimeException e) {
+            return "Unable to fetch the alarm list";
+        }
+        if (alarms.isEmpty()) {
+            return "";
+        }
+        return alarms.stream()
+                .map(alarm -> alarm.getAlarm().name())
+                .collect(Collectors.joining(" ", "Active Alarm(s): ", " "));
+    }
+
+    /** Runs a query against each endpoint in order. Prints the failures and returns their messages. */
+    private static List<String> queryEach(
+            CommandContext context, boolean allMembers, String subject, BiConsumer<String, Connection> query) {
+        ConnectionOptions options = targets(context, allMembers);
+        List<String> errors = new ArrayList<>();
+        for (Endpoint endpoint : options.endpoints()) {
+            try (Connection connection = Connection.open(options.withEndpoint(endpoint))) {
+                query.accept(endpoint.text(), connection);
+            } catch (StatusRuntimeException | CtlException e) {
+                String error = RpcErrors.message(e);
+                errors.add(error);
+                context.console()
+                        .err()
+                        .print("Failed to get the " + subject + " of endpoint " + endpoint.text() + " (" + error
+                                + ")\n");
+            }
+        }
+        return errors;
+    }
+
+    /** Returns the connection options for {@code --endpoints}, or for the client URLs of all members. */
+    static ConnectionOptions targets(CommandContext context, boolean allMembers) {
+        ConnectionOptions given = context.connectionOptions();
+        if (!allMembers) {
+            return given;
+        }
+        try (Connection connection = Connection.open(given)) {
+            MemberListRequest request =
+                    MemberListRequest.newBuilder().setLinearizable(true).build();
+            List<String> urls = connection.cluster().memberList(request).getMembersList().stream()
+                    .flatMap(member -> member.getClientURLsList().stream())
+                    .distinct()
+                    .toList();
+            return given.withEndpoints(Endpoint.parseAll(urls));
+        }
+    }
+}

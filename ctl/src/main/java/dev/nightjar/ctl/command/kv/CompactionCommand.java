@@ -1,0 +1,55 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.ctl.command.kv;
+
+import dev.nightjar.api.etcdserverpb.CompactionRequest;
+import dev.nightjar.ctl.client.Connection;
+import dev.nightjar.ctl.client.CtlException;
+import dev.nightjar.ctl.client.ExitCode;
+import dev.nightjar.ctl.command.CommandContext;
+import dev.nightjar.ctl.command.CtlCommand;
+import java.util.List;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** The {@code compaction} command. */
+@Command(
+        name = "compaction",
+        customSynopsis = "nightjar ctl compaction [OPTION...] REVISION",
+        description = "Compacts the key-value history up to a revision.")
+public final class CompactionCommand extends CtlCommand {
+
+    @Parameters(hidden = true, arity = "0..*")
+    private List<String> arguments = List.of();
+
+    @Option(names = "--physical", description = "Wait until the compaction has been applied to storage.")
+    private boolean physical;
+
+    @Override
+    protected void run(CommandContext context) {
+        if (arguments.size() != 1) {
+            throw CtlException.badArguments("compaction command needs 1 argument");
+        }
+        long revision = revision(arguments.getFirst());
+        try (Connection connection = context.connect()) {
+            connection
+                    .kv()
+                    .compact(CompactionRequest.newBuilder()
+                            .setRevision(revision)
+                            .setPhysical(physical)
+                            .build());
+        }
+        context.console().out().print("compacted revision " + revision + "\n");
+    }
+
+    private static long revision(String text) {
+        try {
+            return Long.parseLong(text);
+        } catch (NumberFormatException e) {
+            throw new CtlException(ExitCode.ERROR, "bad revision \"" + text + "\", expecting a whole number", e);
+        }
+    }
+}

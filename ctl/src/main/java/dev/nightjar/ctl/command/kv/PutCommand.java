@@ -1,0 +1,101 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.ctl.command.kv;
+
+import com.google.protobuf.ByteString;
+import dev.nightjar.api.etcdserverpb.PutRequest;
+import dev.nightjar.ctl.client.Connection;
+import dev.nightjar.ctl.client.CtlException;
+import dev.nightjar.ctl.client.ExitCode;
+import dev.nightjar.ctl.client.RawText;
+import dev.nightjar.ctl.command.Arguments;
+import dev.nightjar.ctl.command.CommandContext;
+import dev.nightjar.ctl.command.CtlCommand;
+import dev.nightjar.ctl.print.Printer;
+import java.io.IOException;
+import java.io.InputStream;
+import java.util.List;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** The {@code put} command. */
+@Command(
+        name = "put",
+        customSynopsis = "nightjar ctl put [OPTION...] KEY [VALUE]",
+        description = {
+            "Puts a key-value pair.",
+            "If VALUE is omitted, it is read from standard input.",
+            "Use -- before a value that starts with a dash: put KEY -- -VALUE."
+        })
+public final class PutCommand extends CtlCommand {
+
+    private static final String ARGUMENTS = "put command needs 1 argument and input from stdin or 2 arguments";
+
+    @Parameters(hidden = true, arity = "0..*")
+    private List<String> arguments = List.of();
+
+    @Option(
+            names = "--lease",
+            paramLabel = "ID",
+            defaultValue = "0",
+            description = "Hexadecimal ID of the lease to attach to the key.")
+    private String lease = "0";
+
+    @Option(names = "--prev-kv", description = "Print the previous key-value pair.")
+    private boolean prevKv;
+
+    @Option(names = "--ignore-value", description = "Keep the key's current value.")
+    private boolean ignoreValue;
+
+    @Option(names = "--ignore-lease", description = "Keep the key's current lease.")
+    private boolean ignoreLease;
+
+    @Override
+    protected void run(CommandContext context) {
+        PutRequest request = request(context.console().in());
+        Printer printer = context.printer(Printer.Kind.KV);
+        try (Connection connection = context.connect()) {
+            printer.put(connection.kv().put(request));
+        }
+    }
+
+    /** Builds the request from the arguments. A missing value is read from {@code in}. */
+    PutRequest request(InputStream in) {
+        return PutRequest.newBuilder()
+                .setKey(RawText.bytes(key()))
+                .setValue(ignoreValue ? ByteString.EMPTY : value(in))
+                .setLease(Arguments.leaseId(lease))
+                .setPrevKv(prevKv)
+                .setIgnoreValue(ignoreValue)
+                .setIgnoreLease(ignoreLease)
+                .build();
+    }
+
+    private String key() {
+        if (arguments.isEmpty() || arguments.size() > 2) {
+            throw CtlException.badArguments(ARGUMENTS);
+        }
+        if (ignoreValue && arguments.size() != 1) {
+            throw CtlException.badArguments("put command needs only 1 argument when 'ignore-value' is set");
+        }
+        return arguments.getFirst();
+    }
+
+    private ByteString value(InputStream in) {
+        if (arguments.size() == 2) {
+            return RawText.bytes(arguments.getLast());
+        }
+        try {
+            ByteString value = ByteString.readFrom(in);
+            if (value.isEmpty()) {
+                throw CtlException.badArguments(ARGUMENTS);
+            }
+            return value;
+        } catch (IOException e) {
+            throw new CtlException(ExitCode.IO, "cannot read the value: " + e.getMessage(), e);
+        }
+    }
+}

@@ -1,0 +1,89 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.ctl.command.lease;
+
+import dev.nightjar.api.etcdserverpb.RangeResponse;
+import dev.nightjar.ctl.client.Connection;
+import dev.nightjar.ctl.client.CtlException;
+import dev.nightjar.ctl.client.ExitCode;
+import dev.nightjar.ctl.client.RawText;
+import dev.nightjar.ctl.command.CommandContext;
+import dev.nightjar.ctl.command.Console;
+import dev.nightjar.ctl.command.CtlCommand;
+import dev.nightjar.ctl.command.Subprocess;
+import dev.nightjar.ctl.print.Printer;
+import java.io.IOException;
+import java.util.List;
+import java.util.Map;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** The {@code lock} command. */
+@Command(
+        name = "lock",
+        customSynopsis = "nightjar ctl lock [OPTION...] NAME [--] [PROGRAM [ARGUMENT...]]",
+        description = {
+            "Acquires a named lock and holds it while PROGRAM runs.",
+            "Without PROGRAM, prints the lock key and holds the lock until interrupted.",
+            "PROGRAM receives the lock key in ETCD_LOCK_KEY and a fencing revision in ETCD_LOCK_REV."
+        })
+public final class LockCommand extends CtlCommand {
+
+    /** Used if {@code --ttl} is not positive. */
+    private static final long FALLBACK_TTL_SECONDS = 60;
+
+    @Parameters(hidden = true, arity = "0..*")
+    private List<String> arguments = List.of();
+
+    @Option(
+            names = "--ttl",
+            paramLabel = "SECONDS",
+            defaultValue = "10",
+            description = "TTL of the session lease. Default: ${DEFAULT-VALUE}.")
+    private long ttlSeconds;
+
+    @Override
+    protected void run(CommandContext context) {
+        if (arguments.isEmpty()) {
+            throw CtlException.badArguments("lock takes a lock name argument and an optional command to execute");
+        }
+        Printer printer = context.printer(Printer.Kind.KV);
+        List<String> program = arguments.subList(1, arguments.size());
+        Console console = context.console();
+        try (Connection connection = context.connect();
+                LockSession session = LockSession.open(
+                        connection,
+                        console,
+                        arguments.getFirst(),
+                        ttlSeconds > 0 ? ttlSeconds : FALLBACK_TTL_SECONDS)) {
+            RangeResponse key = session.acquire("");
+            if (program.isEmpty()) {
+                printer.range(key);
+                console.out().flush();
+                session.hold();
+            } else {
+                run(program, key, console);
+            }
+        } catch (InterruptedException e) {
+            throw CtlException.interrupted(e);
+        }
+    }
+
+    private static void run(List<String> program, RangeResponse key, Console console) throws InterruptedException {
+        Map<String, String> variables = Map.of(
+                "ETCD_LOCK_KEY", RawText.of(key.getKvs(0).getKey()),
+                "ETCD_LOCK_REV", Long.toString(key.getHeader().getRevision()));
+        try {
+            int exit = Subprocess.run(program, variables, console);
+            if (exit != 0) {
+                throw new CtlException(exit, "exit status " + exit);
+            }
+        } catch (IOException e) {
+            throw new CtlException(
+                    ExitCode.ERROR, String.valueOf(e.getMessage()).strip(), e);
+        }
+    }
+}

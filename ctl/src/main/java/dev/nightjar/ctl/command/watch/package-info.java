@@ -1,0 +1,7 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+/** The {@code watch} and {@code watchers} commands. Start with {@link dev.nightjar.ctl.command.watch.WatchRunner}. */
+@org.jspecify.annotations.NullMarked
+package dev.nightjar.ctl.command.watch;

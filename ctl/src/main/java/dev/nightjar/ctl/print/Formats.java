@@ -1,0 +1,94 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.ctl.print;
+
+import com.google.protobuf.ByteString;
+import dev.nightjar.api.etcdserverpb.AlarmMember;
+import dev.nightjar.api.etcdserverpb.AlarmType;
+import dev.nightjar.api.mvccpb.Event;
+import dev.nightjar.ctl.client.KeyRange;
+import java.math.BigInteger;
+
+/** Formats individual values like etcdctl. */
+public final class Formats {
+
+    private static final String[] SIZE_UNITS = {"B", "kB", "MB", "GB", "TB", "PB", "EB"};
+
+    private static final int UNIT_FACTOR = 1000;
+
+    private Formats() {}
+
+    /** Returns the name of the event type, or its number if unknown. */
+    public static String eventType(Event event) {
+        return switch (event.getType()) {
+            case PUT -> "PUT";
+            case DELETE -> "DELETE";
+            case UNRECOGNIZED -> Integer.toString(event.getTypeValue());
+        };
+    }
+
+    /** Formats a key range like etcdctl, which omits the closing bracket of an unbounded range. */
+    public static ByteString keyRange(ByteString key, ByteString end) {
+        ByteString start = utf8("[").concat(key).concat(utf8(", "));
+        return end.equals(KeyRange.NO_END)
+                ? start.concat(utf8("<open ended>"))
+                : start.concat(end).concat(utf8(")"));
+    }
+
+    /** Formats an alarm in protobuf text format, omitting zero fields. */
+    static String alarm(AlarmMember alarm) {
+        String member = alarm.getMemberID() == 0 ? "" : "memberID:" + Long.toUnsignedString(alarm.getMemberID());
+        String alarmType = alarm.getAlarmValue() == 0 ? "" : "alarm:" + alarmType(alarm);
+        return member.isEmpty() || alarmType.isEmpty() ? member + alarmType : member + " " + alarmType;
+    }
+
+    /** Returns the name of the alarm type, or its number if unknown. */
+    static String alarmType(AlarmMember alarm) {
+        return alarm.getAlarm() == AlarmType.UNRECOGNIZED
+                ? Integer.toString(alarm.getAlarmValue())
+                : alarm.getAlarm().name();
+    }
+
+    /** Formats each byte as {@code \xNN}. */
+    static ByteString hexEscape(ByteString bytes) {
+        StringBuilder text = new StringBuilder(bytes.size() * 4);
+        for (byte b : bytes) {
+            text.append("\\x").append(Character.forDigit((b >> 4) & 0xf, 16)).append(Character.forDigit(b & 0xf, 16));
+        }
+        return ByteString.copyFromUtf8(text.toString());
+    }
+
+    /** Formats a lease ID as signed, zero-padded hexadecimal. */
+    static String leaseId(long hexId) {
+        return "%016x".formatted(BigInteger.valueOf(hexId));
+    }
+
+    /** Formats a member or cluster ID as unsigned hexadecimal without padding. */
+    static String hexId(long hexId) {
+        return Long.toHexString(hexId);
+    }
+
+    /** Formats an unsigned byte count in SI units like etcdctl, with one decimal below 10: 999 B, 1.0 kB, 25 kB. */
+    static String size(long bytes) {
+        double value = bytes >= 0 ? bytes : (bytes >>> 1) * 2.0;
+        if (value < 10) {
+            return bytes + " B";
+        }
+        int unit = 0;
+        while (value >= UNIT_FACTOR && unit < SIZE_UNITS.length - 1) {
+            value /= UNIT_FACTOR;
+            unit++;
+        }
+        double tenths = Math.floor(value * 10 + 0.5);
+        if (tenths < 100) {
+            return (long) tenths / 10 + "." + (long) tenths % 10 + " " + SIZE_UNITS[unit];
+        }
+        return Math.round(Math.rint(tenths / 10)) + " " + SIZE_UNITS[unit];
+    }
+
+    static ByteString utf8(String text) {
+        return ByteString.copyFromUtf8(text);
+    }
+}

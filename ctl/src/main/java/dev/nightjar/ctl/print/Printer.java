@@ -1,0 +1,183 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.ctl.print;
+
+import com.google.protobuf.ByteString;
+import com.google.protobuf.Message;
+import dev.nightjar.api.etcdserverpb.AlarmResponse;
+import dev.nightjar.api.etcdserverpb.AuthRoleGetResponse;
+import dev.nightjar.api.etcdserverpb.AuthRoleListResponse;
+import dev.nightjar.api.etcdserverpb.AuthStatusResponse;
+import dev.nightjar.api.etcdserverpb.AuthUserGetResponse;
+import dev.nightjar.api.etcdserverpb.AuthUserListResponse;
+import dev.nightjar.api.etcdserverpb.DeleteRangeResponse;
+import dev.nightjar.api.etcdserverpb.HashKVResponse;
+import dev.nightjar.api.etcdserverpb.LeaseGrantResponse;
+import dev.nightjar.api.etcdserverpb.LeaseKeepAliveResponse;
+import dev.nightjar.api.etcdserverpb.LeaseLeasesResponse;
+import dev.nightjar.api.etcdserverpb.LeaseRevokeResponse;
+import dev.nightjar.api.etcdserverpb.LeaseTimeToLiveResponse;
+import dev.nightjar.api.etcdserverpb.MemberAddResponse;
+import dev.nightjar.api.etcdserverpb.MemberListResponse;
+import dev.nightjar.api.etcdserverpb.PutResponse;
+import dev.nightjar.api.etcdserverpb.RangeResponse;
+import dev.nightjar.api.etcdserverpb.StatusResponse;
+import dev.nightjar.api.etcdserverpb.TxnResponse;
+import dev.nightjar.api.etcdserverpb.WatchResponse;
+import java.util.List;
+
+/**
+ * Prints responses in one output format. Not thread-safe.
+ *
+ * <p>By default a response is passed to {@link #print(Message)}, which suffices for formats that encode any protobuf
+ * message. {@link OutputFormat} lists the kinds of response that each format supports; the methods for other kinds must
+ * not be called.
+ */
+public abstract class Printer {
+
+    /** The groups of responses for which a format declares support. */
+    public enum Kind {
+        KV,
+        LEASE,
+        ALARM,
+        /** Roles, and changes to users or roles. */
+        ROLE,
+        /** Users and the authentication status. */
+        USER,
+        MEMBER_LIST,
+        /** Membership changes, leadership transfers and downgrades. */
+        CLUSTER_CHANGE,
+        ENDPOINT,
+        WATCHERS
+    }
+
+    /** The result of one endpoint's health check; {@code error} is empty if it is healthy. */
+    public record EndpointHealth(String endpoint, boolean healthy, long tookNanos, String error) {}
+
+    /** The Status response of one endpoint. */
+    public record EndpointStatus(String endpoint, StatusResponse status) {}
+
+    /** The HashKV response of one endpoint. */
+    public record EndpointHashKv(String endpoint, HashKVResponse hash) {}
+
+    final Output output;
+
+    Printer(Output output) {
+        this.output = output;
+    }
+
+    /** Prints a response that has no dedicated layout in this format. */
+    void print(Message response) {
+        throw new UnsupportedOperationException(response.getDescriptorForType().getName());
+    }
+
+    public void range(RangeResponse response) {
+        print(response);
+    }
+
+    public void put(PutResponse response) {
+        print(response);
+    }
+
+    public void delete(DeleteRangeResponse response) {
+        print(response);
+    }
+
+    public void txn(TxnResponse response) {
+        print(response);
+    }
+
+    public void watch(WatchResponse response) {
+        print(response);
+    }
+
+    public void alarms(AlarmResponse response) {
+        print(response);
+    }
+
+    public void memberList(MemberListResponse response) {
+        print(response);
+    }
+
+    /** Prints a MemberAdd response, given the new member's name and its unparsed peer URLs. */
+    public void memberAdd(String name, String peerUrls, MemberAddResponse response) {
+        print(response);
+    }
+
+    /** Prints the response to any other membership change. The simple format prints {@code confirmation} instead. */
+    public void memberChange(String confirmation, Message response) {
+        print(response);
+    }
+
+    /** Prints a MoveLeader or Downgrade response. The simple format prints {@code confirmation} instead. */
+    public void clusterChange(String confirmation, Message response) {
+        print(response);
+    }
+
+    public void leaseGrant(LeaseGrantResponse response) {
+        print(response);
+    }
+
+    public void leaseRevoke(long lease, LeaseRevokeResponse response) {
+        print(response);
+    }
+
+    public void leaseTimeToLive(LeaseTimeToLiveResponse response, boolean keys) {
+        print(response);
+    }
+
+    public void leaseList(LeaseLeasesResponse response) {
+        print(response);
+    }
+
+    public void leaseKeepAlive(LeaseKeepAliveResponse response) {
+        print(response);
+    }
+
+    /** Reports that a lease can no longer be renewed. Only the simple format prints anything. */
+    public void leaseExpired(long lease) {}
+
+    /** Prints the response to a user or role change. The simple format prints {@code confirmation} instead. */
+    public void authChange(ByteString confirmation, Message response) {
+        print(response);
+    }
+
+    public void roleGet(String name, AuthRoleGetResponse response) {
+        print(response);
+    }
+
+    public void roleList(AuthRoleListResponse response) {
+        print(response);
+    }
+
+    public void authStatus(AuthStatusResponse response) {
+        print(response);
+    }
+
+    public void userGet(String name, AuthUserGetResponse response) {
+        print(response);
+    }
+
+    public void userList(AuthUserListResponse response) {
+        print(response);
+    }
+
+    public void endpointHealth(List<EndpointHealth> endpoints) {
+        throw new UnsupportedOperationException();
+    }
+
+    public void endpointStatus(List<EndpointStatus> endpoints) {
+        throw new UnsupportedOperationException();
+    }
+
+    public void endpointHashKv(List<EndpointHashKv> endpoints) {
+        throw new UnsupportedOperationException();
+    }
+
+    /** Prints the JSON listing returned by an endpoint's {@code /debug/watchers}. */
+    public void watchers(String endpoint, String json) {
+        throw new UnsupportedOperationException();
+    }
+}

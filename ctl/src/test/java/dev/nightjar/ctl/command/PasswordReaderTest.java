@@ -1,0 +1,56 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.ctl.command;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
+
+import dev.nightjar.ctl.client.CtlException;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.InputStream;
+import java.io.PrintStream;
+import java.nio.charset.StandardCharsets;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Test;
+
+class PasswordReaderTest {
+
+    private final ByteArrayOutputStream out = new ByteArrayOutputStream();
+
+    @Test
+    void terminal_is_preferred_and_no_newline_is_printed() {
+        assertThat(passwords("not this", "se cret").prompt("Password: ")).isEqualTo("se cret");
+        assertThat(out.toString(StandardCharsets.UTF_8)).isEqualTo("Password: ");
+    }
+
+    @Test
+    void without_a_terminal_exactly_one_line_is_consumed() throws Exception {
+        InputStream in = new ByteArrayInputStream("é\nrest".getBytes(StandardCharsets.UTF_8));
+
+        assertThat(new PasswordReader(console(in, null)).prompt("Password: ")).isEqualTo("é");
+        assertThat(out.toString(StandardCharsets.UTF_8)).isEqualTo("Password: \n");
+        assertThat(in.readAllBytes()).asString(StandardCharsets.UTF_8).isEqualTo("rest");
+    }
+
+    @Test
+    void oversized_password_is_rejected() {
+        String longest = "x".repeat(PasswordReader.MAX_PASSWORD_BYTES);
+
+        assertThat(passwords(longest + "\n", null).readWord()).isEqualTo(longest);
+        assertThatExceptionOfType(CtlException.class)
+                .isThrownBy(() -> passwords(longest + "x\n", null).readWord());
+    }
+
+    private PasswordReader passwords(String input, @Nullable String typed) {
+        return new PasswordReader(console(new ByteArrayInputStream(input.getBytes(StandardCharsets.UTF_8)), typed));
+    }
+
+    private Console console(InputStream in, @Nullable String typed) {
+        PrintStream print = new PrintStream(out, true, StandardCharsets.UTF_8);
+        return new Console(Map.of(), in, print, print, System::nanoTime, pause -> {}, () -> typed, action -> {});
+    }
+}
