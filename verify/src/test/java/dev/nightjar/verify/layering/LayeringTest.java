@@ -147,7 +147,7 @@ class LayeringTest {
         "ctl, ctl.client, ''",
         "ctl, ctl.print, ctl.client",
         "ctl, ctl.command, ctl.client ctl.print",
-        "ctl, ctl.train, ''"
+        "ctl, ctl.training, ''"
     })
     void package_uses_only_allowed_packages_of_its_module(String module, String name, String others) {
         String[] allowed = Arrays.stream((name + " " + others).strip().split(" "))
