@@ -43,12 +43,12 @@ public final class CongestionWindow {
     }
 
     /** Adds a message to the bytes in flight. */
-    public void sent(int bytes) {
+    public void onSent(int bytes) {
         bytesInFlight += bytes;
     }
 
     /** Removes a message that was acknowledged {@code latencyNanos} after it was sent. */
-    public void acknowledged(int bytes, long latencyNanos) {
+    public void onAcknowledged(int bytes, long latencyNanos) {
         if (latencyNanos > targetNanos) {
             onFailed(bytes);
             return;

@@ -14,8 +14,8 @@ public interface Consensus extends AutoCloseable {
 
     /**
      * Proposes a log entry. Either the entry reaches this member's {@link StateMachine#apply} with {@code proposal}
-     * attached, or {@link Proposal#failed} is called, but not both. After {@link ProposalFailure#LEADERSHIP_LOST}, the
-     * entry may still be applied later, without the proposal.
+     * attached, or {@link Proposal#onFailure} is called, but not both. After {@link ProposalFailure#LEADERSHIP_LOST},
+     * the entry may still be applied later, without the proposal.
      *
      * @param command the entry's payload; must not be empty or be modified afterwards
      * @param term the term in which this member must be the leader; the entry is never appended in another term

@@ -29,7 +29,7 @@ public record ConsensusConfig(
         Timing timing,
         Limits limits,
         boolean fsync,
-        Instruments environment) {
+        Environment environment) {
 
     public ConsensusConfig {
         initialVoters = List.copyOf(initialVoters);
@@ -50,7 +50,7 @@ public record ConsensusConfig(
                 Timing.DEFAULT,
                 Limits.DEFAULT,
                 true,
-                new Instruments(nanoClock, LogObserver.NONE, FileSystem.real()));
+                new Environment(nanoClock, LogObserver.NONE, FileSystem.real()));
     }
 
     public ConsensusConfig withTiming(Timing newTiming) {
@@ -123,7 +123,7 @@ public record ConsensusConfig(
         /**
          * Returns the defaults, with the backlog capped at 1/16 of the heap. A large array may occupy twice its size.
          */
-        public static Limits ofHeap(long heapBytes) {
+        public static Limits forHeap(long heapBytes) {
             return new Limits(
                     DEFAULT.segmentBytes,
                     DEFAULT.maxEntryBytes,
@@ -139,5 +139,5 @@ public record ConsensusConfig(
      * @param nanoClock a monotonic clock in nanoseconds
      * @param fileSystem the file system for the log and the vote file
      */
-    public record Instruments(LongSupplier nanoClock, LogObserver logObserver, FileSystem fileSystem) {}
+    public record Environment(LongSupplier nanoClock, LogObserver logObserver, FileSystem fileSystem) {}
 }

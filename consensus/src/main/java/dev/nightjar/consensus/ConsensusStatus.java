@@ -10,8 +10,8 @@ import org.jspecify.annotations.Nullable;
  * A member's Raft role and log position.
  *
  * @param leader the current leader, or null if none is known
- * @param leading whether this member is the leader
- * @param learner whether this member is a learner
+ * @param isLeader whether this member is the leader
+ * @param isLearner whether this member is a learner
  * @param committedIndex the highest index known to be committed
  * @param appliedIndex the highest index that the state machine has applied
  * @param snapshotIndex the last index in the latest snapshot, or 0 if there is none
@@ -19,8 +19,8 @@ import org.jspecify.annotations.Nullable;
 public record ConsensusStatus(
         long term,
         @Nullable MemberId leader,
-        boolean leading,
-        boolean learner,
+        boolean isLeader,
+        boolean isLearner,
         long committedIndex,
         long appliedIndex,
         long snapshotIndex) {}

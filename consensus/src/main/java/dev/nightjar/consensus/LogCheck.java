@@ -16,5 +16,5 @@ import java.util.List;
 public record LogCheck(long firstIndex, long lastIndex, List<Repair> repairs) {
 
     /** Data left by a crash, from {@code offset} to the end of {@code file}. */
-    public record Repair(String file, long offset, String what) {}
+    public record Repair(String file, long offset, String description) {}
 }

@@ -23,7 +23,7 @@ public final class LogCorruptException extends IOException {
         this.reason = reason;
     }
 
-    public String what() {
+    public String reason() {
         return reason;
     }
 

@@ -10,28 +10,28 @@ public interface LogObserver {
     /** Ignores all events. */
     LogObserver NONE = new LogObserver() {
         @Override
-        public void written(long bytes, long nanos) {}
+        public void onWrite(long bytes, long nanos) {}
 
         @Override
-        public void synced(long nanos) {}
+        public void onSync(long nanos) {}
     };
 
     /** Called on the log thread after a batch of entries has been written. */
-    void written(long bytes, long nanos);
+    void onWrite(long bytes, long nanos);
 
     /** Called on the log thread after an fsync. */
-    void synced(long nanos);
+    void onSync(long nanos);
 
     /** Called on any thread when the leader sends a heartbeat more than one interval late, by {@code nanos}. */
-    default void heartbeatLate(MemberId follower, long nanos) {}
+    default void onLateHeartbeat(MemberId follower, long nanos) {}
 
     /** Called on any thread when this member starts sending a snapshot. */
-    default Transfer snapshotTo(MemberId follower) {
+    default Transfer onSnapshotSend(MemberId follower) {
         return installed -> {};
     }
 
     /** Called on any thread when this member starts receiving a snapshot. */
-    default Transfer snapshotFrom(MemberId leader) {
+    default Transfer onSnapshotReceive(MemberId leader) {
         return installed -> {};
     }
 
@@ -39,9 +39,11 @@ public interface LogObserver {
     @FunctionalInterface
     interface Transfer {
         /** Called when the transfer ends, with whether the receiver installed the snapshot. */
-        void ended(boolean installed);
+        void onComplete(boolean installed);
 
-        /** Called after {@link #ended} if the receiver responded with a failure, as opposed to being unreachable. */
-        default void rejected() {}
+        /**
+         * Called after {@link #onComplete} if the receiver responded with a failure, as opposed to being unreachable.
+         */
+        default void onRejected() {}
     }
 }

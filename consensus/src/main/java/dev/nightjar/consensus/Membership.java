@@ -23,7 +23,7 @@ public interface Membership {
      * Returns whether a member, possibly the local one, is the leader or may still count towards a quorum. For a member
      * that is being removed, this holds until the removal is known to be committed.
      */
-    boolean needs(MemberId member);
+    boolean isRequired(MemberId member);
 
     /** Returns whether this member is a voter. During joint consensus, it must be one in both configurations. */
     boolean isVoter();
@@ -35,7 +35,7 @@ public interface Membership {
     boolean isResponsive(MemberId member);
 
     /** Returns the last log index that a follower has acknowledged to this leader, or 0 if it has not responded. */
-    long logEnd(MemberId member);
+    long lastLogIndex(MemberId member);
 
     /**
      * Adds a running member as a voter, unless it already is one. Completes when it has caught up and counts towards

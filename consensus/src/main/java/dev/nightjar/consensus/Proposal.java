@@ -11,7 +11,7 @@ public interface Proposal {
      * Called if the entry was rejected or its outcome is unknown. Called at most once, on any thread, possibly before
      * {@link Consensus#propose} returns.
      */
-    void failed(ProposalFailure failure);
+    void onFailure(ProposalFailure failure);
 
     /**
      * Returns whether this proposal counts against a separate limit, so that ordinary proposals cannot cause its

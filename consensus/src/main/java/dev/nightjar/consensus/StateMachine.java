@@ -62,10 +62,10 @@ public interface StateMachine {
     }
 
     /** Called when the leader or the term changes. */
-    void leaderChanged(ConsensusStatus status);
+    void onLeaderChange(ConsensusStatus status);
 
     /** Called when the member has stopped permanently, for example because a log write or {@link #apply} failed. */
-    void failed(Throwable cause);
+    void onError(Throwable cause);
 
     /** A cursor over a batch of committed entries. */
     interface Entries {

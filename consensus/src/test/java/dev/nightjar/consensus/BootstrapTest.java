@@ -71,8 +71,9 @@ class BootstrapTest {
             for (MemberId member : MEMBERS) {
                 running.add(start(member, network.transport(member)));
             }
-            Consensus leader = changes.await(() ->
-                    running.stream().filter(member -> member.status().leading()).findFirst());
+            Consensus leader = changes.await(() -> running.stream()
+                    .filter(member -> member.status().isLeader())
+                    .findFirst());
             write(leader, "a", beforeSnapshot);
             if (beforeSnapshot > 0) {
                 changes.awaitThat(() -> machines.values().stream()

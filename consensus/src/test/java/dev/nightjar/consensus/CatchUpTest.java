@@ -68,8 +68,9 @@ class CatchUpTest {
 
             synchronized (cluster.machine(slow)) { // blocks the apply thread
                 write(leader, 20);
-                cluster.changes.awaitThat(() -> leader.membership().logEnd(slow) > before + 5, Duration.ofSeconds(1));
-                assertThat(leader.membership().logEnd(slow)).isLessThanOrEqualTo(before + 5);
+                cluster.changes.awaitThat(
+                        () -> leader.membership().lastLogIndex(slow) > before + 5, Duration.ofSeconds(1));
+                assertThat(leader.membership().lastLogIndex(slow)).isLessThanOrEqualTo(before + 5);
             }
 
             cluster.awaitAgreement(21);

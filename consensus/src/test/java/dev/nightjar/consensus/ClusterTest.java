@@ -62,7 +62,7 @@ class ClusterTest {
             for (MemberId member : cluster.members()) {
                 assertThat(cluster.machine(member).commands()).isEqualTo(commands);
                 assertThat(cluster.consensus(member).status().leader()).isEqualTo(leader);
-                assertThat(cluster.consensus(member).status().leading()).isEqualTo(member.equals(leader));
+                assertThat(cluster.consensus(member).status().isLeader()).isEqualTo(member.equals(leader));
             }
             for (MemberId member : cluster.members()) {
                 if (!member.equals(leader)) {
@@ -130,7 +130,7 @@ class ClusterTest {
                 cluster.network.reportExit(leader, one);
                 write(cluster, leader, "meanwhile " + i);
             }
-            assertThat(cluster.consensus(leader).status().leading()).isTrue();
+            assertThat(cluster.consensus(leader).status().isLeader()).isTrue();
             assertThat(cluster.consensus(leader).status().term()).isEqualTo(term);
         }
     }
@@ -172,7 +172,7 @@ class ClusterTest {
             cluster.consensus(oldLeader).readBarrier(Duration.ofMinutes(1)).get(60, TimeUnit.SECONDS);
             cluster.network.isolate(oldLeader);
             List<CompletableFuture<Long>> barriers = new ArrayList<>();
-            while (cluster.consensus(oldLeader).status().leading()) {
+            while (cluster.consensus(oldLeader).status().isLeader()) {
                 barriers.add(cluster.consensus(oldLeader).readBarrier(Duration.ofMinutes(1)));
                 cluster.changes.awaitAny(Duration.ofMillis(5));
             }

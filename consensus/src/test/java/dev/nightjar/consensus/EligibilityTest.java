@@ -26,7 +26,7 @@ class EligibilityTest {
                     cluster.members().stream().filter(id -> !id.equals(old)).toList();
             cluster.consensus(others.getFirst()).setEligible(false);
             cluster.consensus(old).setEligible(false);
-            assertThat(cluster.consensus(old).status().leading()).isFalse();
+            assertThat(cluster.consensus(old).status().isLeader()).isFalse();
 
             MemberId leader = cluster.awaitLeader(old);
             assertThat(leader).isEqualTo(others.getLast());

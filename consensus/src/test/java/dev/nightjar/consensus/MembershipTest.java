@@ -88,7 +88,7 @@ class MembershipTest {
                 assertThat(membership.members().learners()).containsExactly(joiner);
                 cluster.awaitAgreement(20);
                 cluster.changes.awaitThat(
-                        () -> cluster.consensus(joiner).status().learner());
+                        () -> cluster.consensus(joiner).status().isLearner());
                 cluster.consensus(joiner).readBarrier(Duration.ofMinutes(1)).get(60, TimeUnit.SECONDS);
                 await(membership.promote(joiner));
                 await(membership.promote(joiner));
@@ -100,7 +100,7 @@ class MembershipTest {
             MemberId leader = cluster.awaitLeader();
             write(cluster, leader, "c", 20);
             cluster.awaitAgreement(60);
-            assertThat(cluster.consensus(leader).status().learner()).isFalse();
+            assertThat(cluster.consensus(leader).status().isLearner()).isFalse();
         }
     }
 

@@ -55,7 +55,7 @@ public class RecordingStateMachine implements StateMachine {
         }
 
         @Override
-        public void failed(ProposalFailure failure) {
+        public void onFailure(ProposalFailure failure) {
             if (!applied.completeExceptionally(new ConsensusException(failure, "proposal failed"))) {
                 throw new IllegalStateException("proposal ended twice");
             }
@@ -116,13 +116,13 @@ public class RecordingStateMachine implements StateMachine {
     }
 
     @Override
-    public synchronized void leaderChanged(ConsensusStatus status) {
+    public synchronized void onLeaderChange(ConsensusStatus status) {
         changes.add(status);
         signalChange();
     }
 
     @Override
-    public synchronized void failed(Throwable cause) {
+    public synchronized void onError(Throwable cause) {
         failure = cause;
         signalChange();
     }
@@ -149,7 +149,7 @@ public class RecordingStateMachine implements StateMachine {
     }
 
     public void awaitLeading() throws InterruptedException {
-        await(() -> changes, all -> !all.isEmpty() && all.getLast().leading());
+        await(() -> changes, all -> !all.isEmpty() && all.getLast().isLeader());
     }
 
     public void awaitCommands(int count) throws InterruptedException {

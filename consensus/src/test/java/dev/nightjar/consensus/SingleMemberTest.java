@@ -65,7 +65,7 @@ class SingleMemberTest {
             assertThat(indexes).isSorted().doesNotHaveDuplicates();
             assertThat(machine.commands()).hasSize(10).startsWith("c0").endsWith("c9");
             assertThat(consensus.readBarrier(Duration.ofMinutes(1)).get()).isGreaterThanOrEqualTo(indexes.getLast());
-            assertThat(consensus.status().leading()).isTrue();
+            assertThat(consensus.status().isLeader()).isTrue();
             assertThat(consensus.status().leader()).isEqualTo(SELF);
         }
     }

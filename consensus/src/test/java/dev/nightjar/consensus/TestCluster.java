@@ -79,7 +79,7 @@ final class TestCluster implements AutoCloseable {
     }
 
     private boolean hasLeader() {
-        return running.values().stream().anyMatch(member -> member.status().leading());
+        return running.values().stream().anyMatch(member -> member.status().isLeader());
     }
 
     private TestCluster(Path directory, int size, Map<MemberId, MemberDisks> disks, ConsensusConfig.Timing timing)
@@ -114,7 +114,7 @@ final class TestCluster implements AutoCloseable {
                 timing,
                 new ConsensusConfig.Limits(1 << 20, 1 << 20, 1024, 16 << 20, 1 << 20),
                 true,
-                new ConsensusConfig.Instruments(System::nanoTime, new Transfers(member), FileSystem.real()));
+                new ConsensusConfig.Environment(System::nanoTime, new Transfers(member), FileSystem.real()));
         machines.put(member, machine);
         MemberDisks disk = disks.computeIfAbsent(member, id -> new MemberDisks());
         running.put(member, disk.start(config, machine, network.transport(member)));
@@ -130,18 +130,18 @@ final class TestCluster implements AutoCloseable {
         }
 
         @Override
-        public void written(long bytes, long nanos) {}
+        public void onWrite(long bytes, long nanos) {}
 
         @Override
-        public void synced(long nanos) {}
+        public void onSync(long nanos) {}
 
         @Override
-        public Transfer snapshotTo(MemberId follower) {
+        public Transfer onSnapshotSend(MemberId follower) {
             return installed -> record(installed, " sent to " + follower);
         }
 
         @Override
-        public Transfer snapshotFrom(MemberId leader) {
+        public Transfer onSnapshotReceive(MemberId leader) {
             return installed -> record(installed, " received from " + leader);
         }
 
@@ -204,7 +204,7 @@ final class TestCluster implements AutoCloseable {
     MemberId awaitLeader(MemberId... excluded) {
         return changes.await(() -> running.entrySet().stream()
                 .filter(entry -> !List.of(excluded).contains(entry.getKey())
-                        && entry.getValue().status().leading())
+                        && entry.getValue().status().isLeader())
                 .map(Map.Entry::getKey)
                 .findFirst());
     }

@@ -60,7 +60,7 @@ final class Defaults {
         }
         List<ServerUrl> resolved = new ArrayList<>();
         for (ServerUrl url : ServerUrl.parseList(urls)) {
-            if (url.scheme().local() || url.port() != 0) {
+            if (url.scheme().isUnixSocket() || url.port() != 0) {
                 resolved.add(url);
                 continue;
             }

@@ -16,7 +16,7 @@ import dev.nightjar.api.etcdserverpb.MemberListRequest;
 import dev.nightjar.api.etcdserverpb.MemberRemoveRequest;
 import dev.nightjar.api.etcdserverpb.MemberUpdateRequest;
 import dev.nightjar.server.NightjarServer;
-import dev.nightjar.server.StartFailure;
+import dev.nightjar.server.StartupException;
 import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerUrl;
@@ -59,7 +59,7 @@ public final class EmbeddedServer implements Nightjar {
     private EmbeddedServer(NightjarServer server, ServerConfig config, boolean temporary, Duration requestTimeout) {
         this.server = server;
         this.directory = config.member().dataDir();
-        this.advertisedPeerUrls = ServerUrl.texts(config.peer().advertiseUrls());
+        this.advertisedPeerUrls = ServerUrl.toStrings(config.peer().advertiseUrls());
         this.temporary = temporary;
         rpc = new Rpc(() -> server, null, requestTimeout);
         store = new InProcessStore(() -> server, null, requestTimeout);
@@ -86,7 +86,7 @@ public final class EmbeddedServer implements Nightjar {
                     embedded.endpoints(),
                     embedded.dataDirectory());
             return embedded;
-        } catch (ConfigException | StartFailure | IOException e) {
+        } catch (ConfigException | StartupException | IOException e) {
             throw new StartException(e instanceof IOException ? e.toString() : String.valueOf(e.getMessage()), e);
         } finally {
             if (temporary != null) {
@@ -152,7 +152,7 @@ public final class EmbeddedServer implements Nightjar {
 
     @Override
     public boolean isLeader() {
-        return !stopped.isDone() && server.leadingTerm() > 0;
+        return !stopped.isDone() && server.leaderTerm() > 0;
     }
 
     @Override

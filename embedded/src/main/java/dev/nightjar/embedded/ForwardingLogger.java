@@ -5,7 +5,7 @@
 package dev.nightjar.embedded;
 
 import dev.nightjar.internal.log.HostLogger;
-import dev.nightjar.server.logging.JsonText;
+import dev.nightjar.server.logging.JsonValues;
 import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -95,7 +95,7 @@ final class ForwardingLogger extends LegacyAbstractLogger implements LoggingEven
     /** Returns the value as JSON, which escapes line breaks, but without quotes around a single word. */
     private static String render(@Nullable Object value) {
         StringBuilder json = new StringBuilder();
-        JsonText.appendValue(
+        JsonValues.appendValue(
                 json,
                 value instanceof String text && text.length() > MAX_VALUE_CHARS
                         ? text.substring(0, MAX_VALUE_CHARS) + "..."

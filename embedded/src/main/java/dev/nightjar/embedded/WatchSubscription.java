@@ -66,7 +66,7 @@ final class WatchSubscription implements Flow.Subscription {
                 responses.cancel();
                 throw error(created);
             }
-            responses.pause(true);
+            responses.setPaused(true);
             return new WatchSubscription(responses, subscriber, callbacks);
         });
     }
@@ -150,12 +150,12 @@ final class WatchSubscription implements Flow.Subscription {
             } else if (batch != null && demand.get() > 0) {
                 next = null;
                 demand.decrementAndGet();
-                responses.pause(demand.get() == 0);
+                responses.setPaused(demand.get() == 0);
                 target.onNext(batch);
             } else if (status != null && subscriber != null) {
                 fail(target, Errors.of(status));
             } else {
-                responses.pause(demand.get() == 0);
+                responses.setPaused(demand.get() == 0);
                 return;
             }
         }

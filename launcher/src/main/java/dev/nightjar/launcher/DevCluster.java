@@ -5,7 +5,7 @@
 package dev.nightjar.launcher;
 
 import dev.nightjar.server.NightjarServer;
-import dev.nightjar.server.StartFailure;
+import dev.nightjar.server.StartupException;
 import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.ServerConfig;
 import java.io.IOException;
@@ -42,9 +42,9 @@ final class DevCluster implements AutoCloseable {
     /**
      * Starts the members and waits until all of them are serving.
      *
-     * @throws StartFailure if a member fails to start; the others are stopped
+     * @throws StartupException if a member fails to start; the others are stopped
      */
-    static DevCluster start(Path directory, List<Ports> ports) throws StartFailure {
+    static DevCluster start(Path directory, List<Ports> ports) throws StartupException {
         String initialCluster = IntStream.range(0, ports.size())
                 .mapToObj(i -> "m" + i + "=" + url(ports.get(i).peer()))
                 .collect(Collectors.joining(","));
@@ -56,7 +56,7 @@ final class DevCluster implements AutoCloseable {
         try {
             cluster.startAll();
             return cluster;
-        } catch (StartFailure e) {
+        } catch (StartupException e) {
             cluster.close();
             throw e;
         }
@@ -66,7 +66,7 @@ final class DevCluster implements AutoCloseable {
      * During the training run for the AOT cache, starts a cluster and restarts its leader, so that the cache covers
      * bootstrap, election and recovery. Does nothing otherwise.
      */
-    static void runTrainingIfRequested() throws StartFailure {
+    static void runTrainingIfRequested() throws StartupException {
         String directory = System.getProperty(TRAINING_DIRECTORY_PROPERTY);
         if (directory != null) {
             try (DevCluster cluster = start(Path.of(directory), freePorts(TRAINING_MEMBERS))) {
@@ -76,7 +76,7 @@ final class DevCluster implements AutoCloseable {
     }
 
     /** Keeps each socket open until all are bound, so that the ports differ. */
-    private static List<Ports> freePorts(int members) throws StartFailure {
+    private static List<Ports> freePorts(int members) throws StartupException {
         if (members == 0) {
             return new ArrayList<>();
         }
@@ -86,12 +86,12 @@ final class DevCluster implements AutoCloseable {
             ports.add(new Ports(client.getLocalPort(), peer.getLocalPort()));
             return ports;
         } catch (IOException e) {
-            throw new StartFailure("no free port: " + e.getMessage(), e);
+            throw new StartupException("no free port: " + e.getMessage(), e);
         }
     }
 
     private static ServerConfig config(Path directory, String name, Ports ports, String initialCluster)
-            throws StartFailure {
+            throws StartupException {
         try {
             return ServerConfig.of(Map.of(
                     "name", name,
@@ -102,7 +102,7 @@ final class DevCluster implements AutoCloseable {
                     "initial-advertise-peer-urls", url(ports.peer()),
                     "initial-cluster", initialCluster));
         } catch (ConfigException e) {
-            throw new StartFailure(e.getMessage(), e);
+            throw new StartupException(e.getMessage(), e);
         }
     }
 
@@ -111,7 +111,7 @@ final class DevCluster implements AutoCloseable {
     }
 
     /** Starts the members concurrently, because each waits for a quorum. */
-    private void startAll() throws StartFailure {
+    private void startAll() throws StartupException {
         ExecutorService threads = Executors.newCachedThreadPool();
         try {
             var starts = new ExecutorCompletionService<Integer>(threads);
@@ -127,11 +127,11 @@ final class DevCluster implements AutoCloseable {
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new StartFailure("interrupted while starting the members", e);
+            throw new StartupException("interrupted while starting the members", e);
         } catch (ExecutionException e) {
-            throw e.getCause() instanceof StartFailure failure
+            throw e.getCause() instanceof StartupException failure
                     ? failure
-                    : new StartFailure(String.valueOf(e.getCause()), e);
+                    : new StartupException(String.valueOf(e.getCause()), e);
         } finally {
             threads.shutdownNow(); // interrupts members that wait for a failed one
             threads.close();
@@ -139,9 +139,9 @@ final class DevCluster implements AutoCloseable {
     }
 
     /** Stops the leader, or the first member during an election, and starts it again. */
-    void restartLeader() throws StartFailure {
+    void restartLeader() throws StartupException {
         Map.Entry<Integer, NightjarServer> leader = members.entrySet().stream()
-                .max(Map.Entry.comparingByValue((a, b) -> Long.compare(a.leadingTerm(), b.leadingTerm())))
+                .max(Map.Entry.comparingByValue((a, b) -> Long.compare(a.leaderTerm(), b.leaderTerm())))
                 .orElseThrow();
         leader.getValue().close();
         members.put(leader.getKey(), NightjarServer.start(configs.get(leader.getKey())));

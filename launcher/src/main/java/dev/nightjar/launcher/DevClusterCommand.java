@@ -6,7 +6,7 @@ package dev.nightjar.launcher;
 
 import dev.nightjar.launcher.DevCluster.Ports;
 import dev.nightjar.launcher.log.Logging;
-import dev.nightjar.server.StartFailure;
+import dev.nightjar.server.StartupException;
 import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.LogLevel;
 import dev.nightjar.server.config.ServerConfig;
@@ -76,7 +76,7 @@ final class DevClusterCommand {
         } catch (IOException e) {
             err.println("nightjar dev-cluster: " + e.getMessage());
             return Main.EXIT_FAILURE;
-        } catch (StartFailure e) {
+        } catch (StartupException e) {
             err.println("nightjar dev-cluster: failed to start a member: " + e.getMessage());
             return Main.EXIT_FAILURE;
         }

@@ -92,7 +92,7 @@ public final class Main {
         if (request instanceof StartRequest.Serve serve) {
             return serve(serve, arguments, new SystemdNotifier(environment));
         }
-        return switch ((StartRequest.Answered) request) {
+        return switch ((StartRequest.Exit) request) {
             case StartRequest.Help _ -> {
                 err.println(Usage.summary());
                 out.print(Usage.flags());
@@ -107,7 +107,7 @@ public final class Main {
                 err.print(Usage.summary());
                 yield EXIT_USAGE;
             }
-            case StartRequest.Unusable unusable -> {
+            case StartRequest.Invalid unusable -> {
                 logEarly(unusable.notices());
                 yield EXIT_FAILURE;
             }

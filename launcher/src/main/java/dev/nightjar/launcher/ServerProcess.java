@@ -4,11 +4,11 @@
  */
 package dev.nightjar.launcher;
 
-import static dev.nightjar.server.config.ServerUrl.texts;
+import static dev.nightjar.server.config.ServerUrl.toStrings;
 
 import dev.nightjar.launcher.log.Logging;
 import dev.nightjar.server.NightjarServer;
-import dev.nightjar.server.StartFailure;
+import dev.nightjar.server.StartupException;
 import dev.nightjar.server.config.CommandLine;
 import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.InitialCluster;
@@ -66,11 +66,11 @@ final class ServerProcess {
     static final class NightjarLauncher implements Launcher {
         @Override
         public void prepare() {
-            NightjarServer.prepare();
+            NightjarServer.preload();
         }
 
         @Override
-        public RunningServer start(ServerConfig config) throws StartFailure {
+        public RunningServer start(ServerConfig config) throws StartupException {
             DevCluster.runTrainingIfRequested();
             NightjarServer server = NightjarServer.start(config, new Metrics());
             return new RunningServer(
@@ -103,10 +103,10 @@ final class ServerProcess {
                 .log("Running: ");
         boolean initialized = logDataDirectory();
         LOG.atInfo()
-                .addKeyValue("listen-peer-urls", texts(config.peer().listenUrls()))
+                .addKeyValue("listen-peer-urls", toStrings(config.peer().listenUrls()))
                 .log("configuring peer listeners");
         LOG.atInfo()
-                .addKeyValue("listen-client-urls", texts(config.client().listenUrls()))
+                .addKeyValue("listen-client-urls", toStrings(config.client().listenUrls()))
                 .log("configuring client listeners");
         StartupConfigLog.write(LOG.atInfo(), config, initialized);
         try {
@@ -164,14 +164,14 @@ final class ServerProcess {
         LOG.atInfo()
                 .addKeyValue("name", config.member().name())
                 .addKeyValue("data-dir", config.member().dataDir())
-                .addKeyValue("advertise-peer-urls", texts(config.peer().advertiseUrls()))
-                .addKeyValue("advertise-client-urls", texts(config.client().advertiseUrls()))
+                .addKeyValue("advertise-peer-urls", toStrings(config.peer().advertiseUrls()))
+                .addKeyValue("advertise-client-urls", toStrings(config.client().advertiseUrls()))
                 .log(message);
     }
 
     private boolean logDataDirectory() {
         Path directory = config.member().dataDir();
-        boolean initialized = Identity.isIn(directory);
+        boolean initialized = Identity.existsIn(directory);
         LOG.atInfo()
                 .addKeyValue("name", config.member().name())
                 .addKeyValue("data-dir", directory)
@@ -183,11 +183,12 @@ final class ServerProcess {
     private void logReady(RunningServer server) {
         LOG.atInfo()
                 .addKeyValue("local-member-id", server.memberId())
-                .addKeyValue("initial-advertise-peer-urls", texts(config.peer().advertiseUrls()))
-                .addKeyValue("listen-peer-urls", texts(server.peerUrls()))
-                .addKeyValue("advertise-client-urls", texts(config.client().advertiseUrls()))
-                .addKeyValue("listen-client-urls", texts(server.clientUrls()))
-                .addKeyValue("listen-metrics-urls", texts(server.metricsUrls()))
+                .addKeyValue(
+                        "initial-advertise-peer-urls", toStrings(config.peer().advertiseUrls()))
+                .addKeyValue("listen-peer-urls", toStrings(server.peerUrls()))
+                .addKeyValue("advertise-client-urls", toStrings(config.client().advertiseUrls()))
+                .addKeyValue("listen-client-urls", toStrings(server.clientUrls()))
+                .addKeyValue("listen-metrics-urls", toStrings(server.metricsUrls()))
                 .log("now serving peer/client/metrics");
         for (ServerUrl url : server.metricsUrls()) {
             LOG.atInfo().addKeyValue("address", url.toString()).log("serving metrics");
@@ -206,7 +207,7 @@ final class ServerProcess {
                     .addKeyValue("traffic", traffic)
                     .addKeyValue("address", url.address())
                     .log(
-                            url.scheme().secure()
+                            url.scheme().isSecure()
                                     ? "serving client traffic securely"
                                     : "serving client traffic insecurely; this is strongly discouraged!");
         }
@@ -217,7 +218,7 @@ final class ServerProcess {
         if (!message.contains("--initial-cluster ") && !message.contains("--initial-cluster=")) {
             var line = LOG.atError().addMarker(Logging.FATAL);
             // Only unexpected failures are logged with a stack trace.
-            boolean expected = failure instanceof StartFailure
+            boolean expected = failure instanceof StartupException
                     || failure instanceof ConfigException
                     || failure instanceof ListenException;
             (expected ? line.addKeyValue("error", message) : line.setCause(failure)).log("the server cannot start");

@@ -4,8 +4,8 @@
  */
 package dev.nightjar.launcher;
 
-import dev.nightjar.core.backup.SnapshotFigures;
 import dev.nightjar.core.backup.SnapshotFile;
+import dev.nightjar.core.backup.SnapshotStatus;
 import dev.nightjar.core.backup.StoreRestore;
 import dev.nightjar.core.bbolt.Database;
 import dev.nightjar.core.storage.StoreFailedException;
@@ -123,8 +123,9 @@ final class SnapshotCommand {
         String format = args.outputFormat("simple", "json", "table");
         try (Arena arena = Arena.ofConfined()) {
             MemorySegment file = map(snapshotFile(args), arena);
-            MemorySegment database = SnapshotFile.hasChecksum(file.byteSize()) ? SnapshotFile.checked(file) : file;
-            out.print(formatStatus(SnapshotFigures.read(Database.open(database)), format));
+            MemorySegment database =
+                    SnapshotFile.hasChecksum(file.byteSize()) ? SnapshotFile.verifyChecksum(file) : file;
+            out.print(formatStatus(SnapshotStatus.read(Database.open(database)), format));
         }
     }
 
@@ -133,7 +134,7 @@ final class SnapshotCommand {
         long bump = revisionBump(args);
         try (Arena arena = Arena.ofConfined()) {
             MemorySegment file = map(snapshotFile(args), arena);
-            MemorySegment database = args.isSet("skip-hash-check") ? file : SnapshotFile.checked(file);
+            MemorySegment database = args.isSet("skip-hash-check") ? file : SnapshotFile.verifyChecksum(file);
             MemberInitializer.Restored restored =
                     member.restore(StoreRestore.from(Database.open(database), Version.ETCD), bump);
             out.println("restored " + restored.keys() + " keys at revision " + restored.revision() + " into "
@@ -196,7 +197,7 @@ final class SnapshotCommand {
     }
 
     /** Formats the status as {@code etcdutl snapshot status} does. */
-    private static String formatStatus(SnapshotFigures stats, String format) {
+    private static String formatStatus(SnapshotStatus stats, String format) {
         if (format.equals("json")) {
             return "{\"hash\":%d,\"revision\":%d,\"totalKey\":%d,\"totalSize\":%d,\"version\":\"%s\"}\n"
                     .formatted(stats.hash(), stats.revision(), stats.keys(), stats.sizeBytes(), stats.version());

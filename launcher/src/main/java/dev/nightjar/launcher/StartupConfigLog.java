@@ -4,7 +4,7 @@
  */
 package dev.nightjar.launcher;
 
-import static dev.nightjar.server.config.ServerUrl.texts;
+import static dev.nightjar.server.config.ServerUrl.toStrings;
 
 import dev.nightjar.server.config.Discovery;
 import dev.nightjar.server.config.ServerConfig;
@@ -33,8 +33,8 @@ final class StartupConfigLog {
         line = addUrlFields(line, config);
         line = addLimitFields(line, config);
         line = addDiscoveryFields(line, config.cluster().discovery());
-        line.addKeyValue("downgrade-check-interval", config.cluster().checks().downgrade())
-                .addKeyValue("max-learners", config.cluster().changes().maxLearners())
+        line.addKeyValue("downgrade-check-interval", config.cluster().checks().downgradeCheckInterval())
+                .addKeyValue("max-learners", config.cluster().reconfig().maxLearners())
                 .addKeyValue("v2-deprecation", "write-only")
                 .log("starting an etcd server");
     }
@@ -57,13 +57,13 @@ final class StartupConfigLog {
 
     private static LoggingEventBuilder addUrlFields(LoggingEventBuilder line, ServerConfig config) {
         return line.addKeyValue(
-                        "initial-advertise-peer-urls", texts(config.peer().advertiseUrls()))
-                .addKeyValue("listen-peer-urls", texts(config.peer().listenUrls()))
-                .addKeyValue("advertise-client-urls", texts(config.client().advertiseUrls()))
-                .addKeyValue("listen-client-urls", texts(config.client().listenUrls()))
-                .addKeyValue("listen-metrics-urls", texts(config.http().metricsUrls()))
+                        "initial-advertise-peer-urls", toStrings(config.peer().advertiseUrls()))
+                .addKeyValue("listen-peer-urls", toStrings(config.peer().listenUrls()))
+                .addKeyValue("advertise-client-urls", toStrings(config.client().advertiseUrls()))
+                .addKeyValue("listen-client-urls", toStrings(config.client().listenUrls()))
+                .addKeyValue("listen-metrics-urls", toStrings(config.http().metricsUrls()))
                 .addKeyValue("cors", config.http().corsOrigins())
-                .addKeyValue("host-whitelist", config.http().hosts())
+                .addKeyValue("host-whitelist", config.http().hostWhitelist())
                 .addKeyValue("initial-cluster", config.cluster().initial().text())
                 .addKeyValue("initial-cluster-state", config.cluster().state().text())
                 .addKeyValue("initial-cluster-token", config.cluster().initial().token());
@@ -80,11 +80,11 @@ final class StartupConfigLog {
                 .addKeyValue("max-concurrent-streams", config.client().grpc().maxConcurrentStreams())
                 .addKeyValue("pre-vote", config.raft().preVote())
                 .addKeyValue("feature-gates", config.features().text())
-                .addKeyValue("initial-corrupt-check", config.features().isOn("InitialCorruptCheck"))
+                .addKeyValue("initial-corrupt-check", config.features().isEnabled("InitialCorruptCheck"))
                 .addKeyValue(
-                        "corrupt-check-time-interval", config.cluster().checks().corruption())
+                        "corrupt-check-time-interval", config.cluster().checks().corruptCheckInterval())
                 .addKeyValue(
-                        "compact-check-time-interval", config.cluster().checks().compactHash())
+                        "compact-check-time-interval", config.cluster().checks().compactHashCheckInterval())
                 .addKeyValue("auto-compaction-mode", compaction.mode().text())
                 .addKeyValue("auto-compaction-retention", retention)
                 .addKeyValue("auto-compaction-interval", retention);
@@ -93,16 +93,18 @@ final class StartupConfigLog {
     private static LoggingEventBuilder addDiscoveryFields(LoggingEventBuilder line, Discovery discovery) {
         return line.addKeyValue("discovery-token", discovery.token())
                 .addKeyValue("discovery-endpoints", String.join(",", discovery.endpoints()))
-                .addKeyValue("discovery-dial-timeout", discovery.pace().dialTimeout())
-                .addKeyValue("discovery-request-timeout", discovery.pace().requestTimeout())
-                .addKeyValue("discovery-keepalive-time", discovery.pace().keepaliveTime())
-                .addKeyValue("discovery-keepalive-timeout", discovery.pace().keepaliveTimeout())
-                .addKeyValue("discovery-insecure-transport", discovery.access().insecureTransport())
+                .addKeyValue("discovery-dial-timeout", discovery.timeouts().dialTimeout())
+                .addKeyValue("discovery-request-timeout", discovery.timeouts().requestTimeout())
+                .addKeyValue("discovery-keepalive-time", discovery.timeouts().keepaliveTime())
+                .addKeyValue("discovery-keepalive-timeout", discovery.timeouts().keepaliveTimeout())
                 .addKeyValue(
-                        "discovery-insecure-skip-tls-verify", discovery.access().insecureSkipTlsVerify())
-                .addKeyValue("discovery-cert", discovery.access().cert())
-                .addKeyValue("discovery-key", discovery.access().key())
-                .addKeyValue("discovery-cacert", discovery.access().cacert())
-                .addKeyValue("discovery-user", discovery.access().user());
+                        "discovery-insecure-transport", discovery.security().insecureTransport())
+                .addKeyValue(
+                        "discovery-insecure-skip-tls-verify",
+                        discovery.security().insecureSkipTlsVerify())
+                .addKeyValue("discovery-cert", discovery.security().cert())
+                .addKeyValue("discovery-key", discovery.security().key())
+                .addKeyValue("discovery-cacert", discovery.security().cacert())
+                .addKeyValue("discovery-user", discovery.security().user());
     }
 }

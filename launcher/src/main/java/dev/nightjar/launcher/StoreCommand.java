@@ -6,12 +6,12 @@ package dev.nightjar.launcher;
 
 import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.consensus.jraft.RaftFiles;
-import dev.nightjar.core.mvcc.offline.StoreFigures;
+import dev.nightjar.core.mvcc.offline.StoreStats;
 import dev.nightjar.launcher.log.Logging;
 import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.LogLevel;
 import dev.nightjar.server.config.ServerConfig;
-import dev.nightjar.server.node.datadir.StoppedMember;
+import dev.nightjar.server.node.datadir.OfflineDataDirectory;
 import dev.nightjar.server.node.datadir.UnusableFilesException;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -108,14 +108,14 @@ final class StoreCommand {
     }
 
     private int verify(Path dataDir, @Nullable Path wal) throws IOException, UnusableFilesException {
-        try (StoppedMember member = StoppedMember.open(dataDir, wal)) {
+        try (OfflineDataDirectory member = OfflineDataDirectory.open(dataDir, wal)) {
             return new StoreVerifier(member, out).run() ? Main.EXIT_OK : Main.EXIT_FAILURE;
         }
     }
 
     private int stat(Path dataDir, @Nullable Path wal, boolean json) throws IOException, UnusableFilesException {
-        try (StoppedMember member = StoppedMember.open(dataDir, wal)) {
-            List<Stat> stats = collectStats(member, StoreFigures.read(FileSystem.real(), member.store()));
+        try (OfflineDataDirectory member = OfflineDataDirectory.open(dataDir, wal)) {
+            List<Stat> stats = collectStats(member, StoreStats.read(FileSystem.real(), member.store()));
             out.print(json ? formatJson(stats) : formatText(stats));
             return Main.EXIT_OK;
         }
@@ -133,8 +133,8 @@ final class StoreCommand {
         }
     }
 
-    private static List<Stat> collectStats(StoppedMember member, StoreFigures storeStats) throws IOException {
-        boolean hasIndexSnapshot = storeStats.imageRevision() >= 0;
+    private static List<Stat> collectStats(OfflineDataDirectory member, StoreStats storeStats) throws IOException {
+        boolean hasIndexSnapshot = storeStats.indexSnapshotRevision() >= 0;
         long revision = storeStats.last().revision();
         long compactedRevision = storeStats.last().compactedRevision();
         return List.of(
@@ -148,9 +148,9 @@ final class StoreCommand {
                 Stat.of("bytes in use", "bytesInUse", storeStats.bytesInUse()),
                 liveShare(storeStats),
                 Stat.of("rows", "rows", storeStats.rows()),
-                Stat.of("image revision", "imageRevision", storeStats.imageRevision(), hasIndexSnapshot),
-                Stat.of("image age", "imageAge", revision - storeStats.imageRevision(), hasIndexSnapshot),
-                Stat.of("image bytes", "imageBytes", storeStats.imageBytes(), hasIndexSnapshot),
+                Stat.of("image revision", "imageRevision", storeStats.indexSnapshotRevision(), hasIndexSnapshot),
+                Stat.of("image age", "imageAge", revision - storeStats.indexSnapshotRevision(), hasIndexSnapshot),
+                Stat.of("image bytes", "imageBytes", storeStats.indexSnapshotBytes(), hasIndexSnapshot),
                 Stat.of("log bytes", "logBytes", member.walBytes()),
                 Stat.of(
                         "snapshots",
@@ -158,7 +158,7 @@ final class StoreCommand {
                         RaftFiles.listSnapshots(member.snapshots()).size()));
     }
 
-    private static Stat liveShare(StoreFigures storeStats) {
+    private static Stat liveShare(StoreStats storeStats) {
         if (storeStats.bytes() == 0) {
             return Stat.of("live share", "liveShare", 0, false);
         }

@@ -11,7 +11,7 @@ import dev.nightjar.consensus.jraft.RaftFiles;
 import dev.nightjar.core.mvcc.offline.StoreCheck;
 import dev.nightjar.core.storage.log.CheckResult;
 import dev.nightjar.core.storage.log.CheckResult.Finding;
-import dev.nightjar.server.node.datadir.StoppedMember;
+import dev.nightjar.server.node.datadir.OfflineDataDirectory;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.Files;
@@ -25,11 +25,11 @@ final class StoreVerifier {
 
     private static final String CONSISTENCY_CHECK = "store and Raft log";
 
-    private final StoppedMember member;
+    private final OfflineDataDirectory member;
     private final PrintStream out;
     private int errorCount;
 
-    StoreVerifier(StoppedMember member, PrintStream out) {
+    StoreVerifier(OfflineDataDirectory member, PrintStream out) {
         this.member = member;
         this.out = out;
     }
@@ -63,12 +63,12 @@ final class StoreVerifier {
             LogCheck log = RaftFiles.checkLog(member.wal(), member.snapshots());
             List<Finding> findings = log.repairs().stream()
                     .map(repair ->
-                            new Finding(Finding.Kind.CUT_AT_START, repair.file(), repair.offset(), repair.what()))
+                            new Finding(Finding.Kind.REPAIRABLE, repair.file(), repair.offset(), repair.description()))
                     .toList();
             report(new CheckResult(subject, "entries " + log.firstIndex() + " to " + log.lastIndex(), findings));
             return log;
         } catch (LogCorruptException e) {
-            reportDamage(subject, new Finding(Finding.Kind.DAMAGE, e.file(), e.offset(), e.what()));
+            reportDamage(subject, new Finding(Finding.Kind.DAMAGE, e.file(), e.offset(), e.reason()));
         } catch (IOException e) {
             reportDamage(
                     subject,
@@ -90,7 +90,7 @@ final class StoreVerifier {
                     CONSISTENCY_CHECK,
                     "the store is behind the snapshot",
                     List.of(new Finding(
-                            Finding.Kind.CUT_AT_START,
+                            Finding.Kind.REPAIRABLE,
                             member.store().toString(),
                             0,
                             "the store ends at entry " + appliedIndex
@@ -117,7 +117,7 @@ final class StoreVerifier {
         List<Finding> findings = new ArrayList<>(checkSnapshotMetadata(directory, firstLogIndex));
         // Only the newest snapshot is used. An older one remains if the server crashed while deleting it.
         for (Path older : snapshots.subList(0, Math.max(0, snapshots.size() - 1))) {
-            findings.add(new Finding(Finding.Kind.CUT_AT_START, older.toString(), 0, "superseded by a newer snapshot"));
+            findings.add(new Finding(Finding.Kind.REPAIRABLE, older.toString(), 0, "superseded by a newer snapshot"));
         }
         report(new CheckResult("snapshots", snapshots.size() + " found", findings));
         return snapshots.isEmpty()
@@ -143,9 +143,10 @@ final class StoreVerifier {
                     errorCount++;
                     yield "DAMAGED";
                 }
-                case CUT_AT_START -> "repaired at startup";
+                case REPAIRABLE -> "repaired at startup";
             };
-            out.println("  " + kind + ": " + finding.file() + ", offset " + finding.offset() + ": " + finding.what());
+            out.println("  " + kind + ": " + finding.file() + ", offset " + finding.offset() + ": "
+                    + finding.description());
         }
     }
 }

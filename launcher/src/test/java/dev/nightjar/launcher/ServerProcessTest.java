@@ -8,7 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.spi.ILoggingEvent;
-import dev.nightjar.server.StartFailure;
+import dev.nightjar.server.StartupException;
 import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerUrl;
@@ -178,7 +178,7 @@ class ServerProcessTest {
         String error = "--initial-cluster has default=http://h:1 but missing from"
                 + " --initial-advertise-peer-urls=http://localhost:2380";
         ServerProcess process = process(Map.of(), _ -> {
-            throw new StartFailure(error);
+            throw new StartupException(error);
         });
 
         assertThat(process.start(List.of())).isFalse();
@@ -193,9 +193,9 @@ class ServerProcessTest {
 
     @Test
     void lost_data_is_a_fatal_error_without_hints_about_flags() throws ConfigException {
-        String error = MemberLostException.withInstructions("the log is missing");
+        String error = MemberLostException.withRemedy("the log is missing");
         ServerProcess process = process(Map.of(), _ -> {
-            throw new StartFailure(error);
+            throw new StartupException(error);
         });
 
         assertThat(process.start(List.of())).isFalse();

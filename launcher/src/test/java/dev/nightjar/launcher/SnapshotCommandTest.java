@@ -8,7 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.core.apply.Registries;
-import dev.nightjar.core.auth.LoginObserver;
+import dev.nightjar.core.auth.LoginListener;
 import dev.nightjar.core.backup.SnapshotFile;
 import dev.nightjar.core.backup.StoreBackup;
 import dev.nightjar.core.lease.LeaseTable;
@@ -57,13 +57,13 @@ class SnapshotCommandTest {
             txn.end();
             var _ = store.commit(1, 1);
             store.publish();
-            Registries registries = new Registries(store, leases, LoginObserver.NONE);
+            Registries registries = new Registries(store, leases, LoginListener.NONE);
             try (StoreBackup backup = StoreBackup.take(store, registries)) {
-                while (backup.image().measure()) {
+                while (backup.encoder().measure()) {
                     assertThat(backup.revision()).isEqualTo(2);
                 }
-                ByteBuffer bytes = ByteBuffer.allocate((int) backup.image().sizeBytes() + 32);
-                backup.image().read(bytes.limit(bytes.capacity() - 32));
+                ByteBuffer bytes = ByteBuffer.allocate((int) backup.encoder().sizeBytes() + 32);
+                backup.encoder().read(bytes.limit(bytes.capacity() - 32));
                 MessageDigest digest = SnapshotFile.digest();
                 digest.update(bytes.array(), 0, bytes.position());
                 snapshotBytes =

@@ -28,7 +28,7 @@ final class Lifecycle {
         if (PRELOADED.compareAndSet(false, true)) {
             PRELOADER.start("nightjar-preload", () -> {
                 useOwnClassLoader();
-                EventLoops.load();
+                EventLoops.preload();
                 JraftConsensus.preload();
             });
         }
@@ -43,13 +43,13 @@ final class Lifecycle {
 
     @FunctionalInterface
     interface Starter {
-        NightjarServer start() throws StartFailure;
+        NightjarServer start() throws StartupException;
     }
 
     /** Runs the starter, interrupting it on timeout or if the caller is interrupted. Preserves the interrupt status. */
-    static NightjarServer start(Starter starter, long timeoutNanos) throws StartFailure {
+    static NightjarServer start(Starter starter, long timeoutNanos) throws StartupException {
         if (Thread.currentThread().isInterrupted()) {
-            throw new StartFailure("interrupted before startup");
+            throw new StartupException("interrupted before startup");
         }
         preload();
         CompletableFuture<NightjarServer> result = new CompletableFuture<>();
@@ -57,7 +57,7 @@ final class Lifecycle {
             useOwnClassLoader();
             try {
                 result.complete(starter.start());
-            } catch (StartFailure | RuntimeException | Error e) {
+            } catch (StartupException | RuntimeException | Error e) {
                 result.completeExceptionally(e);
             }
         });
@@ -70,15 +70,15 @@ final class Lifecycle {
         if (result.isCompletedExceptionally()) {
             if (Thread.currentThread()
                     .isInterrupted()) { // otherwise an interrupted file operation is reported as a disk error
-                throw new StartFailure("interrupted while starting", result.exceptionNow());
+                throw new StartupException("interrupted while starting", result.exceptionNow());
             }
             if (abandoned) {
-                throw new StartFailure(
+                throw new StartupException(
                         "not ready after " + TimeUnit.NANOSECONDS.toMillis(timeoutNanos)
                                 + " ms; a quorum of members must be running and reachable at their peer URLs",
                         result.exceptionNow());
             }
-            if (result.exceptionNow() instanceof StartFailure failure) {
+            if (result.exceptionNow() instanceof StartupException failure) {
                 throw failure;
             }
         }

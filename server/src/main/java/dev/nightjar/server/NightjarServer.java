@@ -74,34 +74,34 @@ public final class NightjarServer implements AutoCloseable {
     }
 
     /** Starts loading the server's libraries in the background, which speeds up a later {@link #start}. Optional. */
-    public static void prepare() {
+    public static void preload() {
         Lifecycle.preload();
     }
 
     /**
      * Starts a server and blocks until it serves clients, which requires a quorum.
      *
-     * @throws StartFailure if startup fails or the caller is interrupted; all resources have then been released
+     * @throws StartupException if startup fails or the caller is interrupted; all resources have then been released
      */
-    public static NightjarServer start(ServerConfig config) throws StartFailure {
+    public static NightjarServer start(ServerConfig config) throws StartupException {
         return start(config, ChronoUnit.FOREVER.getDuration());
     }
 
     /** Like {@link #start(ServerConfig)}, but fails if the server is not ready within the timeout. */
-    public static NightjarServer start(ServerConfig config, Duration timeout) throws StartFailure {
+    public static NightjarServer start(ServerConfig config, Duration timeout) throws StartupException {
         return Lifecycle.start(
-                () -> new ServerStartup(config, new Metrics(), Surroundings.DEFAULT).run(),
+                () -> new ServerStartup(config, new Metrics(), ServerEnvironment.DEFAULT).run(),
                 TimeUnit.NANOSECONDS.convert(timeout));
     }
 
     /** Like {@link #start(ServerConfig)}, but records to the given metrics. */
-    public static NightjarServer start(ServerConfig config, Metrics metrics) throws StartFailure {
-        return start(config, metrics, Surroundings.DEFAULT);
+    public static NightjarServer start(ServerConfig config, Metrics metrics) throws StartupException {
+        return start(config, metrics, ServerEnvironment.DEFAULT);
     }
 
     /** Like {@link #start(ServerConfig, Metrics)}, but with injected event loops, network and disk. */
-    public static NightjarServer start(ServerConfig config, Metrics metrics, Surroundings environment)
-            throws StartFailure {
+    public static NightjarServer start(ServerConfig config, Metrics metrics, ServerEnvironment environment)
+            throws StartupException {
         return Lifecycle.start(() -> new ServerStartup(config, metrics, environment).run(), Long.MAX_VALUE);
     }
 
@@ -146,9 +146,9 @@ public final class NightjarServer implements AutoCloseable {
     }
 
     /** Returns the current term if this member considers itself the leader, otherwise 0. */
-    public long leadingTerm() {
+    public long leaderTerm() {
         ConsensusStatus status = node.status();
-        return status.leading() ? status.term() : 0;
+        return status.isLeader() ? status.term() : 0;
     }
 
     /** Returns the fault injection hooks for tests. */
@@ -170,7 +170,7 @@ public final class NightjarServer implements AutoCloseable {
         // Duration.multipliedBy would load BigDecimal, which takes 30 ms.
         Duration electionTimeout = config.raft().electionTimeout();
         Duration grace = Duration.ofSeconds(5).plus(electionTimeout).plus(electionTimeout);
-        stop(() -> clientListener.drain(grace, loops.all().getFirst()), node::handOver);
+        stop(() -> clientListener.drain(grace, loops.all().getFirst()), node::tryTransferLeadership);
     }
 
     /** Like {@link #close}, but without draining calls or transferring leadership, which approximates a crash. */
@@ -185,7 +185,7 @@ public final class NightjarServer implements AutoCloseable {
         }
         try {
             Lifecycle.stop(() -> {
-                node.stopWaiting();
+                node.failCompactionWaiters();
                 stopClients.run();
                 metricsListener.shutdown(Duration.ZERO).join();
                 if (tracing != null) {

@@ -8,7 +8,7 @@ import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.core.watch.model.WatchLimits;
 import dev.nightjar.server.bootstrap.Bootstrap;
 import dev.nightjar.server.bootstrap.BootstrapException;
-import dev.nightjar.server.bootstrap.FirstStart;
+import dev.nightjar.server.bootstrap.Bootstrapper;
 import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.FeatureGates;
 import dev.nightjar.server.config.ServerConfig;
@@ -20,11 +20,11 @@ import dev.nightjar.server.http.DebugHandler;
 import dev.nightjar.server.http.HashKvHandler;
 import dev.nightjar.server.http.MonitoringHandler;
 import dev.nightjar.server.http.NodeHealth;
-import dev.nightjar.server.http.PeerFrontend;
+import dev.nightjar.server.http.PeerHandler;
 import dev.nightjar.server.http.WatchersHandler;
-import dev.nightjar.server.integrity.CorruptionChecks;
+import dev.nightjar.server.integrity.CorruptionChecker;
 import dev.nightjar.server.integrity.Scrubber;
-import dev.nightjar.server.integrity.VersionKeeper;
+import dev.nightjar.server.integrity.VersionMonitor;
 import dev.nightjar.server.listener.ClientListener;
 import dev.nightjar.server.listener.ClientServices;
 import dev.nightjar.server.listener.InFlightCalls;
@@ -40,7 +40,7 @@ import dev.nightjar.server.metrics.Metrics;
 import dev.nightjar.server.metrics.NodeMetrics;
 import dev.nightjar.server.metrics.WatchMetrics;
 import dev.nightjar.server.node.Node;
-import dev.nightjar.server.node.Node.NodeObservers;
+import dev.nightjar.server.node.Node.Observers;
 import dev.nightjar.server.node.NodeSettings;
 import dev.nightjar.server.node.datadir.Identity;
 import dev.nightjar.server.node.datadir.MemberInitializer;
@@ -51,7 +51,7 @@ import dev.nightjar.server.node.maintenance.CompactionSettings;
 import dev.nightjar.server.peer.PeerConnections;
 import dev.nightjar.server.peer.PeerNetwork;
 import dev.nightjar.server.security.tls.TlsFilesException;
-import dev.nightjar.server.security.token.Tokens;
+import dev.nightjar.server.security.token.TokenProvider;
 import dev.nightjar.server.trace.Tracing;
 import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.HttpHandler;
@@ -84,17 +84,17 @@ final class ServerStartup {
 
     private final ServerConfig config;
     private final Metrics metrics;
-    private final Surroundings environment;
+    private final ServerEnvironment environment;
     private final Deque<Runnable> rollback = new ArrayDeque<>();
 
-    ServerStartup(ServerConfig config, Metrics metrics, Surroundings environment) {
+    ServerStartup(ServerConfig config, Metrics metrics, ServerEnvironment environment) {
         this.config = config;
         this.metrics = metrics;
         this.environment = environment;
     }
 
     /** Blocks until the server serves clients. */
-    NightjarServer run() throws StartFailure {
+    NightjarServer run() throws StartupException {
         try {
             NightjarServer server = start();
             rollback.clear();
@@ -104,7 +104,7 @@ final class ServerStartup {
                 | ListenException
                 | TlsFilesException
                 | UnusableFilesException e) {
-            throw new StartFailure(String.valueOf(e.getMessage()), e);
+            throw new StartupException(String.valueOf(e.getMessage()), e);
         } finally {
             if (!rollback.isEmpty()) {
                 Lifecycle.stop(() -> rollback.forEach(Runnable::run));
@@ -113,12 +113,12 @@ final class ServerStartup {
     }
 
     private NightjarServer start()
-            throws StartFailure, BootstrapException, ConfigException, ListenException, TlsFilesException,
+            throws StartupException, BootstrapException, ConfigException, ListenException, TlsFilesException,
                     UnusableFilesException {
         // Validate, and initialize the data directory of a new member.
         ListenUrls.check(config);
-        Tokens tokens =
-                Tokens.open(config.client().auth(), SecureRandom::new, System::nanoTime, InstantSource.system());
+        TokenProvider tokens = TokenProvider.create(
+                config.client().auth(), SecureRandom::new, System::nanoTime, InstantSource.system());
         Bootstrap bootstrap = bootstrap();
         ListenerTls.preload(config);
 
@@ -137,7 +137,7 @@ final class ServerStartup {
         NodeMetrics.bind(metrics, node, config.features());
         InFlightCalls calls = new InFlightCalls(new GrpcMetrics(
                 metrics, ClientServices.methods(), config.monitoring().extensiveMetrics()));
-        MonitoringHandler monitoring = new MonitoringHandler(new NodeHealth(node), metrics, node.scrapes());
+        MonitoringHandler monitoring = new MonitoringHandler(new NodeHealth(node), metrics, node.metricsExecutor());
         RequestBudget budget = ClientListener.newBudget(config, metrics);
         WireServer metricsListener = ClientListener.openMetrics(config, loops, budget, monitoring);
         rollback.push(metricsListener::stopListening);
@@ -173,22 +173,22 @@ final class ServerStartup {
 
     private Bootstrap bootstrap() throws BootstrapException, UnusableFilesException {
         ServerConfig.Member member = config.member();
-        Bootstrap bootstrap = FirstStart.learn(config);
+        Bootstrap bootstrap = Bootstrapper.resolve(config);
         if (bootstrap.voters().size() > 1) {
             new MemberInitializer(member.dataDir(), member.walDir(), bootstrap.identity(), bootstrap.members())
                     .bootstrap();
         }
-        if (config.cluster().forceNew() && Identity.isIn(member.dataDir())) {
+        if (config.cluster().forceNew() && Identity.existsIn(member.dataDir())) {
             MemberInitializer.forceNewCluster(member.dataDir(), member.walDir());
         }
         return bootstrap;
     }
 
     private Node startNode(
-            Bootstrap bootstrap, EventLoops loops, PeerNetwork network, PeerAddressBook addresses, Tokens tokens)
+            Bootstrap bootstrap, EventLoops loops, PeerNetwork network, PeerAddressBook addresses, TokenProvider tokens)
             throws UnusableFilesException {
         LogMetrics logMetrics = new LogMetrics(metrics);
-        NodeObservers observers = new NodeObservers(
+        Observers observers = new Observers(
                 logMetrics,
                 new WatchMetrics(metrics),
                 new MaintenanceMetrics(metrics, InstantSource.system()),
@@ -201,14 +201,14 @@ final class ServerStartup {
                 environment.disk(),
                 observers);
         rollback.push(node::close);
-        addresses.useRegistry(node.members(), node::needs);
+        addresses.useRegistry(node.members(), node::isRequired);
         // With --force-new-cluster, the former peers must not connect until they have been removed.
         if (!config.cluster().forceNew() || !bootstrap.members().isEmpty()) {
             addresses.enableConnections(node.handshake());
         }
-        node.every(TOKEN_MAINTENANCE_INTERVAL, tokens::maintain);
+        node.schedulePeriodic(TOKEN_MAINTENANCE_INTERVAL, tokens::maintain);
 
-        Scrubber scrubber = new Scrubber(node.store(), node.maintenanceThread(), InstantSource.system());
+        Scrubber scrubber = new Scrubber(node.store(), node.maintenanceExecutor(), InstantSource.system());
         metrics.scrubbedBytes.bind(scrubber::scrubbedBytes);
         metrics.scrubFailures.bind(scrubber::failedPasses);
         metrics.lastScrub.bind(scrubber::lastPassSeconds);
@@ -220,14 +220,14 @@ final class ServerStartup {
     private NodeSettings nodeSettings(Bootstrap bootstrap) {
         Member member = Member.newBuilder()
                 .setName(config.member().name())
-                .addAllPeerURLs(ServerUrl.texts(config.peer().advertiseUrls()))
-                .addAllClientURLs(ServerUrl.texts(config.client().advertiseUrls()))
+                .addAllPeerURLs(ServerUrl.toStrings(config.peer().advertiseUrls()))
+                .addAllClientURLs(ServerUrl.toStrings(config.client().advertiseUrls()))
                 .build();
         ServerConfig.Requests requests = config.requests();
         WatchLimits.Stream stream = WatchLimits.Stream.DEFAULT;
         WatchLimits watch = new WatchLimits(
                 WatchLimits.DEFAULT.historyBytes(),
-                WatchLimits.Turn.DEFAULT,
+                WatchLimits.Dispatch.DEFAULT,
                 WatchLimits.CatchUp.DEFAULT,
                 WatchLimits.Revision.DEFAULT,
                 new WatchLimits.Stream(
@@ -264,47 +264,47 @@ final class ServerStartup {
 
     /** Opens the peer listener and starts the version and corruption checks, which query the other members. */
     private PeerListener servePeers(Node node, EventLoops loops, PeerConnections connections)
-            throws StartFailure, ConfigException, ListenException, TlsFilesException {
+            throws StartupException, ConfigException, ListenException, TlsFilesException {
         // Both register their request handlers on construction, which must precede the first peer request.
-        VersionKeeper versions = new VersionKeeper(node, Version.ETCD);
-        CorruptionChecks corruption = new CorruptionChecks(node);
+        VersionMonitor versions = new VersionMonitor(node, Version.ETCD);
+        CorruptionChecker corruption = new CorruptionChecker(node);
         String clusterId = Long.toHexString(node.identity().clusterId());
-        HttpHandler members = new PeerFrontend(
-                node.members()::all, clusterId, node.registries().version()::full);
+        HttpHandler members = new PeerHandler(
+                node.members()::all, clusterId, node.registries().version()::withPatch);
         HttpHandler http = new HashKvHandler(clusterId, node.store()::publishedRevision, corruption::hash, members);
         PeerListener listener = PeerListener.open(config, loops, http, connections);
         rollback.push(listener::close);
 
         ServerConfig.Checks checks = config.cluster().checks();
         if (versions.isTooOld()) {
-            throw new StartFailure(versions.complaint());
+            throw new StartupException(versions.tooOldMessage());
         }
-        versions.begin(checks.downgrade());
-        if (config.features().isOn(FeatureGates.INITIAL_CORRUPT_CHECK) && !corruption.passesAtStart()) {
+        versions.start(checks.downgradeCheckInterval());
+        if (config.features().isEnabled(FeatureGates.INITIAL_CORRUPT_CHECK) && !corruption.initialCheck()) {
             String error = node.identity().memberId() + " found data inconsistency with peers";
             LOG.atError().addKeyValue("error", error).log("checkInitialHashKV failed");
-            throw new StartFailure(error);
+            throw new StartupException(error);
         }
-        if (checks.corruption().isPositive()) {
-            corruption.compareAlways(checks.corruption());
+        if (checks.corruptCheckInterval().isPositive()) {
+            corruption.startPeriodicCheck(checks.corruptCheckInterval());
         }
-        if (config.features().isOn(FeatureGates.COMPACT_HASH_CHECK)) {
-            corruption.compareCompactions(checks.compactHash());
+        if (config.features().isEnabled(FeatureGates.COMPACT_HASH_CHECK)) {
+            corruption.startCompactHashCheck(checks.compactHashCheckInterval());
         }
         return listener;
     }
 
     /** Commits this member's name and client URLs, which blocks until there is a quorum. */
-    private static void publish(Node node, List<ServerUrl> clientUrls) throws StartFailure {
+    private static void publish(Node node, List<ServerUrl> clientUrls) throws StartupException {
         try {
-            CompletableFuture.anyOf(node.publishSelf(ServerUrl.texts(clientUrls)), node.stopped())
+            CompletableFuture.anyOf(node.publish(ServerUrl.toStrings(clientUrls)), node.stopped())
                     .get();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new StartFailure("interrupted while waiting for a leader", e);
+            throw new StartupException("interrupted while waiting for a leader", e);
         } catch (ExecutionException e) {
             if (!node.stopped().isDone()) {
-                throw new StartFailure("cannot join the cluster: " + e.getMessage(), e);
+                throw new StartupException("cannot join the cluster: " + e.getMessage(), e);
             }
         }
         // A stopping node also fails the proposal; report why it stopped instead.
@@ -312,7 +312,7 @@ final class ServerStartup {
             Throwable reason = node.stopped().join();
             String message = String.valueOf(reason.getMessage());
             boolean membershipError = reason instanceof MemberRemovedException || reason instanceof MemberLostException;
-            throw new StartFailure(membershipError ? message : "Raft failed during startup: " + message);
+            throw new StartupException(membershipError ? message : "Raft failed during startup: " + message);
         }
     }
 
@@ -334,10 +334,10 @@ final class ServerStartup {
     private HttpHandler clientHandler(Node node, MonitoringHandler monitoring, @Nullable HttpHandler gateway) {
         ServerConfig.Http http = config.http();
         WatchersHandler watchers =
-                http.debugEndpoints() ? new WatchersHandler(node::surveyWatches, node.scrapes()) : null;
-        DebugHandler debug = new DebugHandler(() -> DebugHandler.variables(node), watchers, node.scrapes());
-        HttpHandler routes = new ClientHandler(node.registries().version()::full, monitoring, debug, gateway);
-        return new AccessController(http.corsOrigins(), http.hosts(), routes);
+                http.debugEndpoints() ? new WatchersHandler(node::watchStats, node.metricsExecutor()) : null;
+        DebugHandler debug = new DebugHandler(() -> DebugHandler.variables(node), watchers, node.metricsExecutor());
+        HttpHandler routes = new ClientHandler(node.registries().version()::withPatch, monitoring, debug, gateway);
+        return new AccessController(http.corsOrigins(), http.hostWhitelist(), routes);
     }
 
     /** Applies {@code --bootstrap-defrag-threshold-megabytes}. Unlike etcd, the member serves while it defragments. */

@@ -189,7 +189,7 @@ final class DataFileLifetimeTest {
             }
         }
 
-        assertThatThrownBy(this::start).isInstanceOf(StartFailure.class);
+        assertThatThrownBy(this::start).isInstanceOf(StartupException.class);
 
         assertThat(filesInUse()).isEmpty();
     }

@@ -143,13 +143,13 @@ public final class HostApplication implements Callable<Boolean> {
     private void failedStarts() throws Exception {
         try (ServerSocket occupied = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
             ServerConfig config = config(Map.of("listen-metrics-urls", "http://127.0.0.1:" + occupied.getLocalPort()));
-            assertThatThrownBy(() -> NightjarServer.start(config)).isInstanceOf(StartFailure.class);
+            assertThatThrownBy(() -> NightjarServer.start(config)).isInstanceOf(StartupException.class);
         }
         assertNoThreads("a port in use");
 
         ServerConfig config = config(Map.of());
         try (NightjarServer _ = NightjarServer.start(config)) {
-            assertThatThrownBy(() -> NightjarServer.start(config)).isInstanceOf(StartFailure.class);
+            assertThatThrownBy(() -> NightjarServer.start(config)).isInstanceOf(StartupException.class);
         }
         assertNoThreads("a data directory in use");
     }

@@ -100,7 +100,7 @@ final class HttpListenersTest {
             })
     void invalid_listen_urls_are_rejected_before_any_file_is_created(String flag, String url, String error) {
         assertThatThrownBy(() -> NightjarServer.start(config("listen-client-urls", "http://127.0.0.1:4711", flag, url)))
-                .isInstanceOf(StartFailure.class)
+                .isInstanceOf(StartupException.class)
                 .hasMessage(error);
         assertThat(directory.resolve("data")).doesNotExist();
     }

@@ -80,7 +80,7 @@ final class MemberFilesTest {
 
     private static void assertRejected(Path dataDir, @Nullable Path walDir, String... fragments) {
         assertThatThrownBy(() -> start(dataDir, walDir).close())
-                .isInstanceOf(StartFailure.class)
+                .isInstanceOf(StartupException.class)
                 .hasMessageContainingAll(fragments);
     }
 

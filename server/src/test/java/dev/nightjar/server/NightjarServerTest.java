@@ -186,7 +186,7 @@ final class NightjarServerTest {
             occupied.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
             ServerConfig config = config("127.0.0.1:" + occupied.getLocalPort());
             assertThatThrownBy(() -> NightjarServer.start(config))
-                    .isInstanceOf(StartFailure.class)
+                    .isInstanceOf(StartupException.class)
                     .hasMessageContaining(String.valueOf(occupied.getLocalPort()))
                     .hasMessageContaining("address already in use");
         }
@@ -199,11 +199,11 @@ final class NightjarServerTest {
             occupied.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
             ServerConfig config = config("127.0.0.1:0", "127.0.0.1:" + occupied.getLocalPort());
             assertThatThrownBy(() -> NightjarServer.start(config))
-                    .isInstanceOf(StartFailure.class)
+                    .isInstanceOf(StartupException.class)
                     .hasMessage("listen tcp 127.0.0.1:" + occupied.getLocalPort() + ": bind: address already in use");
         }
         start().close();
-        OwnThreads.awaitExit();
+        ServerThreads.awaitExit();
     }
 
     @Test
@@ -213,7 +213,7 @@ final class NightjarServerTest {
                         "listen-peer-urls", "http://127.0.0.1:0",
                         "listen-client-urls", "https://127.0.0.1:0",
                         "advertise-client-urls", "https://127.0.0.1:0"))))
-                .isInstanceOf(StartFailure.class)
+                .isInstanceOf(StartupException.class)
                 .hasMessage("TLS key/cert (--cert-file, --key-file) must be provided for client url "
                         + "https://127.0.0.1:0 with HTTPS scheme");
     }
@@ -223,7 +223,7 @@ final class NightjarServerTest {
         ServerConfig config = ServerConfig.of(
                 Map.of("data-dir", directory.resolve("data").toString(), "listen-peer-urls", "https://127.0.0.1:0"));
         assertThatThrownBy(() -> NightjarServer.start(config))
-                .isInstanceOf(StartFailure.class)
+                .isInstanceOf(StartupException.class)
                 .hasMessage("cannot listen on TLS for 127.0.0.1:0: KeyFile and CertFile are not presented");
     }
 
@@ -254,7 +254,7 @@ final class NightjarServerTest {
     void second_server_on_the_same_directory_is_rejected() throws Exception {
         try (NightjarServer server = start()) {
             assertThatThrownBy(this::start)
-                    .isInstanceOf(StartFailure.class)
+                    .isInstanceOf(StartupException.class)
                     .hasMessageContaining("is used by another server in this process");
             assertThat(put(connect(server), "k", "1").getRevision()).isEqualTo(2);
         }
@@ -271,7 +271,7 @@ final class NightjarServerTest {
             rebound.setReuseAddress(true);
             rebound.bind(address);
         }
-        OwnThreads.awaitExit();
+        ServerThreads.awaitExit();
     }
 
     @Test

@@ -13,7 +13,7 @@ import dev.nightjar.api.etcdserverpb.PutRequest;
 import dev.nightjar.api.etcdserverpb.RangeRequest;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.metrics.Metrics;
-import dev.nightjar.server.peer.PeerLane;
+import dev.nightjar.server.peer.PeerChannel;
 import dev.nightjar.server.security.tls.Certificates;
 import dev.nightjar.server.security.tls.TlsEndpoint;
 import io.grpc.ManagedChannel;
@@ -54,7 +54,7 @@ final class SecureClusterTest {
     private static final ByteString KEY = ByteString.copyFromUtf8("key");
 
     @RegisterExtension
-    final LogLines log = LogLines.of(TlsEndpoint.class);
+    final LogCapture log = LogCapture.of(TlsEndpoint.class);
 
     @TempDir
     Path directory;
@@ -117,7 +117,7 @@ final class SecureClusterTest {
                         () -> {
                             try {
                                 return NightjarServer.start(config, memberMetrics);
-                            } catch (StartFailure e) {
+                            } catch (StartupException e) {
                                 throw new AssertionError(e);
                             }
                         },
@@ -177,7 +177,7 @@ final class SecureClusterTest {
         assertThat(send(server, Certificates.server(authority), HttpRequest.newBuilder(), "/members"))
                 .isEqualTo(200);
         List<String> paths = new ArrayList<>(List.of("/version", "/members", "/nowhere"));
-        for (PeerLane lane : PeerLane.values()) {
+        for (PeerChannel lane : PeerChannel.values()) {
             paths.add("/nightjar.Peer/" + lane.name().charAt(0)
                     + lane.name().substring(1).toLowerCase(Locale.ROOT));
         }
@@ -203,7 +203,7 @@ final class SecureClusterTest {
                 String other = server.memberId();
                 if (!other.equals(self)) {
                     // Two followers may not have exchanged any message yet.
-                    String bytes = server.leadingTerm() + servers.get(i).leadingTerm() > 0 ? "[1-9]" : "[0-9]";
+                    String bytes = server.leaderTerm() + servers.get(i).leaderTerm() > 0 ? "[1-9]" : "[0-9]";
                     String pair = "{Local=\"" + self + "\",Remote=\"" + other + "\"} 1\n";
                     assertThat(text)
                             .contains("etcd_network_known_peers" + pair, "etcd_network_active_peers" + pair)

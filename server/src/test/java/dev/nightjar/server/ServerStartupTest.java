@@ -132,7 +132,7 @@ final class ServerStartupTest {
     @Test
     void failed_join_creates_no_data_directory() throws Exception {
         assertThatThrownBy(() -> start(Map.of("initial-cluster-state", "existing")))
-                .isInstanceOf(StartFailure.class)
+                .isInstanceOf(StartupException.class)
                 .hasMessageStartingWith("cannot fetch cluster info from peer urls: could not retrieve cluster"
                         + " information from the given URLs");
         assertThat(Files.exists(directory.resolve("data"))).isFalse();
@@ -145,7 +145,7 @@ final class ServerStartupTest {
     void initial_cluster_is_validated_only_on_the_first_start() throws Exception {
         Map<String, String> wrong = Map.of("initial-cluster", "other=http://h:1");
         assertThatThrownBy(() -> start(wrong))
-                .isInstanceOf(StartFailure.class)
+                .isInstanceOf(StartupException.class)
                 .hasMessage("couldn't find local name \"default\" in the initial cluster configuration");
         assertThat(Files.exists(directory.resolve("data"))).isFalse();
 

@@ -55,9 +55,9 @@ public final class TestStore {
             store.compact(store.currentRevision());
             commit(store);
         }
-        while (store.compaction().forgetStep(Long.MAX_VALUE)) {
+        while (store.compaction().compactIndexStep(Long.MAX_VALUE)) {
             // run to completion
         }
-        return store.compaction().forgottenRevision() == store.compactedRevision();
+        return store.compaction().indexCompactedRevision() == store.compactedRevision();
     }
 }

@@ -4,7 +4,7 @@
  */
 package dev.nightjar.testkit;
 
-import dev.nightjar.server.StartFailure;
+import dev.nightjar.server.StartupException;
 import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.ServerConfig;
 import java.nio.file.Path;
@@ -71,7 +71,7 @@ public record ClusterSettings(List<Place> places, @Nullable Path directory, Map<
 
     /** The configuration of one member. */
     ServerConfig config(String name, Path dataDirectory, Place place, String initialCluster, String state)
-            throws StartFailure {
+            throws StartupException {
         String client = secured("cert-file", place.clientUrl());
         String peer = secured("peer-cert-file", place.peerUrl());
         Map<String, String> all = new HashMap<>(flags);
@@ -87,7 +87,7 @@ public record ClusterSettings(List<Place> places, @Nullable Path directory, Map<
         try {
             return ServerConfig.of(all);
         } catch (ConfigException e) {
-            throw new StartFailure(e.getMessage(), e);
+            throw new StartupException(e.getMessage(), e);
         }
     }
 }

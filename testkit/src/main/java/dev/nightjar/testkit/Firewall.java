@@ -5,7 +5,7 @@
 package dev.nightjar.testkit;
 
 import dev.nightjar.consensus.MemberId;
-import dev.nightjar.server.peer.PeerLane;
+import dev.nightjar.server.peer.PeerChannel;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Map;
@@ -36,7 +36,7 @@ public final class Firewall {
 
     private record Direction(int from, int to) {}
 
-    private record Line(Direction direction, PeerLane lane) {}
+    private record Line(Direction direction, PeerChannel lane) {}
 
     /** The shares, from 0 to 1, of what is dropped and of what comes twice. */
     private record Rule(double dropped, double doubled, Duration delay) {
@@ -128,7 +128,7 @@ public final class Firewall {
     }
 
     /** Lets a message travel; false if it will never arrive. */
-    boolean travel(int from, int to, PeerLane lane, Runnable arrival) {
+    boolean travel(int from, int to, PeerChannel lane, Runnable arrival) {
         Direction direction = new Direction(from, to);
         Rule rule = rule(direction);
         if (isolated.contains(from)

@@ -4,7 +4,7 @@
  */
 package dev.nightjar.testkit;
 
-import dev.nightjar.server.StartFailure;
+import dev.nightjar.server.StartupException;
 import dev.nightjar.server.config.ServerConfig;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -27,8 +27,8 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * Several members in this process, each a whole server with ports and files of its own. They are numbered from 0. Used by
- * one thread at a time.
+ * Several members in this process, each a whole server with ports and files of its own. They are numbered from 0. Used
+ * by one thread at a time.
  *
  * <pre>{@code
  * try (LocalCluster cluster = LocalCluster.start(3)) {
@@ -62,14 +62,14 @@ public final class LocalCluster implements AutoCloseable {
     /**
      * Starts a new cluster on free ports and a temporary directory, and waits until all its members serve.
      *
-     * @throws StartFailure if one of them cannot; none runs then
+     * @throws StartupException if one of them cannot; none runs then
      */
-    public static LocalCluster start(int members) throws StartFailure {
+    public static LocalCluster start(int members) throws StartupException {
         return start(ClusterSettings.of(members));
     }
 
     /** The same with other settings. */
-    public static LocalCluster start(ClusterSettings settings) throws StartFailure {
+    public static LocalCluster start(ClusterSettings settings) throws StartupException {
         LocalCluster cluster = create(settings, directoryOf(settings));
         boolean started = false;
         try {
@@ -87,9 +87,9 @@ public final class LocalCluster implements AutoCloseable {
      * Creates a cluster whose members have not been started.
      *
      * @param directory for the members' data; {@link #close} deletes it unless the settings name a directory
-     * @throws StartFailure if a flag is invalid
+     * @throws StartupException if a flag is invalid
      */
-    public static LocalCluster create(ClusterSettings settings, Path directory) throws StartFailure {
+    public static LocalCluster create(ClusterSettings settings, Path directory) throws StartupException {
         LocalCluster cluster = new LocalCluster(settings, directory);
         String all = IntStream.range(0, settings.places().size())
                 .mapToObj(i -> name(i) + "=" + settings.places().get(i).peerUrl())
@@ -99,18 +99,18 @@ public final class LocalCluster implements AutoCloseable {
                 cluster.add(place, all, "new");
             }
             return cluster;
-        } catch (StartFailure | RuntimeException e) {
+        } catch (StartupException | RuntimeException e) {
             cluster.close();
             throw e;
         }
     }
 
-    private static Path directoryOf(ClusterSettings settings) throws StartFailure {
+    private static Path directoryOf(ClusterSettings settings) throws StartupException {
         try {
             Path given = settings.directory();
             return given == null ? Files.createTempDirectory("nightjar-cluster") : given;
         } catch (IOException e) {
-            throw new StartFailure("cannot make a temporary directory: " + e.getMessage(), e);
+            throw new StartupException("cannot make a temporary directory: " + e.getMessage(), e);
         }
     }
 
@@ -118,7 +118,7 @@ public final class LocalCluster implements AutoCloseable {
         return "m" + member;
     }
 
-    private LocalMember add(ClusterSettings.Place place, String initialCluster, String state) throws StartFailure {
+    private LocalMember add(ClusterSettings.Place place, String initialCluster, String state) throws StartupException {
         int number = members.size();
         LocalMember member = new LocalMember(
                 number, config(number, place, initialCluster, state), firewall, settings.directory() != null);
@@ -128,7 +128,7 @@ public final class LocalCluster implements AutoCloseable {
     }
 
     private ServerConfig config(int number, ClusterSettings.Place place, String initialCluster, String state)
-            throws StartFailure {
+            throws StartupException {
         return settings.config(name(number), directory.resolve(name(number)), place, initialCluster, state);
     }
 
@@ -180,9 +180,9 @@ public final class LocalCluster implements AutoCloseable {
      * Starts all members that do not run, beside one another as each needs a majority, and waits until they serve.
      * Members that were removed from the cluster stay as they are.
      *
-     * @throws StartFailure if one of them cannot; the others may run then
+     * @throws StartupException if one of them cannot; the others may run then
      */
-    public void startAll() throws StartFailure {
+    public void startAll() throws StartupException {
         List<LocalMember> down = members.stream()
                 .filter(member -> !member.isRunning() && !member.isRemoved())
                 .toList();
@@ -200,11 +200,11 @@ public final class LocalCluster implements AutoCloseable {
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new StartFailure("interrupted while members start", e);
+            throw new StartupException("interrupted while members start", e);
         } catch (ExecutionException e) {
-            throw e.getCause() instanceof StartFailure failure
+            throw e.getCause() instanceof StartupException failure
                     ? failure
-                    : new StartFailure("a member cannot start: " + e.getCause(), e);
+                    : new StartupException("a member cannot start: " + e.getCause(), e);
         } finally {
             threads.shutdownNow(); // whoever still waits for the others gives up
             threads.close();
@@ -216,7 +216,7 @@ public final class LocalCluster implements AutoCloseable {
      *
      * @param place from {@link ClusterSettings.Place#free}; its peer URL is what the others were told with MemberAdd
      */
-    public LocalMember join(ClusterSettings.Place place) throws StartFailure {
+    public LocalMember join(ClusterSettings.Place place) throws StartupException {
         LocalMember member = add(place, initialCluster(members.size(), place, others(members.size())), "existing");
         member.start();
         return member;
@@ -226,14 +226,14 @@ public final class LocalCluster implements AutoCloseable {
      * Starts a member that was {@link LocalMember#wipe wiped} at its old addresses, with {@code
      * --initial-cluster-state=existing}, and waits until it serves.
      *
-     * @throws StartFailure unless it was removed from the cluster and added again first
+     * @throws StartupException unless it was removed from the cluster and added again first
      */
-    public void rejoin(int number) throws StartFailure {
+    public void rejoin(int number) throws StartupException {
         rejoin(number, others(number));
     }
 
     /** The same with only the given other members in {@code --initial-cluster}, after some were removed and killed. */
-    public void rejoin(int number, List<Integer> others) throws StartFailure {
+    public void rejoin(int number, List<Integer> others) throws StartupException {
         ClusterSettings.Place place = places.get(number);
         LocalMember member = members.get(number);
         member.reconfigure(config(number, place, initialCluster(number, place, others), "existing"));

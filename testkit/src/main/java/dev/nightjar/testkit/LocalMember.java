@@ -5,8 +5,8 @@
 package dev.nightjar.testkit;
 
 import dev.nightjar.server.NightjarServer;
-import dev.nightjar.server.StartFailure;
-import dev.nightjar.server.Surroundings;
+import dev.nightjar.server.ServerEnvironment;
+import dev.nightjar.server.StartupException;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.metrics.Metrics;
 import dev.nightjar.server.node.datadir.MemberRemovedException;
@@ -115,16 +115,16 @@ public final class LocalMember {
     /** The term in which it leads, as far as it knows; 0 if it does not. */
     public long leadingTerm() {
         Running now = running;
-        return now == null ? 0 : now.server.leadingTerm();
+        return now == null ? 0 : now.server.leaderTerm();
     }
 
     /**
      * Starts it and waits until it serves, which needs a majority that runs: {@link LocalCluster#startAll} starts
      * several.
      *
-     * @throws StartFailure if it cannot; it is down then
+     * @throws StartupException if it cannot; it is down then
      */
-    public void start() throws StartFailure {
+    public void start() throws StartupException {
         synchronized (this) {
             if (isRunning()) {
                 throw new IllegalStateException(this + " runs already");
@@ -138,7 +138,8 @@ public final class LocalMember {
         };
         Plug plug = new Plug(firewall, number);
         WatchStreams watches = new WatchStreams();
-        Surroundings surroundings = new Surroundings(maker, plug::connect, disk.asMemberDisk(), watches::intercept);
+        ServerEnvironment surroundings =
+                new ServerEnvironment(maker, plug::connect, disk.asMemberDisk(), watches::intercept);
         NightjarServer server = NightjarServer.start(config, new Metrics(), surroundings);
         running = new Running(server, loops.join(), plug, watches);
         stopped = server.stopped();

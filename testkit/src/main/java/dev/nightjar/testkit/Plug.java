@@ -5,8 +5,8 @@
 package dev.nightjar.testkit;
 
 import dev.nightjar.consensus.MemberId;
+import dev.nightjar.server.peer.PeerChannel;
 import dev.nightjar.server.peer.PeerException;
-import dev.nightjar.server.peer.PeerLane;
 import dev.nightjar.server.peer.PeerNetwork;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -52,14 +52,14 @@ final class Plug {
 
         @Override
         public CompletableFuture<ByteBuffer> send(
-                MemberId target, PeerLane lane, ByteBuffer request, Duration timeout) {
+                MemberId target, PeerChannel lane, ByteBuffer request, Duration timeout) {
             CompletableFuture<ByteBuffer> answer = new CompletableFuture<>();
             int to = firewall.numberOf(target);
             Runnable silence = () -> firewall.later(
                     Math.min(timeout.toNanos(), SILENCE_NANOS),
                     () -> answer.completeExceptionally(
                             new PeerException(PeerException.Reason.LOST, "no answer of member " + target, null)));
-            if (lane != PeerLane.WRITES && lane != PeerLane.URGENT && firewall.doubles(number, to)) {
+            if (lane != PeerChannel.WRITES && lane != PeerChannel.URGENT && firewall.doubles(number, to)) {
                 travel(number, to, lane, () -> {
                     CompletableFuture<ByteBuffer> _ = real.send(target, lane, request.duplicate(), timeout);
                 });
@@ -80,7 +80,7 @@ final class Plug {
             return answer;
         }
 
-        private boolean travel(int from, int to, PeerLane lane, Runnable arrival) {
+        private boolean travel(int from, int to, PeerChannel lane, Runnable arrival) {
             return !pulled && firewall.travel(from, to, lane, arrival);
         }
 
@@ -90,7 +90,7 @@ final class Plug {
         }
 
         @Override
-        public void serve(PeerLane lane, PeerHandler handler) {
+        public void serve(PeerChannel lane, PeerHandler handler) {
             real.serve(
                     lane,
                     (from, request) -> pulled
@@ -109,13 +109,13 @@ final class Plug {
         }
 
         @Override
-        public void whenEnded(Consumer<MemberId> listener) {
-            real.whenEnded(listener);
+        public void setExitListener(Consumer<MemberId> listener) {
+            real.setExitListener(listener);
         }
 
         @Override
-        public boolean isExpelled() {
-            return real.isExpelled();
+        public boolean isLocalMemberRemoved() {
+            return real.isLocalMemberRemoved();
         }
 
         @Override

@@ -34,7 +34,7 @@ public final class WatchStreams {
             Stream stream = new Stream(call);
             streams.add(stream);
             stream.listener = handler.start(stream, headers);
-            return stream.listenThrough(stream.listener);
+            return stream.wrapListener(stream.listener);
         };
     }
 
@@ -64,13 +64,13 @@ public final class WatchStreams {
                                 action.accept(stream);
                             }
                         },
-                        stream.loop()))
+                        stream.eventLoop()))
                 .toArray(CompletableFuture[]::new));
     }
 
     /** Owned by its event loop. */
     private final class Stream extends ForwardingCall {
-        private RawCall.Listener listener = RawCall.Listener.DEAF;
+        private RawCall.Listener listener = RawCall.Listener.NOOP;
 
         Stream(RawCall call) {
             super(call);
@@ -93,7 +93,7 @@ public final class WatchStreams {
         }
 
         @Override
-        protected void ended(Status status) {
+        protected void onClose(Status status) {
             streams.remove(this);
         }
     }

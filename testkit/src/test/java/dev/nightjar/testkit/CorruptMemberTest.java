@@ -24,7 +24,7 @@ import dev.nightjar.api.etcdserverpb.TxnRequest;
 import dev.nightjar.api.etcdserverpb.WatchCreateRequest;
 import dev.nightjar.api.etcdserverpb.WatchGrpc;
 import dev.nightjar.api.etcdserverpb.WatchRequest;
-import dev.nightjar.server.StartFailure;
+import dev.nightjar.server.StartupException;
 import io.grpc.CallOptions;
 import io.grpc.ManagedChannel;
 import io.grpc.StatusRuntimeException;
@@ -162,7 +162,7 @@ class CorruptMemberTest {
                 .succeedsWithin(Duration.ofSeconds(30))
                 .satisfies(cause -> assertThat(cause).hasStackTraceContaining(file + ", offset"));
         assertThatThrownBy(member::start)
-                .isInstanceOf(StartFailure.class)
+                .isInstanceOf(StartupException.class)
                 .hasMessageContainingAll(file + ", offset", "remove this member");
     }
 

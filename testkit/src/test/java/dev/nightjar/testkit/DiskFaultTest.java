@@ -11,7 +11,7 @@ import dev.nightjar.api.etcdserverpb.AlarmMember;
 import dev.nightjar.api.etcdserverpb.AlarmRequest;
 import dev.nightjar.api.etcdserverpb.AlarmType;
 import dev.nightjar.api.health.HealthCheckResponse.ServingStatus;
-import dev.nightjar.server.StartFailure;
+import dev.nightjar.server.StartupException;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.time.Duration;
@@ -41,7 +41,7 @@ class DiskFaultTest {
     private List<OperatorClient> clients;
     private int first;
 
-    private void start(ClusterSettings settings) throws StartFailure {
+    private void start(ClusterSettings settings) throws StartupException {
         cluster = LocalCluster.start(settings.with("heartbeat-interval", "50").with("election-timeout", "500"));
         clients = cluster.members().stream().map(OperatorClient::new).toList();
         clients.forEach(client -> assertThat(client.put("start", 1)).isEqualTo(Status.OK));

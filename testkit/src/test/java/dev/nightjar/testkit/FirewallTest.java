@@ -7,7 +7,7 @@ package dev.nightjar.testkit;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.consensus.MemberId;
-import dev.nightjar.server.peer.PeerLane;
+import dev.nightjar.server.peer.PeerChannel;
 import dev.nightjar.server.peer.PeerNetwork;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -32,7 +32,7 @@ class FirewallTest {
         return new Plug(firewall, 0).connect(new MemberId(1), new PeerNetwork() {
             @Override
             public CompletableFuture<ByteBuffer> send(
-                    MemberId target, PeerLane lane, ByteBuffer request, Duration timeout) {
+                    MemberId target, PeerChannel lane, ByteBuffer request, Duration timeout) {
                 synchronized (arrived) {
                     arrived.add(request.getInt(0));
                 }
@@ -40,7 +40,7 @@ class FirewallTest {
             }
 
             @Override
-            public void serve(PeerLane lane, PeerHandler handler) {}
+            public void serve(PeerChannel lane, PeerHandler handler) {}
 
             @Override
             public long connectedSinceNanos(MemberId member) {
@@ -57,14 +57,14 @@ class FirewallTest {
         firewall.close();
     }
 
-    private CompletableFuture<ByteBuffer> send(PeerLane lane, int number, Duration timeout) {
+    private CompletableFuture<ByteBuffer> send(PeerChannel lane, int number, Duration timeout) {
         return network.send(OTHER, lane, ByteBuffer.allocate(4).putInt(0, number), timeout);
     }
 
     @Test
     void a_cut_is_silent_and_for_one_direction() {
         firewall.cut(1, 0);
-        assertThat(send(PeerLane.LOG, 7, Duration.ofMinutes(5)))
+        assertThat(send(PeerChannel.LOG, 7, Duration.ofMinutes(5)))
                 .failsWithin(Duration.ofSeconds(30))
                 .withThrowableThat()
                 .withMessageContaining("no answer");
@@ -72,7 +72,7 @@ class FirewallTest {
         assertThat(network.connectedSinceNanos(OTHER)).isZero();
         firewall.heal();
         firewall.isolate(1);
-        assertThat(send(PeerLane.LOG, 8, Duration.ofMillis(10))).failsWithin(Duration.ofSeconds(30));
+        assertThat(send(PeerChannel.LOG, 8, Duration.ofMillis(10))).failsWithin(Duration.ofSeconds(30));
         assertThat(arrived).containsExactly(7);
     }
 
@@ -84,7 +84,7 @@ class FirewallTest {
             if (i == 50) {
                 firewall.heal();
             }
-            answers.add(send(PeerLane.LOG, i, Duration.ofSeconds(30)));
+            answers.add(send(PeerChannel.LOG, i, Duration.ofSeconds(30)));
         }
         CompletableFuture.allOf(answers.toArray(CompletableFuture[]::new)).get(30, TimeUnit.SECONDS);
         assertThat(arrived).hasSize(100).isSorted();
@@ -93,8 +93,8 @@ class FirewallTest {
     @Test
     void requests_may_come_twice_but_never_those_that_hand_over_writes() {
         firewall.duplicate(0, 1, 1);
-        assertThat(send(PeerLane.CONTROL, 1, Duration.ofSeconds(30))).isCompleted();
-        assertThat(send(PeerLane.WRITES, 2, Duration.ofSeconds(30))).isCompleted();
+        assertThat(send(PeerChannel.CONTROL, 1, Duration.ofSeconds(30))).isCompleted();
+        assertThat(send(PeerChannel.WRITES, 2, Duration.ofSeconds(30))).isCompleted();
         assertThat(arrived).containsExactly(1, 1, 2);
     }
 }

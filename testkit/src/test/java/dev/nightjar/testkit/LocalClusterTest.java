@@ -9,7 +9,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.common.util.concurrent.ListenableFuture;
 import dev.nightjar.api.etcdserverpb.RangeResponse;
-import dev.nightjar.server.StartFailure;
+import dev.nightjar.server.StartupException;
 import dev.nightjar.testkit.ClusterSettings.Place;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -60,7 +60,7 @@ class LocalClusterTest {
         List<Place> places = new ArrayList<>(ClusterSettings.of(3).places());
         places.set(1, new Place(places.getFirst().clientPort(), places.get(1).peerPort()));
         assertThatThrownBy(() -> LocalCluster.start(new ClusterSettings(places, null, Map.of())))
-                .isInstanceOf(StartFailure.class)
+                .isInstanceOf(StartupException.class)
                 .hasMessageContaining("address already in use");
         for (Place place : places) {
             new ServerSocket(place.clientPort(), 1, InetAddress.getLoopbackAddress()).close();
@@ -175,7 +175,7 @@ class LocalClusterTest {
                 client.put("key", "next");
                 assertThat(client.get("key")).isEqualTo("next");
                 assertThatThrownBy(cluster.member(leader)::start)
-                        .isInstanceOf(StartFailure.class)
+                        .isInstanceOf(StartupException.class)
                         .hasMessageContaining("the member has been permanently removed from the cluster");
             }
         }
@@ -189,7 +189,7 @@ class LocalClusterTest {
             client.add(place.peerUrl());
             try (ServerSocket _ = new ServerSocket(place.clientPort(), 1, InetAddress.getLoopbackAddress())) {
                 assertThatThrownBy(() -> cluster.join(place))
-                        .isInstanceOf(StartFailure.class)
+                        .isInstanceOf(StartupException.class)
                         .hasMessageContaining("address already in use");
             }
             assertThat(client.names()).containsExactlyInAnyOrder("", "m0", "m1", "m2");

@@ -7,7 +7,7 @@ package dev.nightjar.testkit;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.nightjar.server.StartFailure;
+import dev.nightjar.server.StartupException;
 import java.io.IOException;
 import java.net.Socket;
 import java.net.URI;
@@ -45,7 +45,7 @@ final class LostDataTest {
     private LocalMember c;
 
     @BeforeEach
-    void start() throws StartFailure {
+    void start() throws StartupException {
         cluster = LocalCluster.start(ClusterSettings.of(3)
                 .with("heartbeat-interval", "50")
                 .with("election-timeout", "500")
@@ -117,7 +117,7 @@ final class LostDataTest {
 
     private static void assertRefused(Future<?> start) {
         assertThatThrownBy(() -> start.get(LIMIT.toSeconds(), TimeUnit.SECONDS))
-                .hasCauseInstanceOf(StartFailure.class)
+                .hasCauseInstanceOf(StartupException.class)
                 .hasMessageContainingAll("member remove", "member add");
     }
 

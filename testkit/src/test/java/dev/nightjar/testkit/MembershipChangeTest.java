@@ -8,7 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.api.etcdserverpb.Member;
-import dev.nightjar.server.StartFailure;
+import dev.nightjar.server.StartupException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -67,7 +67,7 @@ final class MembershipChangeTest {
     @ParameterizedTest
     @CsvSource({"follower, leader", "leader, leader"})
     void three_shrink_to_one_though_each_is_killed_as_soon_as_it_is_removed(String removed, String asked)
-            throws StartFailure {
+            throws StartupException {
         try (LocalCluster cluster = LocalCluster.start(settings(3))) {
             List<Integer> left = new ArrayList<>(List.of(0, 1, 2));
             while (left.size() > 1) {
@@ -89,7 +89,7 @@ final class MembershipChangeTest {
     }
 
     @Test
-    void five_shrink_to_one_in_random_order() throws StartFailure {
+    void five_shrink_to_one_in_random_order() throws StartupException {
         Random random = seeded();
         try (LocalCluster cluster = LocalCluster.start(settings(5))) {
             List<Integer> left = new ArrayList<>(List.of(0, 1, 2, 3, 4));
@@ -137,7 +137,7 @@ final class MembershipChangeTest {
     }
 
     @Test
-    void a_removal_that_would_leave_no_running_majority_is_refused() throws StartFailure {
+    void a_removal_that_would_leave_no_running_majority_is_refused() throws StartupException {
         try (LocalCluster cluster = LocalCluster.start(settings(3))) {
             int leader = cluster.leader();
             cluster.firewall().isolate((leader + 1) % 3);
@@ -162,7 +162,7 @@ final class MembershipChangeTest {
     }
 
     @Test
-    void a_promotion_survives_the_death_of_the_leader_at_any_step() throws StartFailure {
+    void a_promotion_survives_the_death_of_the_leader_at_any_step() throws StartupException {
         try (LocalCluster cluster = LocalCluster.start(settings(3))) {
             ClusterSettings.Place place = ClusterSettings.Place.free();
             long id = admin(cluster, 0).add(place.peerUrl(), true);
@@ -180,7 +180,7 @@ final class MembershipChangeTest {
     }
 
     @Test
-    void a_removal_survives_the_death_of_the_leader_at_any_step() throws StartFailure {
+    void a_removal_survives_the_death_of_the_leader_at_any_step() throws StartupException {
         try (LocalCluster cluster = LocalCluster.start(settings(5))) {
             int leader = cluster.leader();
             int target = (leader + 1) % 5;
@@ -200,7 +200,7 @@ final class MembershipChangeTest {
     }
 
     @Test
-    void one_grows_to_three_and_each_new_voter_counts_once_it_is_ready() throws StartFailure {
+    void one_grows_to_three_and_each_new_voter_counts_once_it_is_ready() throws StartupException {
         try (LocalCluster cluster = LocalCluster.start(settings(1))) {
             for (int i = 0; i < 2; i++) {
                 ClusterSettings.Place place = ClusterSettings.Place.free();
@@ -215,7 +215,7 @@ final class MembershipChangeTest {
     }
 
     @Test
-    void a_ready_learner_can_be_promoted_and_serves_at_once_though_it_lags() throws StartFailure {
+    void a_ready_learner_can_be_promoted_and_serves_at_once_though_it_lags() throws StartupException {
         try (LocalCluster cluster = LocalCluster.start(settings(3))) {
             int leader = cluster.leader();
             int via = (leader + 1) % 3;
@@ -236,7 +236,7 @@ final class MembershipChangeTest {
     }
 
     @Test
-    void a_learner_that_is_down_is_not_promoted_and_campaigns_once_it_is() throws StartFailure {
+    void a_learner_that_is_down_is_not_promoted_and_campaigns_once_it_is() throws StartupException {
         try (LocalCluster cluster = LocalCluster.start(settings(2))) {
             ClusterSettings.Place place = ClusterSettings.Place.free();
             long id = admin(cluster, 0).add(place.peerUrl(), true);

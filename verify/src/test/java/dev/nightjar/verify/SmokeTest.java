@@ -30,7 +30,7 @@ class SmokeTest {
 
         try (ApiClient api = new ApiClient(server.endpoint());
                 WatchCall watch = WatchCall.open(api)) {
-            var _ = watch.created(WatchCall.key("a").setStartRevision(revision));
+            var _ = watch.createAndAwait(WatchCall.key("a").setStartRevision(revision));
             WatchResponse response = watch.next();
             assertThat(response.getEvents(0).getKv().getValue().toStringUtf8()).isEqualTo("1");
         }

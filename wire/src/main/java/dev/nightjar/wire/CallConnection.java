@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
 public interface CallConnection {
 
     /** Returns the event loop of the call. Thread-safe. */
-    EventLoop loop();
+    EventLoop eventLoop();
 
     /** Returns the client's address. */
     SocketAddress remoteAddress();
@@ -39,7 +39,7 @@ public interface CallConnection {
     void markAuthenticated();
 
     /** Returns a value that all calls on this connection share, creating it on first use. */
-    <T> T ofConnection(AttributeKey<T> key, Supplier<T> factory);
+    <T> T connectionAttribute(AttributeKey<T> key, Supplier<T> factory);
 
     /** Allocates a buffer for outbound data; it is direct if the call has a socket. */
     ByteBuf buffer(int initialCapacity);
@@ -58,7 +58,7 @@ public interface CallConnection {
      * @param expectedBytes the capacity to reserve until the response is sent, or 0 if the response is small or is
      *     streamed under the control of {@link #isWritable}
      */
-    void whenRoom(long expectedBytes, Runnable task);
+    void reserveResponse(long expectedBytes, Runnable task);
 
     /** Returns whether the process has enough direct memory for a response of this size. Thread-safe. */
     boolean hasMemoryFor(long bytes);

@@ -73,7 +73,7 @@ public final class EventLoops implements AutoCloseable {
     }
 
     /** Loads the classes and the native library for {@link #create}, so that startup can do this in parallel. */
-    public static void load() {
+    public static void preload() {
         boolean _ = canUseEpoll();
         var _ = DefaultChannelId.newInstance(); // the first call enumerates the network interfaces
     }

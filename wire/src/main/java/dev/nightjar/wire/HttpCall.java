@@ -28,7 +28,7 @@ public interface HttpCall extends CallConnection {
     RequestBudget.Reservation reserve(Runnable onEvicted);
 
     /** Sends the response headers. The body may have any length unless {@code headers} has a content-length. */
-    void begin(int status, String contentType, Map<String, String> headers);
+    void sendHeaders(int status, String contentType, Map<String, String> headers);
 
     /** Queues response content and takes ownership of the buffer. Only releases it if the call has ended. */
     void send(ByteBuf content);
@@ -52,7 +52,7 @@ public interface HttpCall extends CallConnection {
      * Adds response bytes that the caller buffers itself to the port's backlog of unread responses. Pass a negative
      * value when they are freed.
      */
-    void keeps(int bytes);
+    void addBufferedBytes(int bytes);
 
     /** Ends the response. The remainder of the request is discarded. */
     void end();

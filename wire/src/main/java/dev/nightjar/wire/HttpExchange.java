@@ -30,7 +30,7 @@ public interface HttpExchange {
     String header(String name);
 
     /** Passes the lower-case name and the value of each request header to {@code header}, in the order received. */
-    void eachHeader(BiConsumer<String, String> header);
+    void forEachHeader(BiConsumer<String, String> header);
 
     /** Returns the TLS session, which holds the client's certificates, or null on a plaintext connection. */
     default @Nullable SSLSession tlsSession() {
@@ -38,7 +38,7 @@ public interface HttpExchange {
     }
 
     /** Sets a response header. Must be called before {@link #respond} or {@link #open}. */
-    void answerHeader(String name, String value);
+    void setResponseHeader(String name, String value);
 
     /**
      * Sends a complete response. May be called from any thread.
@@ -49,7 +49,7 @@ public interface HttpExchange {
     void respond(int status, String contentType, byte[] body, Map<String, String> headers);
 
     /** Returns whether the request is a WebSocket upgrade, which {@link #open} accepts. */
-    default boolean wantsWebSocket() {
+    default boolean isWebSocketUpgrade() {
         return false;
     }
 

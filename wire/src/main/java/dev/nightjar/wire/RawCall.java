@@ -54,13 +54,13 @@ public interface RawCall extends CallConnection {
      * Sends the only response message and finishes the call with status OK. Unlike {@link #send} followed by
      * {@link #finish}, this flushes once regardless of the message size.
      */
-    default void reply(ByteBuf framedMessage) {
+    default void sendAndFinish(ByteBuf framedMessage) {
         send(framedMessage);
         finish(Status.OK, new Metadata());
     }
 
     /** Returns whether {@link #send} compresses messages, which takes time proportional to their size. */
-    boolean compresses();
+    boolean isCompressionEnabled();
 
     /**
      * Compresses framed messages ahead of {@link #send}, so that large ones can be compressed off the event loop.
@@ -83,7 +83,7 @@ public interface RawCall extends CallConnection {
      * Pauses (false) or resumes (true) the delivery of request messages. Undelivered messages count against the
      * flow-control window.
      */
-    void read(boolean enabled);
+    void setAutoRead(boolean enabled);
 
     /**
      * Raises the flow-control window of this call and its connection, for a trusted client that streams bulk data over
@@ -95,7 +95,7 @@ public interface RawCall extends CallConnection {
     /** Receives the events of a call on its event loop. */
     interface Listener {
         /** Ignores all events; for a call that its handler finishes immediately. */
-        Listener DEAF = new Listener() {
+        Listener NOOP = new Listener() {
             @Override
             public void onMessage(ByteBuf message) {}
 

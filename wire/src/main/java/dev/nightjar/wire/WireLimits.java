@@ -17,8 +17,8 @@ import java.time.Duration;
  * @param keepaliveInterval idle time after which the server sends a ping; zero disables pings
  * @param keepaliveTimeout how long the server waits for the acknowledgement of a ping
  * @param streamQueueBytes queued response bytes at which a call becomes unwritable
- * @param unreadBytes budget for the queued response bytes of all calls together; the per-call limit shrinks as it fills
- *     up
+ * @param backlogBytes budget for the queued response bytes of all calls together; the per-call limit shrinks as it
+ *     fills up
  */
 public record WireLimits(
         int maxMessageBytes,
@@ -29,7 +29,7 @@ public record WireLimits(
         Duration keepaliveInterval,
         Duration keepaliveTimeout,
         int streamQueueBytes,
-        long unreadBytes) {
+        long backlogBytes) {
 
     /**
      * Several times the size of the largest known tokens. Kept low because each connection can hold an incomplete

@@ -22,5 +22,5 @@ public interface WireObserver {
     default void messagesSent(String fullMethod, int messages, int bytes) {}
 
     /** Called when a connection is opened (+1) or closed (-1). */
-    default void connections(int delta) {}
+    default void connectionCountChanged(int delta) {}
 }

@@ -27,7 +27,7 @@ public interface WireTls {
     SslContext context();
 
     /** Creates the TLS handler for a new connection. */
-    default SslHandler handler(ByteBufAllocator alloc, SocketAddress client) {
+    default SslHandler newHandler(ByteBufAllocator alloc, SocketAddress client) {
         return context().newHandler(alloc);
     }
 
@@ -36,7 +36,7 @@ public interface WireTls {
      *
      * @param serverName the SNI host name, or empty if the client sent none
      */
-    default void refused(SocketAddress client, String serverName, Throwable cause) {}
+    default void onHandshakeFailed(SocketAddress client, String serverName, Throwable cause) {}
 
     /** Returns the ALPN configuration for {@code h2} and {@code http/1.1}. */
     static ApplicationProtocolConfig alpn() {

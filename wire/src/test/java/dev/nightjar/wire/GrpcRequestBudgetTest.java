@@ -103,16 +103,16 @@ class GrpcRequestBudgetTest {
         var _ = client.data(1, Bytes.framed(1, gzip(new byte[MESSAGE_BYTES])), true)
                 .sync();
         RawCall call = Objects.requireNonNull(port.echo.calls.poll(60, TimeUnit.SECONDS));
-        call.loop()
+        call.eventLoop()
                 .submit(() -> {
-                    call.read(true); // defers the message
-                    call.read(false);
+                    call.setAutoRead(true); // defers the message
+                    call.setAutoRead(false);
                 })
                 .sync();
-        call.loop().schedule(() -> {}, 0, TimeUnit.NANOSECONDS).sync(); // runs after the time slice
+        call.eventLoop().schedule(() -> {}, 0, TimeUnit.NANOSECONDS).sync(); // runs after the time slice
         assertThat(client.sync()).noneMatch(frame -> frame.type() == H2Client.HEADERS);
 
-        call.loop().execute(() -> call.read(true));
+        call.eventLoop().execute(() -> call.setAutoRead(true));
         assertThat(client.readResponse(1).body()).isEqualTo(Bytes.framed(Bytes.of("1 " + MESSAGE_BYTES)));
     }
 

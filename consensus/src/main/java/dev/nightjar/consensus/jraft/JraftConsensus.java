@@ -256,7 +256,7 @@ public final class JraftConsensus implements Consensus {
         }
         ProposalFailure failure = tryPropose(command.slice(), term, proposal);
         if (failure != null) {
-            executor.execute(() -> proposal.failed(failure));
+            executor.execute(() -> proposal.onFailure(failure));
         }
     }
 

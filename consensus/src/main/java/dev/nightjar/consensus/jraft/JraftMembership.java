@@ -124,7 +124,7 @@ final class JraftMembership implements Membership, LogStorageAdapter.Configurati
     }
 
     @Override
-    public boolean needs(MemberId member) {
+    public boolean isRequired(MemberId member) {
         if (members.voters().contains(member)) {
             return true;
         }
@@ -151,7 +151,7 @@ final class JraftMembership implements Membership, LogStorageAdapter.Configurati
     }
 
     @Override
-    public long logEnd(MemberId member) {
+    public long lastLogIndex(MemberId member) {
         return lastLogIndex.applyAsLong(member);
     }
 

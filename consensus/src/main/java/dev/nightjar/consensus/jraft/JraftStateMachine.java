@@ -218,7 +218,7 @@ final class JraftStateMachine implements com.alipay.sofa.jraft.StateMachine {
         role = newRole;
         listener.onRoleChange(newRole);
         try {
-            delegate.leaderChanged(listener.statusOf(newRole));
+            delegate.onLeaderChange(listener.statusOf(newRole));
         } catch (RuntimeException | Error e) {
             LOG.error("the state machine failed to handle a leader change", e);
             recordFailure(e);
@@ -233,7 +233,7 @@ final class JraftStateMachine implements com.alipay.sofa.jraft.StateMachine {
         role = new Role(role.term(), null, false);
         listener.onRoleChange(role);
         try {
-            delegate.failed(cause == null ? error : cause);
+            delegate.onError(cause == null ? error : cause);
         } catch (RuntimeException | Error e) {
             LOG.error("the state machine failed to handle a Raft error", e);
         }

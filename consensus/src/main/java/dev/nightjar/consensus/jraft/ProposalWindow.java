@@ -109,7 +109,7 @@ final class ProposalWindow {
         public void run(Status status) {
             if (released.compareAndSet(false, true)) {
                 release(size);
-                proposal.failed(failureOf(status));
+                proposal.onFailure(failureOf(status));
             }
         }
     }

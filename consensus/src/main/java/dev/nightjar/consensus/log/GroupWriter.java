@@ -81,11 +81,11 @@ final class GroupWriter {
             return;
         }
         flush(segment);
-        options.observer().written(position - groupStart, writeNanos);
+        options.observer().onWrite(position - groupStart, writeNanos);
         if (options.sync()) {
             long startNanos = options.ticker().getAsLong();
             segment.file.sync();
-            options.observer().synced(options.ticker().getAsLong() - startNanos);
+            options.observer().onSync(options.ticker().getAsLong() - startNanos);
         }
         for (int i = 0; i < count; i++) {
             long end = i + 1 < count ? offsets[i + 1] : position;

@@ -96,7 +96,7 @@ public final class SegmentedLog implements Closeable {
     }
 
     /** Returns whether any of these file names belongs to a log, complete or not. */
-    public static boolean existsAmong(Collection<String> names) {
+    public static boolean containsLog(Collection<String> names) {
         return names.stream().anyMatch(SegmentDirectory::isLogFile);
     }
 

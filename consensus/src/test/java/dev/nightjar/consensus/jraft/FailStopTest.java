@@ -16,7 +16,7 @@ import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.Proposal.ProposalFailure;
 import dev.nightjar.consensus.RecordingStateMachine;
 import dev.nightjar.consensus.Transport;
-import dev.nightjar.consensus.log.HostileFiles;
+import dev.nightjar.consensus.log.FaultyLogFileSystem;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -44,15 +44,16 @@ class FailStopTest {
     @TempDir
     Path directory;
 
-    private final HostileFiles logFiles = new HostileFiles();
-    private final HostileFiles voteFiles = new HostileFiles();
+    private final FaultyLogFileSystem logFiles = new FaultyLogFileSystem();
+    private final FaultyLogFileSystem voteFiles = new FaultyLogFileSystem();
 
     private ConsensusConfig config() {
         return ConsensusConfig.of(
                 SELF, List.of(SELF), directory.resolve("wal"), directory.resolve("snap"), System::nanoTime);
     }
 
-    private Consensus start(RecordingStateMachine machine, HostileFiles log, HostileFiles vote) throws IOException {
+    private Consensus start(RecordingStateMachine machine, FaultyLogFileSystem log, FaultyLogFileSystem vote)
+            throws IOException {
         return JraftConsensus.start(config(), machine, Transport.none(), log, vote);
     }
 
@@ -69,8 +70,9 @@ class FailStopTest {
     }
 
     @ParameterizedTest
-    @EnumSource(HostileFiles.Fault.class)
-    void disk_error_stops_the_member_without_losing_acknowledged_entries(HostileFiles.Fault fault) throws Exception {
+    @EnumSource(FaultyLogFileSystem.Fault.class)
+    void disk_error_stops_the_member_without_losing_acknowledged_entries(FaultyLogFileSystem.Fault fault)
+            throws Exception {
         RecordingStateMachine machine = new RecordingStateMachine();
         try (Consensus consensus = start(machine, logFiles, voteFiles)) {
             machine.awaitLeading();
@@ -89,12 +91,12 @@ class FailStopTest {
             assertThat(failureOf(consensus.readBarrier(Duration.ofMinutes(1)))).isEqualTo(ProposalFailure.STOPPED);
             assertThat(failureOf(consensus.snapshot())).isEqualTo(ProposalFailure.STOPPED);
             assertThat(failureOf(consensus.transferLeadership(SELF))).isEqualTo(ProposalFailure.STOPPED);
-            assertThat(consensus.status().leading()).isFalse();
+            assertThat(consensus.status().isLeader()).isFalse();
         }
         RecordingStateMachine after = new RecordingStateMachine();
         try (Consensus consensus = start(after, logFiles.afterPowerCut(new Random(1)), voteFiles.afterKill())) {
             after.awaitLeading();
-            assertThat(consensus.status().leading()).isTrue();
+            assertThat(consensus.status().isLeader()).isTrue();
             assertThat(after.commands()).startsWith("c0", "c1", "c2", "c3", "c4", "c5", "c6", "c7", "c8", "c9");
         }
     }
@@ -102,12 +104,12 @@ class FailStopTest {
     @Test
     void failed_vote_write_stops_the_member() throws Exception {
         RecordingStateMachine machine = new RecordingStateMachine();
-        voteFiles.failNext(HostileFiles.Fault.ERROR);
+        voteFiles.failNext(FaultyLogFileSystem.Fault.ERROR);
         try (Consensus consensus = start(machine, logFiles, voteFiles)) {
             machine.awaitFailure();
             assertThat(machine.failure()).isInstanceOf(IOException.class);
-            assertThat(consensus.status().leading()).isFalse();
-            assertThat(machine.changes()).noneMatch(status -> status.leading());
+            assertThat(consensus.status().isLeader()).isFalse();
+            assertThat(machine.changes()).noneMatch(status -> status.isLeader());
         }
     }
 
@@ -120,7 +122,7 @@ class FailStopTest {
         }
         byte[] vote = voteFiles.content("vote");
         vote[vote.length - 1] ^= 1;
-        HostileFiles damaged = voteFiles.afterKill();
+        FaultyLogFileSystem damaged = voteFiles.afterKill();
         damaged.damage("vote", vote);
         assertThatThrownBy(() -> start(new RecordingStateMachine(), logFiles.afterKill(), damaged))
                 .isInstanceOf(LogCorruptException.class);
@@ -141,7 +143,7 @@ class FailStopTest {
                 .orElseThrow();
         byte[] content = logFiles.content(segment);
         content[40] ^= 1;
-        HostileFiles damaged = logFiles.afterKill();
+        FaultyLogFileSystem damaged = logFiles.afterKill();
         damaged.damage(segment, content);
         assertThatThrownBy(() -> start(new RecordingStateMachine(), damaged, voteFiles.afterKill()))
                 .isInstanceOf(LogCorruptException.class)
@@ -202,7 +204,7 @@ class FailStopTest {
     void exception_on_leader_change_stops_the_member() throws Exception {
         RecordingStateMachine machine = new RecordingStateMachine() {
             @Override
-            public synchronized void leaderChanged(ConsensusStatus status) {
+            public synchronized void onLeaderChange(ConsensusStatus status) {
                 throw new IllegalStateException("no such leader");
             }
         };
@@ -271,7 +273,7 @@ class FailStopTest {
     void close_under_load_completes_every_proposal_once() throws Exception {
         for (int round = 0; round < 5; round++) {
             RecordingStateMachine machine = new RecordingStateMachine();
-            Consensus consensus = start(machine, new HostileFiles(), new HostileFiles());
+            Consensus consensus = start(machine, new FaultyLogFileSystem(), new FaultyLogFileSystem());
             machine.awaitLeading();
             List<CompletableFuture<Long>> proposals = new ArrayList<>();
             CompletableFuture<Void> load = CompletableFuture.runAsync(() -> {

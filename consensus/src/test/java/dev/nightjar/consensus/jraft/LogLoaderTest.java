@@ -14,7 +14,7 @@ import dev.nightjar.consensus.LogCorruptException;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.RecordingStateMachine;
 import dev.nightjar.consensus.Transport;
-import dev.nightjar.consensus.log.CountingFiles;
+import dev.nightjar.consensus.log.CountingFileSystem;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -119,7 +119,7 @@ class LogLoaderTest {
 
     /** Loads and discards the log, and returns the number of files left open. */
     private int openFilesAfterClose() throws IOException {
-        CountingFiles files = new CountingFiles(FileSystem.real());
+        CountingFileSystem files = new CountingFileSystem(FileSystem.real());
         LogLoader.start(config(), files).close();
         assertThat(files.opened()).isGreaterThan(1);
         return files.open();
@@ -139,7 +139,7 @@ class LogLoaderTest {
         Files.write(segment, bytes);
         assertThat(openFilesAfterClose()).isZero();
 
-        CountingFiles files = new CountingFiles(FileSystem.real());
+        CountingFileSystem files = new CountingFileSystem(FileSystem.real());
         try (LogLoader log = LogLoader.start(config(), files)) {
             assertThatThrownBy(log::finish).isInstanceOf(LogCorruptException.class);
         }

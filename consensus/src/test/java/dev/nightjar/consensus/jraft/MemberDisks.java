@@ -8,14 +8,14 @@ import dev.nightjar.consensus.Consensus;
 import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.StateMachine;
 import dev.nightjar.consensus.Transport;
-import dev.nightjar.consensus.log.HostileFiles;
+import dev.nightjar.consensus.log.FaultyLogFileSystem;
 import java.io.IOException;
 import java.util.Random;
 
 /** The fault-injecting file systems of one member: one for the log and one for the vote file. */
 public final class MemberDisks {
-    private HostileFiles log = new HostileFiles();
-    private HostileFiles vote = new HostileFiles();
+    private FaultyLogFileSystem log = new FaultyLogFileSystem();
+    private FaultyLogFileSystem vote = new FaultyLogFileSystem();
 
     /** Starts a member on these file systems. */
     public Consensus start(ConsensusConfig config, StateMachine stateMachine, Transport transport) throws IOException {
@@ -24,8 +24,8 @@ public final class MemberDisks {
 
     /** Simulates a power failure, after which all I/O fails. */
     public void cutPower() {
-        log.failNext(HostileFiles.Fault.CRASH);
-        vote.failNext(HostileFiles.Fault.CRASH);
+        log.failNext(FaultyLogFileSystem.Fault.CRASH);
+        vote.failNext(FaultyLogFileSystem.Fault.CRASH);
     }
 
     /** Recovers from {@link #cutPower}. The member must have been stopped. */

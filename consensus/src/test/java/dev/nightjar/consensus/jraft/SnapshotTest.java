@@ -13,7 +13,7 @@ import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.Proposal;
 import dev.nightjar.consensus.RecordingStateMachine;
 import dev.nightjar.consensus.Transport;
-import dev.nightjar.consensus.log.HostileFiles;
+import dev.nightjar.consensus.log.FaultyLogFileSystem;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -33,8 +33,8 @@ class SnapshotTest {
     @TempDir
     Path directory;
 
-    private final HostileFiles logFiles = new HostileFiles();
-    private final HostileFiles voteFiles = new HostileFiles();
+    private final FaultyLogFileSystem logFiles = new FaultyLogFileSystem();
+    private final FaultyLogFileSystem voteFiles = new FaultyLogFileSystem();
 
     private Consensus start(RecordingStateMachine machine) throws IOException {
         ConsensusConfig config = ConsensusConfig.of(
@@ -171,7 +171,7 @@ class SnapshotTest {
         try (Consensus consensus = start(after)) {
             after.awaitLeading();
             assertThat(after.commands()).isEqualTo(machine.commands());
-            assertThat(consensus.status().leading()).isTrue();
+            assertThat(consensus.status().isLeader()).isTrue();
         }
     }
 
@@ -196,7 +196,7 @@ class SnapshotTest {
         try (Consensus consensus = start(after)) {
             after.awaitLeading();
             assertThat(after.commands()).isEqualTo(machine.commands());
-            assertThat(consensus.status().leading()).isTrue();
+            assertThat(consensus.status().isLeader()).isTrue();
         }
     }
 }

@@ -67,7 +67,7 @@ class StartChecksTest {
         RecordingStateMachine machine = new RecordingStateMachine();
         try (Consensus consensus = start(machine)) {
             machine.awaitLeading();
-            assertThat(consensus.status().leading()).isTrue();
+            assertThat(consensus.status().isLeader()).isTrue();
         }
     }
 
@@ -178,7 +178,7 @@ class StartChecksTest {
         RecordingStateMachine machine = new RecordingStateMachine();
         try (Consensus consensus = start(new MemberId(8), machine)) {
             assertThat(consensus.membership().members().voters()).containsExactly(SELF);
-            assertThat(consensus.status().leading()).isFalse();
+            assertThat(consensus.status().isLeader()).isFalse();
         }
         assertStarts();
     }

@@ -45,24 +45,25 @@ class LogCrashTest {
     }
 
     private static void crashAtEveryStep(long seed) throws IOException {
-        HostileFiles faultFree = new HostileFiles();
+        FaultyLogFileSystem faultFree = new FaultyLogFileSystem();
         run(faultFree, new Random(seed), new Model());
         int steps = faultFree.steps();
         assertThat(steps).isGreaterThan(OPERATIONS);
         for (int step = 0; step < steps; step++) {
-            HostileFiles files = new HostileFiles();
-            files.failAt(step, HostileFiles.Fault.CRASH);
+            FaultyLogFileSystem files = new FaultyLogFileSystem();
+            files.failAt(step, FaultyLogFileSystem.Fault.CRASH);
             Model model = new Model();
             Operation inFlight = run(files, new Random(seed), model);
-            HostileFiles after = files.afterPowerCut(new Random(seed * 31 + step));
+            FaultyLogFileSystem after = files.afterPowerCut(new Random(seed * 31 + step));
             checkTwice(after, model, inFlight, seed * 17 + step);
         }
     }
 
     /** Injects a second power loss during recovery, then recovers again. */
-    private static void checkTwice(HostileFiles after, Model model, Operation inFlight, long seed) throws IOException {
-        HostileFiles again = after.afterKill();
-        again.failAt((int) Math.floorMod(seed, 4L), HostileFiles.Fault.CRASH);
+    private static void checkTwice(FaultyLogFileSystem after, Model model, Operation inFlight, long seed)
+            throws IOException {
+        FaultyLogFileSystem again = after.afterKill();
+        again.failAt((int) Math.floorMod(seed, 4L), FaultyLogFileSystem.Fault.CRASH);
         try (SegmentedLog log = TestLogs.open(again)) {
             check(log, model, inFlight);
         } catch (IOException powerCut) {
@@ -110,7 +111,7 @@ class LogCrashTest {
     }
 
     /** Runs random operations and returns the one that power loss interrupted. */
-    private static Operation run(HostileFiles files, Random random, Model model) {
+    private static Operation run(FaultyLogFileSystem files, Random random, Model model) {
         Operation inFlight = new Operation.None();
         try (SegmentedLog log = TestLogs.open(files)) {
             for (int i = 0; i < OPERATIONS; i++) {

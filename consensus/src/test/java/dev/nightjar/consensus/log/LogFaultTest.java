@@ -23,13 +23,13 @@ import org.junit.jupiter.params.provider.EnumSource;
 class LogFaultTest {
 
     @ParameterizedTest
-    @EnumSource(HostileFiles.Fault.class)
-    void io_error_fails_the_log_and_keeps_acknowledged_entries(HostileFiles.Fault fault) throws Exception {
-        HostileFiles faultFree = new HostileFiles();
+    @EnumSource(FaultyLogFileSystem.Fault.class)
+    void io_error_fails_the_log_and_keeps_acknowledged_entries(FaultyLogFileSystem.Fault fault) throws Exception {
+        FaultyLogFileSystem faultFree = new FaultyLogFileSystem();
         fill(faultFree);
         boolean failedOnce = false;
         for (int step = 0; step < faultFree.steps(); step++) {
-            HostileFiles files = new HostileFiles();
+            FaultyLogFileSystem files = new FaultyLogFileSystem();
             files.failAt(step, fault);
             long acknowledged = fill(files);
             failedOnce |= acknowledged < 200;
@@ -42,7 +42,7 @@ class LogFaultTest {
     }
 
     /** Appends 50 groups of four entries, stopping at a failure. Returns the last acknowledged index. */
-    private static long fill(HostileFiles files) throws IOException {
+    private static long fill(FaultyLogFileSystem files) throws IOException {
         long acknowledged = 0;
         SegmentedLog log;
         try {
@@ -72,7 +72,7 @@ class LogFaultTest {
 
     @Test
     void failed_preallocation_does_not_fail_the_log() throws Exception {
-        HostileFiles files = new HostileFiles();
+        FaultyLogFileSystem files = new FaultyLogFileSystem();
         FailingPreallocation full = new FailingPreallocation(files);
         try (SegmentedLog log = TestLogs.open(full)) {
             for (int i = 0; i < 100; i++) {
@@ -88,7 +88,7 @@ class LogFaultTest {
 
     @Test
     void log_without_fsync_never_syncs_appends_and_survives_a_kill() throws Exception {
-        HostileFiles files = new HostileFiles();
+        FaultyLogFileSystem files = new FaultyLogFileSystem();
         LogOptions options =
                 new LogOptions(TestLogs.SEGMENT_BYTES, false, System::nanoTime, LogObserver.NONE, task -> {});
         try (SegmentedLog log = SegmentedLog.open(files, TestLogs.DIRECTORY, options, entry -> {})) {
@@ -106,7 +106,7 @@ class LogFaultTest {
 
     @Test
     void oversized_state_file_content_is_rejected() throws Exception {
-        StateFile file = new StateFile(new HostileFiles(), TestLogs.DIRECTORY.resolve("state"), true);
+        StateFile file = new StateFile(new FaultyLogFileSystem(), TestLogs.DIRECTORY.resolve("state"), true);
         file.write(new byte[StateFile.MAX_CONTENT_BYTES]);
         assertThat(file.read()).hasSize(StateFile.MAX_CONTENT_BYTES);
         assertThatThrownBy(() -> file.write(new byte[StateFile.MAX_CONTENT_BYTES + 1]))
@@ -115,13 +115,13 @@ class LogFaultTest {
 
     @Test
     void invalid_record_length_causes_no_allocation() throws Exception {
-        HostileFiles files = new HostileFiles();
+        FaultyLogFileSystem files = new FaultyLogFileSystem();
         try (SegmentedLog log = TestLogs.open(files)) {
             log.append(TestLogs.group(1, 2, 1));
         }
         String segment = TestLogs.lastSegment(files);
         for (int length : new int[] {Integer.MAX_VALUE, Integer.MIN_VALUE, -1, 1, 20, LogRecord.MAX_PAYLOAD_BYTES}) {
-            HostileFiles damaged = files.afterKill();
+            FaultyLogFileSystem damaged = files.afterKill();
             byte[] content = files.content(segment);
             ByteBuffer.wrap(content).putInt(SegmentHeader.BYTES, length);
             damaged.damage(segment, content);

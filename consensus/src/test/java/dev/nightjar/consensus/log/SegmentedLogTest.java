@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class SegmentedLogTest {
-    private final HostileFiles files = new HostileFiles();
+    private final FaultyLogFileSystem files = new FaultyLogFileSystem();
 
     @Test
     void new_log_is_empty_and_starts_at_index_one() throws Exception {
@@ -94,7 +94,7 @@ class SegmentedLogTest {
             log.truncateSuffix(54);
             TestLogs.assertContains(log, 1, 54);
         }
-        HostileFiles after = files.afterPowerCut(new Random(3));
+        FaultyLogFileSystem after = files.afterPowerCut(new Random(3));
         try (SegmentedLog log = TestLogs.open(after)) {
             TestLogs.assertContains(log, 1, 54);
             log.append(TestLogs.group(55, 10, 2));
@@ -234,12 +234,12 @@ class SegmentedLogTest {
         List<Long> syncs = new ArrayList<>();
         LogObserver observer = new LogObserver() {
             @Override
-            public void written(long bytes, long nanos) {
+            public void onWrite(long bytes, long nanos) {
                 assertThat(bytes).isPositive();
             }
 
             @Override
-            public void synced(long nanos) {
+            public void onSync(long nanos) {
                 syncs.add(nanos);
             }
         };
@@ -261,7 +261,7 @@ class SegmentedLogTest {
         }
     }
 
-    private static long segments(HostileFiles files) {
+    private static long segments(FaultyLogFileSystem files) {
         return files.list().stream().filter(SegmentHeader::isSegmentName).count();
     }
 }

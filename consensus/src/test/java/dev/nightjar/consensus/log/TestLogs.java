@@ -20,7 +20,7 @@ final class TestLogs {
     /** Small enough for a few groups to fill a segment. */
     static final int SEGMENT_BYTES = 4096;
 
-    /** The log directory on a {@link HostileFiles}, which ignores it. */
+    /** The log directory on a {@link FaultyLogFileSystem}, which ignores it. */
     static final Path DIRECTORY = Path.of("hostile");
 
     private TestLogs() {}
@@ -69,7 +69,7 @@ final class TestLogs {
         assertThat(log.read(last + 1)).isNull();
     }
 
-    static String lastSegment(HostileFiles files) {
+    static String lastSegment(FaultyLogFileSystem files) {
         return files.list().stream()
                 .filter(SegmentHeader::isSegmentName)
                 .max(String::compareTo)

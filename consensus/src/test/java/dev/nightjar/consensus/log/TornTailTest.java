@@ -22,7 +22,7 @@ class TornTailTest {
     private static final int GROUP_3 = 6;
     private static final int LAST = 8;
 
-    private final HostileFiles files = new HostileFiles();
+    private final FaultyLogFileSystem files = new FaultyLogFileSystem();
 
     /** The offset of each record in order, then the end offset. */
     private final List<Integer> offsets = new ArrayList<>();
@@ -64,13 +64,13 @@ class TornTailTest {
         return index;
     }
 
-    private HostileFiles with(byte[] content) throws Exception {
-        HostileFiles copy = files.afterKill();
+    private FaultyLogFileSystem with(byte[] content) throws Exception {
+        FaultyLogFileSystem copy = files.afterKill();
         copy.damage(segment, content);
         return copy;
     }
 
-    private static void assertEndsWith(HostileFiles damaged, int last) throws Exception {
+    private static void assertEndsWith(FaultyLogFileSystem damaged, int last) throws Exception {
         try (SegmentedLog log = TestLogs.open(damaged)) {
             TestLogs.assertContains(log, 1, last);
             log.append(TestLogs.group(last + 1, 2, 9));
@@ -172,7 +172,7 @@ class TornTailTest {
             last--;
         }
         content[last] ^= 1;
-        HostileFiles damaged = with(content);
+        FaultyLogFileSystem damaged = with(content);
         assertThatThrownBy(() -> TestLogs.open(damaged)).isInstanceOf(LogCorruptException.class);
         assertThat(damaged.content(segment)).as("corrupt file is unchanged").isEqualTo(content);
         Arrays.fill(content, last - 40, content.length, (byte) 0);
@@ -191,20 +191,20 @@ class TornTailTest {
                 .filter(SegmentHeader::isSegmentName)
                 .sorted()
                 .toList();
-        HostileFiles withoutFirst = files.afterKill();
+        FaultyLogFileSystem withoutFirst = files.afterKill();
         withoutFirst.lose(names.getFirst());
         assertThatThrownBy(() -> TestLogs.open(withoutFirst)).isInstanceOf(LogCorruptException.class);
-        HostileFiles withoutMiddle = files.afterKill();
+        FaultyLogFileSystem withoutMiddle = files.afterKill();
         withoutMiddle.lose(names.get(1));
         assertThatThrownBy(() -> TestLogs.open(withoutMiddle)).isInstanceOf(LogCorruptException.class);
-        HostileFiles withoutNewest = files.afterKill();
+        FaultyLogFileSystem withoutNewest = files.afterKill();
         withoutNewest.lose(names.getLast());
         assertThatThrownBy(() -> TestLogs.open(withoutNewest))
                 .isInstanceOf(LogCorruptException.class)
                 .hasMessageContainingAll(names.getLast(), "the newest segment");
         withoutNewest.lose(names.get(1));
         assertThatThrownBy(() -> TestLogs.open(withoutNewest)).isInstanceOf(LogCorruptException.class);
-        HostileFiles withoutState = files.afterKill();
+        FaultyLogFileSystem withoutState = files.afterKill();
         withoutState.lose("first");
         assertThatThrownBy(() -> TestLogs.open(withoutState)).isInstanceOf(LogCorruptException.class);
     }
@@ -224,7 +224,7 @@ class TornTailTest {
         for (int i = 0; i < files.content("first").length; i++) {
             byte[] content = files.content("first");
             content[i] ^= 0x02;
-            HostileFiles damaged = files.afterKill();
+            FaultyLogFileSystem damaged = files.afterKill();
             damaged.damage("first", content);
             assertThatThrownBy(() -> TestLogs.open(damaged)).isInstanceOf(IOException.class);
         }

@@ -3,7 +3,8 @@
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
 /**
- * Tests of the Raft log, including crashes and I/O faults injected by {@link dev.nightjar.consensus.log.HostileFiles}.
+ * Tests of the Raft log, including crashes and I/O faults injected by
+ * {@link dev.nightjar.consensus.log.FaultyLogFileSystem}.
  */
 @org.jspecify.annotations.NullMarked
 package dev.nightjar.consensus.log;

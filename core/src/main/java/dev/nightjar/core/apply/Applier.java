@@ -19,7 +19,7 @@ import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.CommandCodec.Command;
 import dev.nightjar.core.apply.LeaseCommand.LeaseRenewals;
 import dev.nightjar.core.auth.Access;
-import dev.nightjar.core.auth.AuthRegistry;
+import dev.nightjar.core.auth.AuthStore;
 import dev.nightjar.core.auth.Caller;
 import dev.nightjar.core.auth.RequestPermissions;
 import dev.nightjar.core.cluster.AlarmRegistry;
@@ -68,14 +68,14 @@ public final class Applier {
             }
 
             @Override
-            public void applied(CommandType type, byte[] body, Result result, long nanos) {}
+            public void onApplied(CommandType type, byte[] body, Result result, long nanos) {}
         };
 
         /** Returns the time of the clock that commands are measured with. */
         long nanoTime();
 
         /** Called after a command has been applied or rejected. */
-        void applied(CommandType type, byte[] body, Result result, long nanos);
+        void onApplied(CommandType type, byte[] body, Result result, long nanos);
     }
 
     private final MvccStore store;
@@ -129,7 +129,7 @@ public final class Applier {
 
     /** Applies the commands of a log entry without building responses. */
     public void apply(long index, ByteBuffer entry) {
-        apply(index, entry, () -> Reservation.DISCARDED, Result::drop);
+        apply(index, entry, () -> Reservation.DISCARDED, Result::discard);
     }
 
     private void apply(long index, ByteBuffer entry, Supplier<Reservation> reservations, Consumer<Result> results) {
@@ -141,7 +141,7 @@ public final class Applier {
             try {
                 Result result = dispatch(index, command, reservations.get());
                 long endNanos = observer.nanoTime();
-                observer.applied(command.type(), command.body(), result, endNanos - startNanos);
+                observer.onApplied(command.type(), command.body(), result, endNanos - startNanos);
                 startNanos = endNanos;
                 results.accept(result);
             } catch (IOException e) {
@@ -154,7 +154,7 @@ public final class Applier {
     public void commit(long appliedIndex, long appliedTerm) {
         watches.append(store.commit(appliedIndex, appliedTerm));
         if (compactingRevision >= 0) {
-            watches.compacting(compactingRevision);
+            watches.beforeCompaction(compactingRevision);
             compactingRevision = -1;
         }
         store.publish();
@@ -170,9 +170,9 @@ public final class Applier {
         LeaseTable leases = new LeaseTable();
         store.install(snapshot, leases);
         registries.reload(leases);
-        watches.append(List.of(Change.omission(store.currentRevision())));
+        watches.append(List.of(Change.gap(store.currentRevision())));
         if (store.currentCompactedRevision() > store.compactedRevision()) {
-            watches.compacting(store.currentCompactedRevision());
+            watches.beforeCompaction(store.currentCompactedRevision());
         }
         store.publish();
     }
@@ -183,7 +183,7 @@ public final class Applier {
     }
 
     /** Returns the budget that results are charged to. */
-    public ResponseBudget answers() {
+    public ResponseBudget responseBudget() {
         return budget;
     }
 
@@ -208,7 +208,7 @@ public final class Applier {
             case LEASE_EXPIRE -> leaseExpire(LeaseCommand.decode(body));
             case LEASE_RENEW -> leaseRenew(LeaseRenewals.decode(body));
             case LEASE_CLOCK -> {
-                lessor.clock(LeaseCommand.decode(body).millis());
+                lessor.applyTimestamp(LeaseCommand.decode(body).millis());
                 yield new Result.Leased(store.currentRevision(), 0);
             }
             case AUTH -> auth(command.caller(), body, index);
@@ -220,7 +220,7 @@ public final class Applier {
             case MEMBER_CHANGE -> changeMembers(MemberChange.decode(body));
             case DOWNGRADE -> downgrade(parse(DowngradeRequest.parser(), body));
             case CLUSTER_VERSION -> {
-                registries.version().decide(new String(body, StandardCharsets.US_ASCII));
+                registries.version().set(new String(body, StandardCharsets.US_ASCII));
                 yield new Result.Ok(store.currentRevision());
             }
         };
@@ -307,7 +307,7 @@ public final class Applier {
         for (int i = 0; i < ttlSeconds.length; i++) {
             Lease lease = lessor.find(renewals.leases()[i]);
             if (lease != null) {
-                lessor.recorded(lease, renewals.millis());
+                lessor.recordRenewal(lease, renewals.millis());
                 ttlSeconds[i] = lease.ttlSeconds();
             }
         }
@@ -315,12 +315,12 @@ public final class Applier {
     }
 
     private Result auth(Caller caller, byte[] body, long index) throws InvalidProtocolBufferException {
-        AuthRegistry auth = registries.auth();
+        AuthStore auth = registries.auth();
         AuthChange change = AuthChange.of(body);
         if (change == AuthChange.LOGIN) {
             AuthChange.Login login = AuthChange.Login.decode(body);
             String token = login.token(index);
-            ApiError error = auth.logIn(login.user(), token);
+            ApiError error = auth.authenticate(login.user(), token);
             return error == null
                     ? new Result.LoggedIn(store.currentRevision(), auth.view().revision(), token)
                     : new Result.Failed(error);
@@ -337,7 +337,7 @@ public final class Applier {
     private Result downgrade(DowngradeRequest request) {
         ClusterVersion version = registries.version();
         boolean enable = request.getAction() == DowngradeRequest.DowngradeAction.ENABLE;
-        return okOrFailed(enable ? version.lower(request.getVersion()) : version.restore());
+        return okOrFailed(enable ? version.enableDowngrade(request.getVersion()) : version.cancelDowngrade());
     }
 
     private Result okOrFailed(@Nullable ApiError error) {

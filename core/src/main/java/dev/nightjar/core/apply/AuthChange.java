@@ -20,7 +20,7 @@ import dev.nightjar.api.etcdserverpb.AuthUserGrantRoleRequest;
 import dev.nightjar.api.etcdserverpb.AuthUserRevokeRoleRequest;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.ProtoParser;
-import dev.nightjar.core.auth.AuthRegistry;
+import dev.nightjar.core.auth.AuthStore;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.Objects;
@@ -88,7 +88,7 @@ public enum AuthChange {
 
     /** Applies a command other than {@link #LOGIN}. Returns null on success. */
     @Nullable
-    ApiError applyTo(AuthRegistry auth, byte[] body) throws InvalidProtocolBufferException {
+    ApiError applyTo(AuthStore auth, byte[] body) throws InvalidProtocolBufferException {
         return switch (parse(body)) {
             case AuthEnableRequest _ -> auth.enable();
             case AuthDisableRequest _ -> {

@@ -50,7 +50,7 @@ public final class CommandCodec {
 
     private CommandCodec() {}
 
-    public static void putEntryHeader(ByteBuffer out, EntryOrigin origin, int commandCount) {
+    public static void writeEntryHeader(ByteBuffer out, EntryOrigin origin, int commandCount) {
         out.put(FORMAT).putLong(origin.member()).putLong(origin.number()).putInt(commandCount);
     }
 
@@ -61,12 +61,12 @@ public final class CommandCodec {
     }
 
     /** Returns the encoded size of a command. */
-    public static int bytes(Caller caller, byte[] body) {
+    public static int encodedSize(Caller caller, byte[] body) {
         int name = isAnonymous(caller) ? 0 : Long.BYTES + Integer.BYTES + name(caller).length;
         return COMMAND_HEADER_BYTES + name + body.length;
     }
 
-    public static void putCommand(ByteBuffer out, CommandType type, Caller caller, byte[] body) {
+    public static void writeCommand(ByteBuffer out, CommandType type, Caller caller, byte[] body) {
         if (isAnonymous(caller)) {
             out.put((byte) type.number());
         } else {

@@ -10,7 +10,7 @@ import com.google.protobuf.WireFormat;
 import dev.nightjar.api.etcdserverpb.RangeResponse;
 import dev.nightjar.api.etcdserverpb.ResponseOp;
 import dev.nightjar.api.etcdserverpb.TxnResponse;
-import dev.nightjar.core.mvcc.LongRead;
+import dev.nightjar.core.mvcc.ChunkedRead;
 import dev.nightjar.core.mvcc.RangeCursor;
 import dev.nightjar.core.mvcc.RangeQuery;
 import dev.nightjar.core.mvcc.ReadView;
@@ -59,7 +59,7 @@ public final class DeferredResponse implements AutoCloseable {
             }
             ChangedKeys changed = new ChangedKeys();
             writes.subList(0, visibleWrites).forEach(write -> changed.add(write.key, write.end));
-            return changed.touches(query) ? changed : null;
+            return changed.intersects(query) ? changed : null;
         }
     }
 
@@ -98,7 +98,7 @@ public final class DeferredResponse implements AutoCloseable {
      *
      * @throws ReadTooLargeException if the budget has no memory for sorting; the call can be retried
      */
-    public LongRead measure(ResponseBudget budget) {
+    public ChunkedRead measure(ResponseBudget budget) {
         Layout layout = new Layout(budget);
         Content content = skeleton instanceof TxnResponse txn ? layout.of(txn) : layout.of(skeleton, reads.getFirst());
         return new Reader(List.copyOf(content.parts), content.size, budget);
@@ -196,7 +196,7 @@ public final class DeferredResponse implements AutoCloseable {
      * Copies the parts in order. Each read is repeated when it is reached, so at most one cursor is open. It yields the
      * measured size because the view pins its revision.
      */
-    private final class Reader implements LongRead {
+    private final class Reader implements ChunkedRead {
         private final List<Part> parts;
         private final long size;
         private final ResponseBudget budget;
@@ -245,7 +245,7 @@ public final class DeferredResponse implements AutoCloseable {
         }
 
         private boolean copy(Read read, long measuredBytes, ByteBuffer target) {
-            if (target.remaining() < RangeCursor.MAX_HEAD_BYTES) {
+            if (target.remaining() < RangeCursor.MAX_FIELD_HEADER_BYTES) {
                 return false;
             }
             RangeCursor open = cursor;
@@ -273,9 +273,9 @@ public final class DeferredResponse implements AutoCloseable {
         }
 
         @Override
-        public boolean holdsCompaction() {
+        public boolean blocksCompaction() {
             RangeCursor open = cursor;
-            return view.holdsCompaction() || (open != null && open.holdsCompaction());
+            return view.blocksCompaction() || (open != null && open.blocksCompaction());
         }
 
         @Override

@@ -157,7 +157,7 @@ final class KvApplier {
                     return false;
                 }
                 txn.deleteExisting(key);
-                lessor.moved(key, lease.id(), 0);
+                lessor.reattach(key, lease.id(), 0);
                 counts.recordDelete();
             }
             return true;
@@ -172,14 +172,14 @@ final class KvApplier {
 
     private void putKey(WriteTxn txn, byte[] key, ByteBuffer value, long lease) {
         txn.put(key, value, lease);
-        lessor.moved(key, txn.previousLease(), lease);
+        lessor.reattach(key, txn.previousLease(), lease);
         counts.recordPut(key.length + (long) value.remaining());
     }
 
     private DeleteResult deleteKeys(WriteTxn txn, byte[] key, byte[] end) {
         DeleteResult deleted = txn.delete(key, end);
         if (deleted.hadLeases()) {
-            deleted.forEach(kv -> lessor.moved(kv.key(), kv.lease(), 0));
+            deleted.forEach(kv -> lessor.reattach(kv.key(), kv.lease(), 0));
         }
         counts.recordDelete();
         return deleted;
@@ -208,7 +208,7 @@ final class KvApplier {
 
         @Override
         public void walk(RangeQuery query, Predicate<KvView> visitor) {
-            txn.walk(query, visitor);
+            txn.forEach(query, visitor);
         }
 
         Result execute(TxnRequest request) {
@@ -259,7 +259,7 @@ final class KvApplier {
             ResponseOp.Builder response = ResponseOp.newBuilder();
             return switch (op.getRequestCase()) {
                 case REQUEST_RANGE -> {
-                    counts.range();
+                    counts.recordRange();
                     yield response.setResponseRange(builder.range(op.getRequestRange(), txn.revision()));
                 }
                 case REQUEST_PUT -> response.setResponsePut(put(op.getRequestPut()));

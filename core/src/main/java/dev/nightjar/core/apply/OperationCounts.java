@@ -16,7 +16,7 @@ public final class OperationCounts {
     private final LongAdder leasesGranted = new LongAdder();
     private final LongAdder leasesRevoked = new LongAdder();
 
-    public void range() {
+    public void recordRange() {
         ranges.increment();
     }
 

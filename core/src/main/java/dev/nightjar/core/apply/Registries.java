@@ -4,10 +4,10 @@
  */
 package dev.nightjar.core.apply;
 
-import dev.nightjar.core.auth.AuthRegistry;
+import dev.nightjar.core.auth.AuthStore;
 import dev.nightjar.core.auth.AuthView;
 import dev.nightjar.core.auth.Caller;
-import dev.nightjar.core.auth.LoginObserver;
+import dev.nightjar.core.auth.LoginListener;
 import dev.nightjar.core.auth.RequestPermissions;
 import dev.nightjar.core.cluster.AlarmRegistry;
 import dev.nightjar.core.cluster.ClusterVersion;
@@ -21,7 +21,7 @@ import java.util.NavigableSet;
 
 /** The replicated state other than keys. */
 public record Registries(
-        MemberRegistry members, AlarmRegistry alarms, ClusterVersion version, Lessor lessor, AuthRegistry auth) {
+        MemberRegistry members, AlarmRegistry alarms, ClusterVersion version, Lessor lessor, AuthStore auth) {
 
     /**
      * Loads the state from the store.
@@ -29,13 +29,13 @@ public record Registries(
      * @param leases the table that the store was opened with
      * @param logins notified when tokens become valid or invalid
      */
-    public Registries(MvccStore store, LeaseTable leases, LoginObserver logins) {
+    public Registries(MvccStore store, LeaseTable leases, LoginListener logins) {
         this(
                 new MemberRegistry(store),
                 new AlarmRegistry(store),
                 new ClusterVersion(store),
                 new Lessor(store, leases),
-                new AuthRegistry(store, logins));
+                new AuthStore(store, logins));
     }
 
     /**

@@ -223,7 +223,7 @@ public final class RequestChecks {
             if (other.size() > size()) {
                 return other.conflictsWith(this);
             }
-            return other.puts.stream().anyMatch(key -> puts.contains(key) || deleted.touches(RangeQuery.of(key)))
+            return other.puts.stream().anyMatch(key -> puts.contains(key) || deleted.intersects(RangeQuery.of(key)))
                     || other.deletes.stream().anyMatch(this::putsKeyIn);
         }
 

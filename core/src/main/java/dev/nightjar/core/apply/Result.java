@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
 public sealed interface Result {
 
     /** Returns the bytes that the result holds of the {@link ResponseBudget}. */
-    default long heldBytes() {
+    default long reservedBytes() {
         return 0;
     }
 
@@ -28,7 +28,7 @@ public sealed interface Result {
     }
 
     /** Closes the resources of a result that is not delivered. */
-    default void drop() {
+    default void discard() {
         // most results have none
     }
 
@@ -36,22 +36,22 @@ public sealed interface Result {
     record Ok(long revision) implements Result {}
 
     /** A put, with the encoded KeyValue that it replaced if that was requested and existed. */
-    record Put(long revision, byte @Nullable [] previous, long heldBytes) implements Result {
+    record Put(long revision, byte @Nullable [] previous, long reservedBytes) implements Result {
         public Put(long revision, byte @Nullable [] previous) {
             this(revision, previous, 0);
         }
     }
 
     /** A range delete, with the encoded KeyValues that it deleted, in key order, if they were requested. */
-    record Deleted(long revision, long deleted, List<byte[]> previous, long heldBytes) implements Result {}
+    record Deleted(long revision, long deleted, List<byte[]> previous, long reservedBytes) implements Result {}
 
     /** A transaction. The response has no outer header. */
-    record Txn(long revision, TxnResponse response, long heldBytes) implements Result {}
+    record Txn(long revision, TxnResponse response, long reservedBytes) implements Result {}
 
     /** The result of a put, delete or transaction with a large response. The receiver owns {@code response}. */
-    record Deferred(long revision, DeferredResponse response, long heldBytes) implements Result {
+    record Deferred(long revision, DeferredResponse response, long reservedBytes) implements Result {
         @Override
-        public void drop() {
+        public void discard() {
             response.close();
         }
     }

@@ -56,7 +56,7 @@ public final class TxnReader {
 
         @Override
         public void walk(RangeQuery query, Predicate<KvView> visitor) {
-            view.walk(withRevision(query), visitor);
+            view.forEach(withRevision(query), visitor);
         }
 
         private RangeQuery withRevision(RangeQuery query) {

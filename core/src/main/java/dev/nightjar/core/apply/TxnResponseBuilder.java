@@ -159,7 +159,7 @@ final class TxnResponseBuilder {
             Write write = writes.get(indexedWrites);
             writtenKeys.add(write.key(), write.end());
         }
-        if (!writtenKeys.touches(query)) {
+        if (!writtenKeys.intersects(query)) {
             return List.of();
         }
         return query.isSingleKey() ? List.of(new Write(query.key(), query.end())) : writes;

@@ -73,7 +73,7 @@ public final class AuthView {
     }
 
     /** Returns the caller for the server's own requests, such as revoking expired leases. */
-    public Caller server() {
+    public Caller rootCaller() {
         return caller(AuthUser.ROOT);
     }
 
@@ -151,7 +151,7 @@ public final class AuthView {
      * Checks, after a read that bypassed the Raft log, that the auth state has not changed since the caller was
      * authorized.
      */
-    public @Nullable ApiError checkStillCurrent(Caller caller) {
+    public @Nullable ApiError checkRevisionUnchanged(Caller caller) {
         return enabled && caller.authRevision() != 0 && caller.authRevision() != revision
                 ? ApiError.AUTH_OLD_REVISION
                 : null;
@@ -218,8 +218,8 @@ public final class AuthView {
     }
 
     /** Returns the complete state, for a backup. */
-    public AuthContent content() {
-        return new AuthContent(
+    public AuthSnapshot snapshot() {
+        return new AuthSnapshot(
                 enabled, revision, users.values().stream().map(AuthUser::stored).toList(), roles.values());
     }
 

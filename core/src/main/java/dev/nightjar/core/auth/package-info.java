@@ -4,7 +4,7 @@
  */
 /**
  * Authorization: users, roles and key permissions. The apply thread changes them through
- * {@link dev.nightjar.core.auth.AuthRegistry}; any thread checks requests against an immutable
+ * {@link dev.nightjar.core.auth.AuthStore}; any thread checks requests against an immutable
  * {@link dev.nightjar.core.auth.AuthView}, which is the class to read first. This package sees passwords only as
  * hashes.
  */

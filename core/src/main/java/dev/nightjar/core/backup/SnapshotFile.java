@@ -40,7 +40,7 @@ public final class SnapshotFile {
      *
      * @throws IOException if the checksum is missing or wrong
      */
-    public static MemorySegment checked(MemorySegment file) throws IOException {
+    public static MemorySegment verifyChecksum(MemorySegment file) throws IOException {
         if (!hasChecksum(file.byteSize())) {
             throw new IOException(
                     "the file has no checksum at its end: it is truncated, or was copied from a data directory, which"

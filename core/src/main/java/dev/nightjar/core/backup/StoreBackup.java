@@ -8,10 +8,10 @@ import static dev.nightjar.core.backup.Buckets.bytes;
 
 import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.core.apply.Registries;
-import dev.nightjar.core.auth.AuthContent;
+import dev.nightjar.core.auth.AuthSnapshot;
 import dev.nightjar.core.bbolt.Bucket;
 import dev.nightjar.core.bbolt.Bucket.Pair;
-import dev.nightjar.core.bbolt.DatabaseImage;
+import dev.nightjar.core.bbolt.DatabaseEncoder;
 import dev.nightjar.core.cluster.MemberJson;
 import dev.nightjar.core.lease.Lease;
 import dev.nightjar.core.lease.Lessor;
@@ -33,10 +33,10 @@ import org.jspecify.annotations.Nullable;
 public final class StoreBackup implements AutoCloseable {
 
     private final PinnedHistory history;
-    private final DatabaseImage encoder;
+    private final DatabaseEncoder encoder;
     private final String version;
 
-    private StoreBackup(PinnedHistory history, DatabaseImage encoder, String version) {
+    private StoreBackup(PinnedHistory history, DatabaseEncoder encoder, String version) {
         this.version = version;
         this.history = history;
         this.encoder = encoder;
@@ -46,7 +46,7 @@ public final class StoreBackup implements AutoCloseable {
     private record CapturedState(
             PinnedHistory history,
             Lease[] leases,
-            AuthContent auth,
+            AuthSnapshot auth,
             List<Pair> alarms,
             List<Member> members,
             Set<Long> removedMembers,
@@ -60,19 +60,19 @@ public final class StoreBackup implements AutoCloseable {
         CapturedState state = store.betweenBatches(() -> new CapturedState(
                 PinnedHistory.of(store),
                 registries.lessor().all().toArray(Lease[]::new),
-                registries.auth().view().content(),
+                registries.auth().view().snapshot(),
                 registries.alarms().all().stream()
                         .map(alarm -> Pair.of(alarm.toByteArray(), new byte[0]))
                         .toList(),
                 registries.members().all(),
                 registries.members().removed().keySet(),
-                registries.version().full()));
+                registries.version().withPatch()));
         LeasePairs leases = new LeasePairs(state.leases, registries.lessor());
-        return new StoreBackup(state.history, new DatabaseImage(buckets(state, leases)), state.version);
+        return new StoreBackup(state.history, new DatabaseEncoder(buckets(state, leases)), state.version);
     }
 
     private static List<Bucket> buckets(CapturedState state, LeasePairs leases) {
-        AuthContent auth = state.auth;
+        AuthSnapshot auth = state.auth;
         return List.of(
                 bucket(Buckets.ALARM, state.alarms),
                 bucket(
@@ -139,7 +139,7 @@ public final class StoreBackup implements AutoCloseable {
     }
 
     private static Bucket.Cursor changes(PinnedHistory history) {
-        PinnedHistory.Walk changes = history.walk();
+        PinnedHistory.Cursor changes = history.cursor();
         return () -> {
             List<EtcdRecord> batch = changes.next();
             return batch == null ? null : pairs(batch);
@@ -173,7 +173,7 @@ public final class StoreBackup implements AutoCloseable {
     }
 
     /** Returns the database, which must be measured before it is read. */
-    public DatabaseImage image() {
+    public DatabaseEncoder encoder() {
         return encoder;
     }
 
@@ -187,8 +187,8 @@ public final class StoreBackup implements AutoCloseable {
     }
 
     /** Returns whether this backup delays a compaction or the release of disk space. Thread-safe. */
-    public boolean holdsSpace() {
-        return history.holdsSpace();
+    public boolean blocksCompaction() {
+        return history.blocksCompaction();
     }
 
     @Override

@@ -15,7 +15,7 @@ import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.api.mvccpb.KeyValue;
 import dev.nightjar.core.ProtoParser;
 import dev.nightjar.core.apply.Registries;
-import dev.nightjar.core.auth.AuthContent;
+import dev.nightjar.core.auth.AuthSnapshot;
 import dev.nightjar.core.bbolt.Database;
 import dev.nightjar.core.bbolt.MalformedDatabaseException;
 import dev.nightjar.core.mvcc.EtcdRecord.RevisionKey;
@@ -37,7 +37,7 @@ import java.util.Set;
  *
  * <ol>
  *   <li>{@link #writeHistory} writes all changes into the files of a new store.
- *   <li>{@link #writeRest} adds leases, alarms and auth data after that store has been opened.
+ *   <li>{@link #writeMetadata} adds leases, alarms and auth data after that store has been opened.
  * </ol>
  */
 public final class StoreRestore {
@@ -185,7 +185,7 @@ public final class StoreRestore {
     }
 
     /** Writes everything but the history, and verifies the remaining pages of the database. */
-    public void writeRest(RestoredState target) throws IOException {
+    public void writeMetadata(RestoredState target) throws IOException {
         try {
             writeRows(target);
         } catch (InvalidProtocolBufferException e) {
@@ -208,7 +208,7 @@ public final class StoreRestore {
         source.checkPages();
     }
 
-    private static AuthContent readAuth(Database database) throws IOException {
+    private static AuthSnapshot readAuth(Database database) throws IOException {
         boolean[] enabled = {false};
         long[] revision = {1};
         database.read(Buckets.AUTH, (key, value) -> {
@@ -220,7 +220,7 @@ public final class StoreRestore {
                 revision[0] = Math.max(1, ByteBuffer.wrap(bytes).getLong());
             }
         });
-        return new AuthContent(
+        return new AuthSnapshot(
                 enabled[0],
                 revision[0],
                 readMessages(database, Buckets.AUTH_USERS, User.parser()),
@@ -276,7 +276,7 @@ public final class StoreRestore {
                 throw new MalformedDatabaseException("the file is damaged: lease " + Long.toHexString(id)
                         + " has an invalid ID or TTL: " + ttl + " seconds");
             }
-            registries.lessor().clock(1000 * CLOCK_SECONDS);
+            registries.lessor().applyTimestamp(1000 * CLOCK_SECONDS);
             long elapsedSeconds = ttl - stored.remainingSeconds();
             registries.lessor().grant(id, ttl, 1000 * (CLOCK_SECONDS - elapsedSeconds));
             if (store.uncommittedBytes() >= FRAME_BYTES) {
@@ -296,7 +296,7 @@ public final class StoreRestore {
         }
 
         /** Adds a member of the new cluster. The members in the backup are not restored. */
-        public void member(Member newMember) {
+        public void addMember(Member newMember) {
             registries.members().set(newMember);
         }
 

@@ -13,8 +13,8 @@
  *   page      a 16-byte header, 16 bytes per element, then keys and values; may have overflow pages
  * </pre>
  *
- * <p>Start with {@link dev.nightjar.core.bbolt.DatabaseImage} for writing and {@link dev.nightjar.core.bbolt.Database}
- * for reading.
+ * <p>Start with {@link dev.nightjar.core.bbolt.DatabaseEncoder} for writing and
+ * {@link dev.nightjar.core.bbolt.Database} for reading.
  */
 @org.jspecify.annotations.NullMarked
 package dev.nightjar.core.bbolt;

@@ -70,29 +70,29 @@ public final class ClusterVersion {
     }
 
     /** Returns the version in the form {@code 3.7.0}. */
-    public String full() {
+    public String withPatch() {
         return current() + ".0";
     }
 
-    public boolean isLowered() {
+    public boolean isDowngrading() {
         return state.target != null;
     }
 
     /** Returns the error that prevents a downgrade to the version, or null if it is allowed. */
-    public @Nullable ApiError check(String version) {
+    public @Nullable ApiError validateDowngrade(String version) {
         MinorVersion requested = MinorVersion.parse(version);
         if (requested == null) {
             return ApiError.DOWNGRADE_FORMAT;
         }
-        if (isLowered()) {
+        if (isDowngrading()) {
             return ApiError.DOWNGRADE_IN_PROGRESS;
         }
         return requested.equals(state.decided.previous()) ? null : ApiError.DOWNGRADE_TARGET;
     }
 
     /** Starts a downgrade; returns the error, or null on success. */
-    public @Nullable ApiError lower(String version) {
-        ApiError error = check(version);
+    public @Nullable ApiError enableDowngrade(String version) {
+        ApiError error = validateDowngrade(version);
         if (error == null) {
             MinorVersion decided = state.decided;
             put(TARGET_ROW, decided.previous());
@@ -102,8 +102,8 @@ public final class ClusterVersion {
     }
 
     /** Cancels the downgrade in progress; returns the error, or null on success. */
-    public @Nullable ApiError restore() {
-        if (!isLowered()) {
+    public @Nullable ApiError cancelDowngrade() {
+        if (!isDowngrading()) {
             return ApiError.NO_DOWNGRADE;
         }
         store.removeRow(RowTypes.CLUSTER_VERSION, TARGET_ROW);
@@ -114,7 +114,7 @@ public final class ClusterVersion {
     /**
      * Records the version that all members have. During a downgrade only the target is accepted, which completes it.
      */
-    public void decide(String text) {
+    public void set(String text) {
         MinorVersion version = MinorVersion.parse(text);
         if (version == null) {
             throw new IllegalStateException("malformed cluster version in the log: " + text);

@@ -116,7 +116,7 @@ public final class Lessor {
             newestMillis = Math.max(newestMillis, lease.recordedMillis());
         }
         if (!table.all().isEmpty()) {
-            store.showLeased((key, id) -> {
+            store.forEachLeasedKey((key, id) -> {
                 Lease lease = table.find(id);
                 if (lease != null) {
                     table.attach(lease, key);
@@ -205,7 +205,7 @@ public final class Lessor {
 
     /**
      * Takes leases whose deadline is before the highest applied timestamp, so a leader that cannot commit or apply
-     * takes none. The caller must expire them or return them with {@link #expireAgain}.
+     * takes none. The caller must expire them or return them with {@link #requeue}.
      */
     public List<Expiry> takeExpired(int max) {
         long now = loggedMillis;
@@ -220,21 +220,21 @@ public final class Lessor {
             if (lease.isExpiredAt(now) && leases.find(lease.id()) == lease) {
                 expired.add(new Expiry(lease, recordedMillis));
             } else {
-                expireAgain(lease);
+                requeue(lease);
             }
         }
         return expired;
     }
 
     /** Returns a lease that was taken but not expired to the wheel, if it still exists. */
-    public void expireAgain(Lease lease) {
+    public void requeue(Lease lease) {
         if (leases.find(lease.id()) == lease) {
             wheel.add(lease);
         }
     }
 
     /** Returns whether the log needs a timestamp, because the last one is old or a deadline may have passed since. */
-    public boolean isClockDue() {
+    public boolean isTimestampDue() {
         if (leaderClock == null || leases.all().isEmpty()) {
             return false;
         }
@@ -251,7 +251,7 @@ public final class Lessor {
      *
      * @param nanoTime a monotonic clock; it affects replicated state only through timestamps in the log
      */
-    public void lead(long term, LongSupplier nanoTime) {
+    public void promote(long term, LongSupplier nanoTime) {
         wheel.restart(loggedMillis);
         for (Lease lease : leases.all()) {
             lease.restart(UNRECORDED_MILLIS);
@@ -266,7 +266,7 @@ public final class Lessor {
     }
 
     /** Stops the lease clock when this member is no longer the leader. */
-    public void follow() {
+    public void demote() {
         if (leaderClock != null) {
             leaderClock = null;
             leases.all().forEach(lease -> lease.restart(UNRECORDED_MILLIS));
@@ -289,7 +289,7 @@ public final class Lessor {
      * Records a renewal with the timestamp of its command. On the leader the TTL restarts now, even if the command is
      * old.
      */
-    public void recorded(Lease lease, long millis) {
+    public void recordRenewal(Lease lease, long millis) {
         if (resolveTimestamp(millis) > lease.recordedMillis()) {
             store(lease.id(), lease.ttlSeconds(), resolveTimestamp(millis));
         }
@@ -301,7 +301,7 @@ public final class Lessor {
     }
 
     /** Applies a timestamp from the log. */
-    public void clock(long millis) {
+    public void applyTimestamp(long millis) {
         if (millis > loggedMillis) {
             loggedMillis = millis;
             storeClock(millis);
@@ -326,7 +326,7 @@ public final class Lessor {
     }
 
     /** Moves a key from one lease to another after a put or delete. ID 0 means no lease. */
-    public void moved(byte[] key, long before, long after) {
+    public void reattach(byte[] key, long before, long after) {
         if (before == after) {
             return;
         }

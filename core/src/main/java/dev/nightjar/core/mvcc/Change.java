@@ -79,11 +79,11 @@ public final class Change {
         key = stored.key();
         keyValueBytes = stored.bodyLength();
         record = stored;
-        previousAddress = stored.previousPlace();
+        previousAddress = stored.previousAddress();
     }
 
     /** Returns a marker that heads a list in place of all changes up to and including {@code revision}. */
-    public static Change omission(long revision) {
+    public static Change gap(long revision) {
         return new Change(revision, false, new byte[0], new byte[0], 0);
     }
 
@@ -91,7 +91,7 @@ public final class Change {
      * Returns whether this is a gap marker: the changes up to its revision were too large to list and must be read from
      * history.
      */
-    public boolean isOmission() {
+    public boolean isGap() {
         return key.length == 0;
     }
 
@@ -104,7 +104,7 @@ public final class Change {
         return revision;
     }
 
-    public boolean delete() {
+    public boolean isDelete() {
         return isDelete;
     }
 
@@ -143,7 +143,7 @@ public final class Change {
     }
 
     /** Returns the address of the key's previous record, or 0 if this change created the key. */
-    public long previousPlace() {
+    public long previousAddress() {
         return previousAddress;
     }
 

@@ -6,7 +6,7 @@ package dev.nightjar.core.mvcc;
 
 import org.jspecify.annotations.Nullable;
 
-/** The store's history as the watch engine reads it. Thread-safe, except for {@link #kept}. */
+/** The store's history as the watch engine reads it. Thread-safe, except for {@link #retainHistory}. */
 public interface ChangeSource extends ChangeHistory {
 
     /**
@@ -15,13 +15,13 @@ public interface ChangeSource extends ChangeHistory {
      *
      * @param from first key, inclusive
      * @param end last key, exclusive; null for no upper bound
-     * @return the same as {@link #scan}, or {@link #MANY} if the range has too many keys or changes, in which case
-     *     nothing was visited
+     * @return the same as {@link #scan}, or {@link #TOO_MANY_CHANGES} if the range has too many keys or changes, in
+     *     which case nothing was visited
      */
     long scanKeys(byte[] from, byte @Nullable [] end, long fromRevision, long toRevision, Visitor visitor);
 
     /** Result of {@link #scanKeys} when the caller must fall back to {@link #scan}. */
-    long MANY = -2;
+    long TOO_MANY_CHANGES = -2;
 
     /**
      * Returns the encoded KeyValue that a change replaced, or null if the change created the key or the record is gone.
@@ -37,10 +37,10 @@ public interface ChangeSource extends ChangeHistory {
      * Retains the current history, including committed but unpublished changes, for readers that the next compaction
      * would overtake. Its disk space is not reclaimed until it is closed. Apply thread only.
      */
-    Kept kept();
+    RetainedHistory retainHistory();
 
     /** History retained from before a compaction. */
-    interface Kept extends ChangeHistory, AutoCloseable {
+    interface RetainedHistory extends ChangeHistory, AutoCloseable {
         /** Releases the history. Reads in progress complete; later reads find every revision compacted. */
         @Override
         void close();

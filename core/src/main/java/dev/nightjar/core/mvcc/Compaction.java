@@ -7,7 +7,7 @@ package dev.nightjar.core.mvcc;
 import dev.nightjar.core.mvcc.index.IndexCompaction;
 import dev.nightjar.core.mvcc.index.IndexSnapshot;
 import dev.nightjar.core.mvcc.index.KeyIndex;
-import dev.nightjar.core.storage.ImageWriter;
+import dev.nightjar.core.storage.IndexSnapshotWriter;
 import dev.nightjar.core.storage.RecordStore;
 import dev.nightjar.core.storage.StoreFailedException;
 import dev.nightjar.core.storage.StoredRecord;
@@ -31,7 +31,7 @@ import org.slf4j.LoggerFactory;
  * snapshot must not see either half done. It is held for one step: {@link #PAGES_PER_STEP} index pages or one file
  * operation, at worst the fsync of a merged segment.
  */
-public final class Compaction implements RecordStore.Owner {
+public final class Compaction implements RecordStore.MergeIndex {
 
     private static final Logger LOG = LoggerFactory.getLogger(Compaction.class);
 
@@ -43,7 +43,7 @@ public final class Compaction implements RecordStore.Owner {
 
     private final KeyIndex index;
     private final PublishedState published;
-    private final Function<ImageWriter, IndexSnapshot.Writer> snapshotWriters;
+    private final Function<IndexSnapshotWriter, IndexSnapshot.Writer> snapshotWriters;
     private final RecordStore records;
     private final AtomicLong bytesInUse;
     private final CompactionHashes hashes;
@@ -67,7 +67,7 @@ public final class Compaction implements RecordStore.Owner {
             PublishedState published,
             AtomicLong bytesInUse,
             CompactionHashes hashes,
-            Function<ImageWriter, IndexSnapshot.Writer> snapshotWriters) {
+            Function<IndexSnapshotWriter, IndexSnapshot.Writer> snapshotWriters) {
         this.index = index;
         this.published = published;
         this.snapshotWriters = snapshotWriters;
@@ -77,7 +77,7 @@ public final class Compaction implements RecordStore.Owner {
     }
 
     /** Returns the number of changes dropped since startup. Thread-safe. */
-    public long forgottenRecords() {
+    public long droppedRecords() {
         return droppedRecords.get();
     }
 
@@ -112,7 +112,7 @@ public final class Compaction implements RecordStore.Owner {
      * @return whether there is more work to do now; if not, and {@link #indexCompactedRevision} is still below the
      *     compacted revision, long reads are blocking compaction
      */
-    public synchronized boolean forgetStep(long maxRecords) {
+    public synchronized boolean compactIndexStep(long maxRecords) {
         if (replaced) {
             return false;
         }
@@ -199,9 +199,9 @@ public final class Compaction implements RecordStore.Owner {
      * @throws java.io.UncheckedIOException if a source segment is corrupt
      * @throws IOException if a new segment cannot be written; no data is lost and the step can be retried
      */
-    public synchronized boolean packStep(boolean defragmenting) throws IOException {
+    public synchronized boolean mergeStep(boolean defragmenting) throws IOException {
         this.defragmenting = defragmenting;
-        return !replaced && (isPausedForSnapshot() || releaseDetached() || records.packStep(this));
+        return !replaced && (isPausedForSnapshot() || releaseDetached() || records.mergeStep(this));
     }
 
     /** Runs {@link RecordStore#scrubStep} under the monitor, which keeps merges and installs from deleting the file. */
@@ -212,8 +212,8 @@ public final class Compaction implements RecordStore.Owner {
     // ---- index snapshots
 
     /** Returns whether the log has grown enough to justify a new index snapshot. */
-    public boolean isImageDue() {
-        return records.isImageDue();
+    public boolean isIndexSnapshotDue() {
+        return records.isIndexSnapshotDue();
     }
 
     /**
@@ -223,17 +223,17 @@ public final class Compaction implements RecordStore.Owner {
      * @return whether there is more work to do; also false if a merge in progress prevents the snapshot from starting
      * @throws IOException if the file cannot be written; no data is lost and the snapshot can be retried
      */
-    public synchronized boolean imageStep() throws IOException {
+    public synchronized boolean indexSnapshotStep() throws IOException {
         IndexSnapshot.Writer current = snapshot;
         if (current == null) {
-            if (replaced || records.isPacking()) {
+            if (replaced || records.isMerging()) {
                 return false;
             }
             snapshotPending = releaseDetached();
             if (snapshotPending) {
                 return true;
             }
-            snapshot = snapshotWriters.apply(records.beginImage(indexCompactedRevision));
+            snapshot = snapshotWriters.apply(records.beginIndexSnapshot(indexCompactedRevision));
             return true;
         }
         boolean more = false;
@@ -256,12 +256,12 @@ public final class Compaction implements RecordStore.Owner {
      */
     synchronized void writeFinalSnapshot() throws IOException {
         abortSnapshot();
-        if (records.bytesBehindImage() >= MIN_REPLAY_BYTES_FOR_FINAL_SNAPSHOT) {
+        if (records.bytesSinceIndexSnapshot() >= MIN_REPLAY_BYTES_FOR_FINAL_SNAPSHOT) {
             try {
-                records.settle(this);
-                boolean more = imageStep();
+                records.finishOrAbortMerge(this);
+                boolean more = indexSnapshotStep();
                 while (more) {
-                    more = imageStep();
+                    more = indexSnapshotStep();
                 }
             } catch (IOException e) {
                 LOG.warn("failed to write the index snapshot; the next startup will be slower: {}", e.getMessage());
@@ -287,7 +287,7 @@ public final class Compaction implements RecordStore.Owner {
      */
     synchronized void replaceWith(Compaction successor) throws IOException {
         abortSnapshot();
-        records.replaceBy(successor.records);
+        records.replaceWith(successor.records);
         replaced = true;
         hashes.endHash();
         successor.droppedRecords.addAndGet(droppedRecords.get()); // the counter is monotonic
@@ -297,12 +297,12 @@ public final class Compaction implements RecordStore.Owner {
 
     /** Returns the revision up to which the index has been compacted, or -1. Thread-safe. */
     @Override
-    public long forgottenRevision() {
+    public long indexCompactedRevision() {
         return indexCompactedRevision;
     }
 
     @Override
-    public boolean isThorough() {
+    public boolean isDefragmenting() {
         return defragmenting;
     }
 
@@ -321,7 +321,7 @@ public final class Compaction implements RecordStore.Owner {
     }
 
     @Override
-    public boolean moved(long oldAddress, long newAddress, StoredRecord change) {
+    public boolean onMoved(long oldAddress, long newAddress, StoredRecord change) {
         byte[] key = change.key();
         long stamp = index.lock().writeLock();
         try {

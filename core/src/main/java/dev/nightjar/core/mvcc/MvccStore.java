@@ -146,10 +146,10 @@ public final class MvccStore implements AutoCloseable {
     }
 
     /** Returns the size of deleted files whose disk space is still held by readers. */
-    public long removedBytes() {
-        return state.records.removedBytes()
+    public long deletedBytes() {
+        return state.records.deletedBytes()
                 + retired.stream()
-                        .mapToLong(old -> old.records.sizeBytes() + old.records.removedBytes())
+                        .mapToLong(old -> old.records.sizeBytes() + old.records.deletedBytes())
                         .sum();
     }
 
@@ -236,7 +236,7 @@ public final class MvccStore implements AutoCloseable {
      * Like {@link #cursor}, but returns null without scanning if the query would, or might, visit more than
      * {@code maxKeys} keys.
      */
-    public @Nullable RangeCursor shortCursor(RangeQuery query, long maxKeys, ResponseBudget budget) {
+    public @Nullable RangeCursor trySmallCursor(RangeQuery query, long maxKeys, ResponseBudget budget) {
         ReadScope scope = openScope();
         RangeReader reader = scope.newReader(query).withMaxKeys(maxKeys);
         RangeCursor cursor = RangeCursor.open(reader, scope, budget);
@@ -250,13 +250,13 @@ public final class MvccStore implements AutoCloseable {
     /**
      * Opens a cursor over the first keys of a range, in key order. The caller must close it.
      *
-     * @param query has no filter, and a limit of at most {@link RangeCursor#KEPT_PLACES}
+     * @param query has no filter, and a limit of at most {@link RangeCursor#MAX_BUFFERED_KEYS}
      * @param targetBytes the chunk ends with the key that makes it reach this size
      * @param withCount whether to count the whole range
      * @throws RevisionCompactedException if the revision has been compacted
      * @throws FutureRevisionException if the revision is above the published revision
      */
-    public RangeCursor piece(RangeQuery query, long targetBytes, boolean withCount) {
+    public RangeCursor chunkCursor(RangeQuery query, long targetBytes, boolean withCount) {
         ReadScope scope = openScope();
         return RangeCursor.openChunk(scope.newReader(query), scope, targetBytes, withCount);
     }
@@ -317,7 +317,7 @@ public final class MvccStore implements AutoCloseable {
 
     /**
      * Hard-links a durable copy of the store into an empty directory on the same file system. The copy contains at
-     * least everything committed before the last {@link #cut}. Maintenance thread only.
+     * least everything committed before the last {@link #rollSegment}. Maintenance thread only.
      */
     public void checkpoint(Path directory) throws IOException {
         state.records.checkpoint(directory);
@@ -362,7 +362,7 @@ public final class MvccStore implements AutoCloseable {
     }
 
     /** Visits the keys that are attached to a lease, with the lease's id, in key order. Call between batches. */
-    public void showLeased(ObjLongConsumer<byte[]> visitor) {
+    public void forEachLeasedKey(ObjLongConsumer<byte[]> visitor) {
         writeState.batch.requireCommitted();
         KeyIndex index = writeState.index;
         LeasedKeyScan scan = new LeasedKeyScan(index);
@@ -407,10 +407,10 @@ public final class MvccStore implements AutoCloseable {
 
     /**
      * Appends the current batch to the log as one frame. If the batch is empty, the applied index is kept in memory
-     * until the next frame, {@link #cut} or {@link #close}.
+     * until the next frame, {@link #rollSegment} or {@link #close}.
      *
      * @return the batch's changes in order, which readers see after {@link #publish}; for a very large batch the list
-     *     starts with a {@linkplain Change#isOmission gap marker}
+     *     starts with a {@linkplain Change#isGap gap marker}
      */
     public List<Change> commit(long appliedIndex, long appliedTerm) {
         return writeState.batch.commit(appliedIndex, appliedTerm);
@@ -454,15 +454,15 @@ public final class MvccStore implements AutoCloseable {
     }
 
     /** Starts a new segment so that a {@link #checkpoint} includes everything committed. Call between batches. */
-    public void cut() {
+    public void rollSegment() {
         writeState.batch.requireCommitted();
         writeState.batch.recordAppliedIndex();
-        writeState.records.cut();
+        writeState.records.rollSegment();
     }
 
     /** Begins a {@link #checkpoint} of exactly the committed state. Call between batches. */
     public RecordStore.PendingCheckpoint beginCheckpoint(Path directory) throws IOException {
-        cut();
+        rollSegment();
         return writeState.records.beginCheckpoint(directory);
     }
 

@@ -60,21 +60,21 @@ public final class PinnedHistory implements AutoCloseable {
 
     /** Iterates over the changes in revision order. */
     @FunctionalInterface
-    public interface Walk {
+    public interface Cursor {
         /** Returns the next batch, which may be empty and is valid until the next call, or null at the end. */
         @Nullable
         List<EtcdRecord> next();
     }
 
     /** Starts an iteration, which fails if it encounters a corrupt record. */
-    public Walk walk() {
+    public Cursor cursor() {
         EtcdRecord.Scanner changes = new EtcdRecord.Scanner(
                 scope, log.cursor(0, frame.revision()), frame.compactedRevision(), frame.compactedRevision(), true);
         return () -> changes.isDone() ? null : changes.next();
     }
 
     /** Returns whether this history delays a compaction or keeps deleted files on disk. */
-    public boolean holdsSpace() {
+    public boolean blocksCompaction() {
         return open.get() && (scope.published().isObsolete(frame.compactedRevision()) || scope.holdsDeletedFiles());
     }
 

@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Streams the key-values of a range of any size from the mapped segments, without materializing them on the heap. Must
- * be closed. Not thread-safe, except for {@link #holdsCompaction}.
+ * be closed. Not thread-safe, except for {@link #blocksCompaction}.
  *
  * <p>A gRPC message starts with its length, so a cursor works in two passes. Opening it scans the index to count,
  * filter, sort and limit the keys and to compute the response size. {@link #copy} then produces the bytes, in one of
@@ -32,13 +32,13 @@ import org.jspecify.annotations.Nullable;
  *       the cursor buffers its remaining addresses and releases the pin, provided that the budget allows it.
  * </ul>
  */
-public final class RangeCursor implements LongRead {
+public final class RangeCursor implements ChunkedRead {
 
     /** Up to this many addresses (128 KiB) are buffered to avoid a second scan. */
-    public static final int KEPT_PLACES = 16384;
+    public static final int MAX_BUFFERED_KEYS = 16384;
 
     /** Maximum size of the protobuf tag and length that precede a key-value. */
-    public static final int MAX_HEAD_BYTES = 6;
+    public static final int MAX_FIELD_HEADER_BYTES = 6;
 
     /** Peak memory per sorted key: sort key, address, two merge sort indices and a share of the output arrays. */
     static final int SORT_ENTRY_BYTES = 8 + 8 + 4 + 4 + 4;
@@ -95,7 +95,7 @@ public final class RangeCursor implements LongRead {
         return cursor;
     }
 
-    /** Opens a cursor as described at {@link MvccStore#piece}. Takes ownership of the scope, even if it fails. */
+    /** Opens a cursor as described at {@link MvccStore#chunkCursor}. Takes ownership of the scope, even if it fails. */
     static RangeCursor openChunk(RangeReader reader, ReadScope scope, long targetBytes, boolean withCount) {
         RangeCursor cursor = new RangeCursor(reader, scope, ResponseBudget.UNLIMITED);
         cursor.runOrClose(() -> cursor.measureChunk(targetBytes, withCount));
@@ -148,7 +148,7 @@ public final class RangeCursor implements LongRead {
         return bytes;
     }
 
-    /** Returns the last key of a non-empty cursor opened by {@link MvccStore#piece}. */
+    /** Returns the last key of a non-empty cursor opened by {@link MvccStore#chunkCursor}. */
     public byte[] lastKey() {
         return lookup.read(addresses[(int) keys - 1]).key();
     }
@@ -159,7 +159,7 @@ public final class RangeCursor implements LongRead {
     }
 
     @Override
-    public boolean holdsCompaction() {
+    public boolean blocksCompaction() {
         return open && (reader.isObsolete() || (scope != null && scope.holdsDeletedFiles()));
     }
 
@@ -229,7 +229,7 @@ public final class RangeCursor implements LongRead {
 
     private void measureChunk(long targetBytes, boolean withCount) {
         long limit = query.limit();
-        if (limit <= 0 || limit > KEPT_PLACES) {
+        if (limit <= 0 || limit > MAX_BUFFERED_KEYS) {
             throw new IllegalArgumentException("invalid chunk limit " + limit);
         }
         (withCount ? reader : reader.withoutCount()).scan(query.countOnly() ? 0 : limit + 1, (chunk, table) -> {
@@ -248,13 +248,13 @@ public final class RangeCursor implements LongRead {
         records = new BufferedRecords(lookup, addresses, (int) keys);
     }
 
-    private boolean addAll(KeyScan chunk, RecordStore.Places table) {
+    private boolean addAll(KeyScan chunk, RecordStore.RecordReader table) {
         loadLengths(chunk, table);
         add(chunk, 0, chunk.size(), table);
         return true;
     }
 
-    private boolean addMatching(KeyScan chunk, RecordStore.Places table, long limit) {
+    private boolean addMatching(KeyScan chunk, RecordStore.RecordReader table, long limit) {
         loadLengths(chunk, table);
         for (int i = 0; i < chunk.size(); i++) {
             if (query.filter().accepts(RangeReader.read(table, chunk.address(i)))) {
@@ -268,7 +268,7 @@ public final class RangeCursor implements LongRead {
         return true;
     }
 
-    private void loadLengths(KeyScan chunk, RecordStore.Places table) {
+    private void loadLengths(KeyScan chunk, RecordStore.RecordReader table) {
         if (chunkLengths.length < chunk.size()) {
             chunkLengths = new int[chunk.size()];
         }
@@ -276,17 +276,17 @@ public final class RangeCursor implements LongRead {
     }
 
     /** Adds keys of a chunk to the result, buffering their addresses while all of them fit. */
-    private void add(KeyScan chunk, int from, int count, RecordStore.Places table) {
+    private void add(KeyScan chunk, int from, int count, RecordStore.RecordReader table) {
         long addedBytes = 0;
         for (int i = from; i < from + count; i++) {
             addedBytes += fieldBytes(chunkLengths[i]);
         }
-        allBuffered &= keys + count <= KEPT_PLACES;
+        allBuffered &= keys + count <= MAX_BUFFERED_KEYS;
         if (allBuffered) {
             if (keys + count > addresses.length) {
                 long total = query.limit() > 0 ? Math.min(query.limit(), reader.count()) : reader.count();
                 long expected = Math.max(total, 2L * addresses.length);
-                addresses = Arrays.copyOf(addresses, (int) Math.clamp(expected, keys + count, KEPT_PLACES));
+                addresses = Arrays.copyOf(addresses, (int) Math.clamp(expected, keys + count, MAX_BUFFERED_KEYS));
             }
             chunk.copyAddresses(from, count, addresses, (int) keys);
             lookup.add(table);
@@ -319,7 +319,7 @@ public final class RangeCursor implements LongRead {
         MemorySegment out = MemorySegment.ofBuffer(target);
         long end = out.byteSize();
         long offset = copyPartial(out, end);
-        while (partial == null && end - offset >= MAX_HEAD_BYTES && copiedBytes + offset < bytes) {
+        while (partial == null && end - offset >= MAX_FIELD_HEADER_BYTES && copiedBytes + offset < bytes) {
             offset = copyNext(out, offset, end);
         }
         copiedBytes += offset;
@@ -393,17 +393,17 @@ public final class RangeCursor implements LongRead {
     private static final class RecordLookup {
 
         /** Newest first; usually just one. */
-        private final List<RecordStore.Places> tables = new ArrayList<>(1);
+        private final List<RecordStore.RecordReader> tables = new ArrayList<>(1);
 
         @SuppressWarnings("ReferenceEquality") // an unchanged table is the same object
-        void add(RecordStore.Places table) {
+        void add(RecordStore.RecordReader table) {
             if (tables.isEmpty() || tables.getFirst() != table) {
                 tables.addFirst(table);
             }
         }
 
         StoredRecord read(long address) {
-            for (RecordStore.Places table : tables) {
+            for (RecordStore.RecordReader table : tables) {
                 StoredRecord record = table.read(address);
                 if (record != null) {
                     return record;
@@ -470,7 +470,7 @@ public final class RangeCursor implements LongRead {
     private final class ScannedRecords implements RecordIterator {
 
         private final KeyScan scan = reader.newScan(Long.MAX_VALUE);
-        private RecordStore.@Nullable Places table;
+        private RecordStore.@Nullable RecordReader table;
         private long remaining = keys;
         private int next;
         private int length;
@@ -535,7 +535,7 @@ public final class RangeCursor implements LongRead {
         }
 
         /** Adds a chunk. Chunks arrive in key order, which the stable sort uses to break ties. */
-        boolean add(KeyScan chunk, RecordStore.Places table) {
+        boolean add(KeyScan chunk, RecordStore.RecordReader table) {
             lookup.add(table);
             for (int i = 0; i < chunk.size(); i++) {
                 KvView view = new KvView(RangeReader.read(table, chunk.address(i)));

@@ -35,7 +35,7 @@ final class RangeReader {
     interface Source {
 
         /** Returns a lookup for all addresses that are currently in the index. */
-        RecordStore.Places records();
+        RecordStore.RecordReader records();
 
         long newestRevision();
 
@@ -50,7 +50,7 @@ final class RangeReader {
     @FunctionalInterface
     interface ChunkHandler {
         /** Returns false to stop the scan. */
-        boolean onChunk(KeyScan chunk, RecordStore.Places records);
+        boolean onChunk(KeyScan chunk, RecordStore.RecordReader records);
     }
 
     private final KeyIndex index;
@@ -137,7 +137,7 @@ final class RangeReader {
 
     /** Executes a single-key query with a point lookup. */
     RangeResult readKey() {
-        RecordStore.Places records;
+        RecordStore.RecordReader records;
         long address;
         long stamp = index.lock().readLock();
         try {
@@ -195,7 +195,7 @@ final class RangeReader {
         KeyScan scan = null;
         boolean proceed;
         do {
-            RecordStore.Places records;
+            RecordStore.RecordReader records;
             long stamp = index.lock().readLock();
             try {
                 records = source.records();
@@ -231,10 +231,10 @@ final class RangeReader {
     }
 
     /** Reads the next chunk of a {@link #newScan} and returns the lookup for its addresses. */
-    RecordStore.Places readChunk(KeyScan scan) {
+    RecordStore.RecordReader readChunk(KeyScan scan) {
         long stamp = index.lock().readLock();
         try {
-            RecordStore.Places records = source.records();
+            RecordStore.RecordReader records = source.records();
             scan.readChunk();
             return records;
         } finally {
@@ -311,7 +311,7 @@ final class RangeReader {
     }
 
     /** Returns the record at an address that was taken from the index together with {@code records}. */
-    static StoredRecord read(RecordStore.Places records, long address) {
+    static StoredRecord read(RecordStore.RecordReader records, long address) {
         StoredRecord record = records.read(address);
         if (record == null) {
             throw new IllegalStateException("no record at index address " + Long.toHexString(address));

@@ -23,7 +23,7 @@ public final class ReadEstimate {
      * Returns the encoded size of the newest value of one key, or of the first keys of a range up to a small limit.
      * Returns {@link Integer#MAX_VALUE} if too many deleted keys precede them.
      */
-    public long heldBytes(RangeQuery query) {
+    public long valueBytes(RangeQuery query) {
         if (query.isSingleKey()) {
             return store.range(
                     RangeQuery.of(query.key()),
@@ -33,7 +33,7 @@ public final class ReadEstimate {
             return Integer.MAX_VALUE;
         }
         RangeQuery first = query.atRevision(0).withSort(RangeQuery.SortTarget.KEY, RangeQuery.SortOrder.NONE);
-        try (RangeCursor cursor = store.piece(first, Long.MAX_VALUE, false)) {
+        try (RangeCursor cursor = store.chunkCursor(first, Long.MAX_VALUE, false)) {
             return cursor.bytes();
         }
     }

@@ -55,7 +55,7 @@ final class ReadScope implements RangeReader.Source, AutoCloseable {
     }
 
     @Override
-    public RecordStore.Places records() {
+    public RecordStore.RecordReader records() {
         return log();
     }
 

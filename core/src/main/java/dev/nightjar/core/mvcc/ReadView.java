@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A read-only view that protects one revision and all later ones from compaction until it is closed. Its only cost is
- * the compaction that it may delay; see {@link #holdsCompaction}. Thread-safe.
+ * the compaction that it may delay; see {@link #blocksCompaction}. Thread-safe.
  */
 public final class ReadView implements AutoCloseable {
     private final ReadScope scope;
@@ -68,7 +68,7 @@ public final class ReadView implements AutoCloseable {
     }
 
     /** Visits the keys of a range in key order, in constant memory, until the visitor returns false. */
-    public void walk(RangeQuery query, Predicate<KvView> visitor) {
+    public void forEach(RangeQuery query, Predicate<KvView> visitor) {
         scope.newReader(query).inView(revision, null).forEach(visitor);
     }
 
@@ -85,7 +85,7 @@ public final class ReadView implements AutoCloseable {
     }
 
     /** Returns whether this view delays a compaction. */
-    public boolean holdsCompaction() {
+    public boolean blocksCompaction() {
         return open.get() && scope.published().isObsolete(revision);
     }
 
@@ -139,7 +139,7 @@ public final class ReadView implements AutoCloseable {
         }
 
         /** Returns whether the query's range overlaps these keys. */
-        public boolean touches(RangeQuery query) {
+        public boolean intersects(RangeQuery query) {
             byte[] end = KeyBytes.upperBound(query.key(), query.end());
             Map.Entry<byte[], byte[]> before = ranges.floorEntry(query.key());
             byte[] next = ranges.ceilingKey(query.key());

@@ -69,7 +69,7 @@ final class StoreChanges implements ChangeSource {
                 }
                 changes.readChunk();
                 if (!changes.isComplete()) {
-                    return MANY;
+                    return TOO_MANY_CHANGES;
                 }
                 log = scope.log();
             } finally {
@@ -90,7 +90,7 @@ final class StoreChanges implements ChangeSource {
     }
 
     @Override
-    public Kept kept() {
+    public RetainedHistory retainHistory() {
         ReadScope scope = scopes.get();
         return new RetainedLog(
                 scope, scope.log(), scope.published().compactedRevision(), committedRevision.getAsLong());
@@ -108,7 +108,7 @@ final class StoreChanges implements ChangeSource {
     }
 
     private <T extends @Nullable Object> T readPrevious(Change change, Function<@Nullable StoredRecord, T> read) {
-        if (change.previousPlace() == 0) {
+        if (change.previousAddress() == 0) {
             return read.apply(null);
         }
         // A change can outlive its files. The snapshot that replaced them has the same history.
@@ -156,7 +156,7 @@ final class StoreChanges implements ChangeSource {
         /**
          * Visits the records in order, reading one revision at a time. Returns the same as {@link ChangeHistory#scan}.
          */
-        long deliver(RecordStore.Places records, Predicate<StoredRecord> visitor) {
+        long deliver(RecordStore.RecordReader records, Predicate<StoredRecord> visitor) {
             found.sort(Comparator.comparingLong(Location::revision));
             int next = 0;
             while (next < found.size()) {
@@ -178,7 +178,7 @@ final class StoreChanges implements ChangeSource {
 
     /** Each read takes its own references, so the history can be closed while another thread scans it. */
     private record RetainedLog(ReadScope scope, RecordStore.Snapshot log, long firstRevision, long publishedRevision)
-            implements Kept {
+            implements RetainedHistory {
 
         @Override
         public long compactedRevision() {
@@ -252,10 +252,10 @@ final class StoreChanges implements ChangeSource {
         }
 
         private <T extends @Nullable Object> T readPrevious(Change change, Function<@Nullable StoredRecord, T> read) {
-            if (change.previousPlace() == 0) {
+            if (change.previousAddress() == 0) {
                 return read.apply(null);
             }
-            StoredRecord record = snapshot.read(change.previousPlace());
+            StoredRecord record = snapshot.read(change.previousAddress());
             if (record != null) {
                 return read.apply(record);
             }

@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>An index loaded from a snapshot may already contain some of the changes, or newer changes of the same keys.
  */
-public final class StoreReplay implements RecordStore.Replay {
+public final class StoreReplay implements RecordStore.ReplayVisitor {
 
     private final KeyIndex index;
     private final Rows rows;
@@ -39,8 +39,8 @@ public final class StoreReplay implements RecordStore.Replay {
             case TOMBSTONE -> index.delete(record.key(), record.revision(), address);
             case ROW -> putRow(record.rowType(), record.key(), record.content());
             case ROW_REMOVED -> rows.remove(record.rowType(), record.key());
-            case ROWS_BEGUN -> rewrittenRows = new HashSet<>();
-            case ROWS_RESET -> endRowRewrite();
+            case ROWS_REWRITE_BEGIN -> rewrittenRows = new HashSet<>();
+            case ROWS_REWRITE_END -> endRowRewrite();
         }
     }
 
@@ -82,7 +82,7 @@ public final class StoreReplay implements RecordStore.Replay {
     }
 
     @Override
-    public boolean moved(long address, StoredRecord change) {
+    public boolean onMoved(long address, StoredRecord change) {
         return index.updateAddress(change.key(), change.revision(), address);
     }
 }

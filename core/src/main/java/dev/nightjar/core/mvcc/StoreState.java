@@ -10,8 +10,8 @@ import dev.nightjar.core.mvcc.rows.RowTable;
 import dev.nightjar.core.mvcc.rows.Rows;
 import dev.nightjar.core.storage.CorruptStoreException;
 import dev.nightjar.core.storage.FrameInfo;
-import dev.nightjar.core.storage.ImageReader;
-import dev.nightjar.core.storage.ImageWriter;
+import dev.nightjar.core.storage.IndexSnapshotReader;
+import dev.nightjar.core.storage.IndexSnapshotWriter;
 import dev.nightjar.core.storage.RecordStore;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -64,13 +64,13 @@ final class StoreState {
         try {
             Rows rows = new Rows(tables);
             long loadedRevision = -1;
-            try (ImageReader snapshot = records.image()) {
+            try (IndexSnapshotReader snapshot = records.indexSnapshot()) {
                 if (snapshot != null) {
                     index = IndexSnapshot.load(snapshot, rows, preallocator);
-                    loadedRevision = snapshot.forgottenRevision();
+                    loadedRevision = snapshot.indexCompactedRevision();
                 }
             } catch (CorruptStoreException e) {
-                records.rejectImage(e);
+                records.rejectIndexSnapshot(e);
                 rows.retain(_ -> false);
             }
             if (index == null) {
@@ -97,7 +97,7 @@ final class StoreState {
         publish();
     }
 
-    private IndexSnapshot.Writer newSnapshotWriter(ImageWriter output) {
+    private IndexSnapshot.Writer newSnapshotWriter(IndexSnapshotWriter output) {
         return new IndexSnapshot.Writer(output, index, rows, batch);
     }
 
@@ -108,7 +108,7 @@ final class StoreState {
      */
     StoreState openSuccessor(Path checkpoint, Runnable beforeFirstWrite, RowTable... tables) throws IOException {
         batch.requireCommitted();
-        RecordStore successor = records.openLater(checkpoint);
+        RecordStore successor = records.openReplacement(checkpoint);
         FrameInfo current = batch.current();
         FrameInfo next = successor.last();
         if (next.appliedIndex() <= current.appliedIndex()

@@ -114,7 +114,7 @@ final class WriteBatch implements IndexSnapshot.FrameCounter {
                 changes.add(change);
             }
         }
-        bytesInUse.addAndGet(pending.nextPlace() - address);
+        bytesInUse.addAndGet(pending.nextAddress() - address);
     }
 
     long uncommittedBytes() {
@@ -161,7 +161,7 @@ final class WriteBatch implements IndexSnapshot.FrameCounter {
     private List<Change> takeChanges() {
         List<Change> result = changes;
         if (omittedRevision != 0) {
-            result.addFirst(Change.omission(omittedRevision));
+            result.addFirst(Change.gap(omittedRevision));
         }
         changes = new ArrayList<>();
         listedBytes = 0;
@@ -194,9 +194,9 @@ final class WriteBatch implements IndexSnapshot.FrameCounter {
     }
 
     /** Returns a lookup for all records, including those in the pending frame. */
-    RecordStore.Places records() {
+    RecordStore.RecordReader records() {
         Frame pending = frame;
-        RecordStore.Places log = scope().log();
+        RecordStore.RecordReader log = scope().log();
         return pending == null ? log : address -> pending.contains(address) ? pending.read(address) : log.read(address);
     }
 

@@ -83,7 +83,7 @@ public final class WriteTxn {
     }
 
     /** Visits the keys of a range in key order, in constant memory, until the visitor returns false. */
-    public void walk(RangeQuery query, Predicate<KvView> visitor) {
+    public void forEach(RangeQuery query, Predicate<KvView> visitor) {
         new RangeReader(index, published, new TxnSource(), query).forEach(visitor);
     }
 
@@ -99,7 +99,7 @@ public final class WriteTxn {
         long revision = baseRevision + 1;
         long stamp = index.lock().writeLock();
         try {
-            index.put(key, ChangeWord.put(revision, lease != 0), frame.nextPlace());
+            index.put(key, ChangeWord.put(revision, lease != 0), frame.nextAddress());
             onIndexUpdated(key);
             fields.createRevision = index.createRevision();
             fields.version = Integer.toUnsignedLong(index.version());
@@ -111,7 +111,7 @@ public final class WriteTxn {
         if (index.version() == KeyIndex.SATURATED_VERSION) {
             fields.version = batch.readPrevious(key, revision, previousAddress).version() + 1;
         }
-        long address = frame.nextPlace();
+        long address = frame.nextAddress();
         frame.put(fields, key, value);
         batch.addChange(revision, false, key, address, previousAddress);
         nextSub++;
@@ -189,12 +189,12 @@ public final class WriteTxn {
         long revision = baseRevision + 1;
         long stamp = index.lock().writeLock();
         try {
-            index.delete(key, revision, frame.nextPlace());
+            index.delete(key, revision, frame.nextAddress());
             onIndexUpdated(key);
         } finally {
             index.lock().unlockWrite(stamp);
         }
-        long address = frame.nextPlace();
+        long address = frame.nextAddress();
         frame.tombstone(fields, key);
         batch.addChange(revision, true, key, address, previousAddress);
         nextSub++;
@@ -219,7 +219,7 @@ public final class WriteTxn {
         fields.revision = baseRevision + 1;
         fields.sub = nextSub;
         fields.previousRevision = ChangeWord.revision(previousWord);
-        fields.previousPlace = previousAddress;
+        fields.previousAddress = previousAddress;
     }
 
     /** Ends the transaction. Its changes are written by the next {@link MvccStore#commit}. */
@@ -233,7 +233,7 @@ public final class WriteTxn {
     /** The state that the transaction's reads see, including its own writes. */
     private final class TxnSource implements RangeReader.Source {
         @Override
-        public RecordStore.Places records() {
+        public RecordStore.RecordReader records() {
             return batch.records();
         }
 
@@ -320,7 +320,7 @@ public final class WriteTxn {
 
             /** Returns the key-value that was deleted. */
             public KvView previous() {
-                return batch.readPrevious(tombstone.key(), tombstone.revision(), tombstone.previousPlace());
+                return batch.readPrevious(tombstone.key(), tombstone.revision(), tombstone.previousAddress());
             }
         }
 

@@ -31,7 +31,7 @@ public class CorruptStoreException extends IOException {
     }
 
     /** Returns the message without file and offset. */
-    public String what() {
+    public String description() {
         return description;
     }
 }

@@ -88,12 +88,12 @@ public final class Frame {
         return rowBytes;
     }
 
-    /** Returns the address of this frame's {@link RecordType#ROWS_BEGUN} record, or 0 if it has none. */
+    /** Returns the address of this frame's {@link RecordType#ROWS_REWRITE_BEGIN} record, or 0 if it has none. */
     public long rewriteStartAddress() {
         return rewriteStartAddress;
     }
 
-    /** Returns whether this frame has a {@link RecordType#ROWS_RESET} record. */
+    /** Returns whether this frame has a {@link RecordType#ROWS_REWRITE_END} record. */
     public boolean endsRewrite() {
         return endsRewrite;
     }
@@ -117,7 +117,7 @@ public final class Frame {
     }
 
     /** Returns the address of the next record. */
-    public long nextPlace() {
+    public long nextAddress() {
         return base + length;
     }
 
@@ -211,15 +211,15 @@ public final class Frame {
     }
 
     /** Marks the start of a rewrite of all rows. */
-    public void rowsBegun() {
-        rewriteStartAddress = nextPlace();
-        addMarker(RecordType.ROWS_BEGUN);
+    public void beginRowRewrite() {
+        rewriteStartAddress = nextAddress();
+        addMarker(RecordType.ROWS_REWRITE_BEGIN);
     }
 
     /** Marks the end of the rewrite, which makes all rows before its start obsolete. */
-    public void rowsReset() {
+    public void endRowRewrite() {
         endsRewrite = true;
-        addMarker(RecordType.ROWS_RESET);
+        addMarker(RecordType.ROWS_REWRITE_END);
     }
 
     private void addMarker(RecordType type) {
@@ -274,7 +274,7 @@ public final class Frame {
         buffer.putInt(length + StoredRecord.SUB, fields.sub);
         buffer.putLong(length + StoredRecord.REVISION, fields.revision);
         buffer.putLong(length + StoredRecord.PREVIOUS_REVISION, fields.previousRevision);
-        buffer.putLong(length + StoredRecord.PREVIOUS_ADDRESS, fields.previousPlace);
+        buffer.putLong(length + StoredRecord.PREVIOUS_ADDRESS, fields.previousAddress);
     }
 
     private int writeKeyField(int position, byte[] key) {
@@ -289,7 +289,7 @@ public final class Frame {
     }
 
     private void writeChecksum() {
-        RecordChecksum.write(MemorySegment.ofBuffer(buffer), length, nextPlace());
+        RecordChecksum.write(MemorySegment.ofBuffer(buffer), length, nextAddress());
     }
 
     private void advance(int bodyLength) {
@@ -330,7 +330,7 @@ public final class Frame {
         /** Revision and address of the key's previous record; both 0 if the key did not exist. */
         public long previousRevision;
 
-        public long previousPlace;
+        public long previousAddress;
 
         public long createRevision;
         public long version;

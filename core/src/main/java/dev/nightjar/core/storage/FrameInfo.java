@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
 public record FrameInfo(long appliedIndex, long appliedTerm, long revision, long compactedRevision) {
 
     /** The state before the first frame. */
-    public static final FrameInfo FRESH = new FrameInfo(0, 0, 1, -1);
+    public static final FrameInfo INITIAL = new FrameInfo(0, 0, 1, -1);
 
     // Handwritten because bootstrapping a record's generated methods would slow down the start.
 

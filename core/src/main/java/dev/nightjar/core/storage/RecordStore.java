@@ -28,14 +28,14 @@ public interface RecordStore extends AutoCloseable {
     long sizeBytes();
 
     /** Returns the size of deleted files that still occupy disk space because readers have them mapped. */
-    long removedBytes();
+    long deletedBytes();
 
     /** Makes all appended frames durable and returns their applied index. */
     long sync() throws IOException;
 
     /**
      * Completes with the first corruption that a read, a merge or a scrub finds, before that operation fails. Stores
-     * opened by {@link #openLater} share it.
+     * opened by {@link #openReplacement} share it.
      */
     CompletableFuture<CorruptStoreException> corruption();
 
@@ -59,30 +59,30 @@ public interface RecordStore extends AutoCloseable {
      * @throws java.io.UncheckedIOException if a source segment is corrupt
      * @throws IOException if the output cannot be written; no data is lost, and the merge may be retried
      */
-    boolean packStep(Owner index) throws IOException;
+    boolean mergeStep(MergeIndex index) throws IOException;
 
     /** Returns whether the log has grown enough to justify a new index snapshot. */
-    boolean isImageDue();
+    boolean isIndexSnapshotDue();
 
     /** Returns the size of the log that a start would have to replay. */
-    long bytesBehindImage();
+    long bytesSinceIndexSnapshot();
 
     /** Completes or aborts the current merge, so that every record has exactly one address. */
-    void settle(Owner index) throws IOException;
+    void finishOrAbortMerge(MergeIndex index) throws IOException;
 
     /** Returns whether a merge is in progress. */
-    boolean isPacking();
+    boolean isMerging();
 
     /**
      * Starts an index snapshot. Must not be called during a merge or another index snapshot.
      *
-     * @param indexCompactedRevision see {@link Owner#forgottenRevision}
+     * @param indexCompactedRevision see {@link MergeIndex#indexCompactedRevision}
      */
-    ImageWriter beginImage(long indexCompactedRevision) throws IOException;
+    IndexSnapshotWriter beginIndexSnapshot(long indexCompactedRevision) throws IOException;
 
     /**
-     * Writes a durable copy of the log, at least up to the last {@link #cut}, into an empty directory on the same file
-     * system.
+     * Writes a durable copy of the log, at least up to the last {@link #rollSegment}, into an empty directory on the
+     * same file system.
      */
     default void checkpoint(Path directory) throws IOException {
         beginCheckpoint(directory).complete();
@@ -90,7 +90,7 @@ public interface RecordStore extends AutoCloseable {
 
     /**
      * Like {@link #checkpoint}, but only fixes the content and leaves the fsyncs to the result. If the apply thread
-     * calls it right after {@link #cut}, the checkpoint ends exactly there.
+     * calls it right after {@link #rollSegment}, the checkpoint ends exactly there.
      */
     PendingCheckpoint beginCheckpoint(Path directory) throws IOException;
 
@@ -104,13 +104,13 @@ public interface RecordStore extends AutoCloseable {
 
     /** Returns the index snapshot, which the caller closes, or null if there is none. */
     @Nullable
-    ImageReader image();
+    IndexSnapshotReader indexSnapshot();
 
     /** Discards a corrupt index snapshot, so that {@link #replay} starts at the first record. */
-    void rejectImage(CorruptStoreException cause);
+    void rejectIndexSnapshot(CorruptStoreException cause);
 
     /** Replays the records that the index snapshot does not cover. */
-    void replay(Replay visitor);
+    void replay(ReplayVisitor visitor);
 
     /** Returns the size of the changes that have not been released. */
     long changeBytesInUse();
@@ -127,21 +127,21 @@ public interface RecordStore extends AutoCloseable {
      * Starts a new segment, so that everything written so far can be checkpointed and, once synced, merged. Call
      * between frames.
      */
-    void cut();
+    void rollSegment();
 
     /**
-     * Opens a checkpoint as a second store in the same directory. It is either passed to {@link #replaceBy}, or deleted
-     * when closed. Call between frames.
+     * Opens a checkpoint as a second store in the same directory. It is either passed to {@link #replaceWith}, or
+     * deleted when closed. Call between frames.
      *
      * @throws IOException if the checkpoint is corrupt
      */
-    RecordStore openLater(Path checkpoint) throws IOException;
+    RecordStore openReplacement(Path checkpoint) throws IOException;
 
     /**
-     * Durably switches to a store returned by {@link #openLater} and deletes this store's files. This store remains
-     * readable until {@link #discard}. Maintenance must be idle.
+     * Durably switches to a store returned by {@link #openReplacement} and deletes this store's files. This store
+     * remains readable until {@link #discard}. Maintenance must be idle.
      */
-    void replaceBy(RecordStore replacement);
+    void replaceWith(RecordStore replacement);
 
     /** Unmaps and closes the files without writing or deleting anything, regardless of open snapshots. */
     void discard() throws IOException;
@@ -155,7 +155,7 @@ public interface RecordStore extends AutoCloseable {
      * caused by a {@link CorruptStoreException} on a mismatch.
      */
     @FunctionalInterface
-    interface Places {
+    interface RecordReader {
         /** Returns the record, or null if its file has been merged away. A live record then has a new address. */
         @Nullable
         StoredRecord read(long address);
@@ -181,7 +181,7 @@ public interface RecordStore extends AutoCloseable {
      * A reference-counted, point-in-time view of the segments. Its records and cursors are valid until the last
      * reference is closed.
      */
-    interface Snapshot extends Places, AutoCloseable {
+    interface Snapshot extends RecordReader, AutoCloseable {
         /** Adds a reference; the caller must already hold one. */
         void retain();
 
@@ -213,7 +213,7 @@ public interface RecordStore extends AutoCloseable {
 
     /** Receives the records during replay. */
     @FunctionalInterface
-    interface Replay {
+    interface ReplayVisitor {
         void record(long address, StoredRecord record);
 
         /**
@@ -221,21 +221,21 @@ public interface RecordStore extends AutoCloseable {
          *
          * @return false if the change is no longer needed
          */
-        default boolean moved(long address, StoredRecord change) {
+        default boolean onMoved(long address, StoredRecord change) {
             throw new IllegalStateException("replay without an index snapshot");
         }
     }
 
     /** The index, as seen by a segment merge. */
-    interface Owner {
+    interface MergeIndex {
         /**
          * Returns the revision up to which compaction has finished. Changes superseded at or below it are unreachable,
          * as are tombstones below it.
          */
-        long forgottenRevision();
+        long indexCompactedRevision();
 
         /** Returns whether to merge segments even for a small gain. */
-        boolean isThorough();
+        boolean isDefragmenting();
 
         /** Returns whether a reader can still reach a change. */
         boolean isReachable(long address, StoredRecord change);
@@ -245,6 +245,6 @@ public interface RecordStore extends AutoCloseable {
          *
          * @return false if the change is no longer needed
          */
-        boolean moved(long oldAddress, long newAddress, StoredRecord change);
+        boolean onMoved(long oldAddress, long newAddress, StoredRecord change);
     }
 }

@@ -17,12 +17,14 @@ public enum RecordType {
     ROW(3),
     /** The body is the row's ID. */
     ROW_REMOVED(4),
-    /** Ends a rewrite of all rows: those before the last {@link #ROWS_BEGUN} are obsolete. No body. */
-    ROWS_RESET(5),
+    /** Ends a rewrite of all rows: those before the last {@link #ROWS_REWRITE_BEGIN} are obsolete. No body. */
+    ROWS_REWRITE_END(5),
     /** Starts a rewrite of all rows, which may span frames. No body. */
-    ROWS_BEGUN(6);
+    ROWS_REWRITE_BEGIN(6);
 
-    private static final RecordType[] BY_CODE = {null, PUT, TOMBSTONE, ROW, ROW_REMOVED, ROWS_RESET, ROWS_BEGUN};
+    private static final RecordType[] BY_CODE = {
+        null, PUT, TOMBSTONE, ROW, ROW_REMOVED, ROWS_REWRITE_END, ROWS_REWRITE_BEGIN
+    };
 
     private final byte code;
 

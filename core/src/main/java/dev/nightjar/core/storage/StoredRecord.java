@@ -127,7 +127,7 @@ public final class StoredRecord {
     }
 
     /** Returns the address of the key's previous record, or 0 if the key did not exist. */
-    public long previousPlace() {
+    public long previousAddress() {
         return memory.get(LONG, offset + PREVIOUS_ADDRESS);
     }
 

@@ -222,7 +222,7 @@ final class ChunkedSender {
     }
 
     private static boolean acceptsChunk(StreamState stream, ChunkedResponse response) {
-        return (response.isStarted() || stream.sink.isWritable()) && stream.sink.takesPart();
+        return (response.isStarted() || stream.sink.isWritable()) && stream.sink.acceptsChunk();
     }
 
     /** A started response is completed even if its watcher is canceled, because it is one message on the wire. */

@@ -98,7 +98,7 @@ final class ResponseWriter {
             return Result.OVERSIZED;
         }
         // A compaction since the pass ran may have removed previous values that the batch should contain.
-        if (catchingUp && watcher.options.previous() && history.mayLackPrevKv(firstRevision)) {
+        if (catchingUp && watcher.options.prevKv() && history.mayLackPrevKv(firstRevision)) {
             return Result.RETRY;
         }
         long lastRevision = batch.lastRevision();
@@ -115,7 +115,7 @@ final class ResponseWriter {
      */
     private boolean shouldChunk(Watcher watcher, EventBatch batch, boolean catchingUp) {
         return batch.encodedBytes() > limits.revision().chunkBytes()
-                && (watcher.stream.sink.prefersParts() || (catchingUp && watcher.options.fragment()));
+                && (watcher.stream.sink.prefersChunks() || (catchingUp && watcher.options.fragment()));
     }
 
     private void writeEvents(Watcher watcher, EventBatch batch, long headerRevision) {
@@ -137,10 +137,11 @@ final class ResponseWriter {
     void writeChunk(Watcher watcher, ChunkedResponse response) {
         guarded(watcher.stream, sink -> {
             if (!response.isStarted()) {
-                sink.beginLong(watcher.id, response.lastRevision(), watcher.options.fragment(), response.eventBytes());
+                sink.beginChunked(
+                        watcher.id, response.lastRevision(), watcher.options.fragment(), response.eventBytes());
             }
             EventBatch chunk = response.takeChunk();
-            sink.part(chunk, response.isFinished());
+            sink.chunk(chunk, response.isFinished());
             onEventsWritten(watcher, chunk);
         });
     }

@@ -8,10 +8,10 @@ import dev.nightjar.core.watch.match.KeyRange;
 import dev.nightjar.core.watch.model.WatchCreate;
 import dev.nightjar.core.watch.model.WatcherState;
 import dev.nightjar.core.watch.stats.LagHistogram;
-import dev.nightjar.core.watch.stats.WatchSurvey.ShardStats;
-import dev.nightjar.core.watch.stats.WatchSurvey.StreamView;
-import dev.nightjar.core.watch.stats.WatchSurvey.WatchTotals;
-import dev.nightjar.core.watch.stats.WatchSurvey.WatcherView;
+import dev.nightjar.core.watch.stats.WatchStats.ShardStats;
+import dev.nightjar.core.watch.stats.WatchStats.StreamInfo;
+import dev.nightjar.core.watch.stats.WatchStats.Totals;
+import dev.nightjar.core.watch.stats.WatchStats.WatcherInfo;
 import java.util.ArrayDeque;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -92,8 +92,8 @@ final class StatsCollector {
         private final CompletableFuture<ShardStats> result = new CompletableFuture<>();
         private final LagHistogram lags = new LagHistogram();
         private final PriorityQueue<Candidate> slowest = new PriorityQueue<>(Comparator.comparingLong(Candidate::lag));
-        private final Map<StreamState, StreamView> streamInfos = new HashMap<>();
-        private final Map<Watcher, WatcherView> watcherInfos = new LinkedHashMap<>();
+        private final Map<StreamState, StreamInfo> streamInfos = new HashMap<>();
+        private final Map<Watcher, WatcherInfo> watcherInfos = new LinkedHashMap<>();
         private Phase phase = Phase.LAGGING_WATCHERS;
         private @Nullable StreamState currentStream;
         private int streamIndex;
@@ -119,8 +119,8 @@ final class StatsCollector {
                 };
             }
             if (phase == Phase.DONE) {
-                WatchTotals totals = new WatchTotals(
-                        streamCount, watcherCount, lags.total() - victimCount, victimCount, queuedBytes);
+                Totals totals =
+                        new Totals(streamCount, watcherCount, lags.total() - victimCount, victimCount, queuedBytes);
                 result.complete(new ShardStats(totals, lags, List.copyOf(watcherInfos.values())));
             }
             return phase == Phase.DONE;
@@ -179,11 +179,11 @@ final class StatsCollector {
             return Phase.SLOWEST_WATCHERS;
         }
 
-        private WatcherView describe(Watcher watcher) {
+        private WatcherInfo describe(Watcher watcher) {
             KeyRange range = watcher.range();
             WatchCreate resume =
                     new WatchCreate(range.key(), range.rangeEnd(), nextRevision(watcher), watcher.id, watcher.options);
-            return new WatcherView(
+            return new WatcherInfo(
                     streamInfos.computeIfAbsent(watcher.stream, StreamState::info),
                     resume,
                     watcher.state(),

@@ -7,7 +7,7 @@ package dev.nightjar.core.watch;
 import dev.nightjar.core.watch.match.KeyRange;
 import dev.nightjar.core.watch.match.OpenHashTable;
 import dev.nightjar.core.watch.model.WatchLimits;
-import dev.nightjar.core.watch.stats.WatchSurvey.StreamView;
+import dev.nightjar.core.watch.stats.WatchStats.StreamInfo;
 import java.util.LinkedHashSet;
 import java.util.SequencedSet;
 import org.jspecify.annotations.Nullable;
@@ -131,9 +131,9 @@ final class StreamState {
         return watchers.get(id) != null || (compactedIds != null && compactedIds.contains(id));
     }
 
-    StreamView info() {
-        return new StreamView(
-                number, sink.client(), watchers.size(), laggingWatchers, sink.queuedBytes(), sink.isWritable());
+    StreamInfo info() {
+        return new StreamInfo(
+                number, sink.clientAddress(), watchers.size(), laggingWatchers, sink.queuedBytes(), sink.isWritable());
     }
 
     /** The watchers of a stream by ID. */

@@ -6,7 +6,7 @@ package dev.nightjar.core.watch;
 
 import dev.nightjar.core.watch.history.WatchHistory;
 import dev.nightjar.core.watch.model.WatcherState;
-import dev.nightjar.core.watch.stats.WatchSurvey.StalledStream;
+import dev.nightjar.core.watch.stats.WatchStats.StalledStream;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;

@@ -135,7 +135,7 @@ final class SyncWatchersLoop {
     }
 
     private CompletedPass complete(CatchUpPass<Watcher> pass) {
-        observer.scanned(pass.changes());
+        observer.catchUpPassCompleted(pass.changes());
         return new CompletedPass(pass);
     }
 

@@ -5,7 +5,7 @@
 package dev.nightjar.core.watch;
 
 import dev.nightjar.core.watch.model.WatcherState;
-import dev.nightjar.core.watch.stats.WatchSurvey.StalledStream;
+import dev.nightjar.core.watch.stats.WatchStats.StalledStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -20,13 +20,13 @@ public interface WatchObserver {
     default void streamClosed() {}
 
     /** Called on every state transition. A watcher's first and last state is {@link WatcherState#CLOSED}. */
-    default void watcherMoved(WatcherState from, WatcherState to) {}
+    default void watcherStateChanged(WatcherState from, WatcherState to) {}
 
     /** Called for each response or chunk with events. */
     default void eventsSent(int events) {}
 
     /** Called after a catch-up pass with the number of changes that it read. */
-    default void scanned(int changes) {}
+    default void catchUpPassCompleted(int changes) {}
 
     /**
      * Called periodically while a shard has stalled streams, and once when it has none left.

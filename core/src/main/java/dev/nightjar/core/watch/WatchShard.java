@@ -6,7 +6,7 @@ package dev.nightjar.core.watch;
 
 import dev.nightjar.core.watch.history.WatchHistory;
 import dev.nightjar.core.watch.model.WatchLimits;
-import dev.nightjar.core.watch.stats.WatchSurvey;
+import dev.nightjar.core.watch.stats.WatchStats;
 import java.lang.invoke.VarHandle;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
@@ -137,7 +137,7 @@ public final class WatchShard {
     }
 
     /** Thread-safe. */
-    CompletableFuture<WatchSurvey.ShardStats> collectStats(long publishedRevision, int limit) {
+    CompletableFuture<WatchStats.ShardStats> collectStats(long publishedRevision, int limit) {
         return stats.collect(publishedRevision, limit);
     }
 

@@ -15,18 +15,18 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The sink encodes each response immediately and retains no arguments, except changes that it has
  * {@linkplain dev.nightjar.core.mvcc.Change#load loaded}. During a call it may invoke {@link WatchStream#close()} and
- * {@link WatchStream#writable()} on its own stream, but nothing else in the engine.
+ * {@link WatchStream#onWritable()} on its own stream, but nothing else in the engine.
  */
 public interface WatchSink {
 
     /**
      * Returns whether the stream accepts another response. After returning false, the sink must call
-     * {@link WatchStream#writable()} when that changes.
+     * {@link WatchStream#onWritable()} when that changes.
      */
     boolean isWritable();
 
     /** Returns whether memory is short, so that any response larger than one chunk should be chunked. */
-    default boolean prefersParts() {
+    default boolean prefersChunks() {
         return false;
     }
 
@@ -58,7 +58,7 @@ public interface WatchSink {
 
     /**
      * Returns a consumer that measures the next unfragmented chunked response, or null if the protobuf size is
-     * sufficient. It receives all events on a history reader before {@link #beginLong}. If a response is abandoned
+     * sufficient. It receives all events on a history reader before {@link #beginChunked}. If a response is abandoned
      * before it starts, a new meter replaces this one.
      */
     default @Nullable Consumer<EventBatch> newMeter() {
@@ -72,16 +72,16 @@ public interface WatchSink {
      * @param fragment whether each chunk is a separate message
      * @param eventBytes the encoded size of all events if they form one message
      */
-    void beginLong(long watchId, long headerRevision, boolean fragment, long eventBytes);
+    void beginChunked(long watchId, long headerRevision, boolean fragment, long eventBytes);
 
     /**
      * Returns whether the stream accepts the next chunk. A result of false has the same contract as in
      * {@link #isWritable}.
      */
-    boolean takesPart();
+    boolean acceptsChunk();
 
     /** Sends the next chunk of the current response. */
-    void part(EventBatch batch, boolean last);
+    void chunk(EventBatch batch, boolean last);
 
     /** Flushes the responses written so far. */
     void flush();
@@ -92,7 +92,7 @@ public interface WatchSink {
     }
 
     /** Returns the client's address, for stats. */
-    default String client() {
+    default String clientAddress() {
         return "";
     }
 

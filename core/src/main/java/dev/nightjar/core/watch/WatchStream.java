@@ -73,7 +73,7 @@ public final class WatchStream {
     }
 
     /** Sends the response to a create request that the caller has rejected. */
-    public void refuse(String reason) {
+    public void reject(String reason) {
         if (!isClosed()) {
             sink.rejected(reason, history.publishedRevision());
             sink.flush();
@@ -106,7 +106,7 @@ public final class WatchStream {
     }
 
     /** Signals that the sink has become writable again. */
-    public void writable() {
+    public void onWritable() {
         writabilityListener.accept(stream);
     }
 

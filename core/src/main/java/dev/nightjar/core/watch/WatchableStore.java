@@ -9,7 +9,7 @@ import dev.nightjar.core.mvcc.ChangeSource;
 import dev.nightjar.core.watch.history.EventHistory;
 import dev.nightjar.core.watch.history.WatchHistory;
 import dev.nightjar.core.watch.model.WatchLimits;
-import dev.nightjar.core.watch.stats.WatchSurvey;
+import dev.nightjar.core.watch.stats.WatchStats;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -77,7 +77,7 @@ public final class WatchableStore {
      *
      * @throws IllegalStateException if the store is already compacted to that revision
      */
-    public void compacting(long revision) {
+    public void beforeCompaction(long revision) {
         if (store.compactedRevision() >= revision) {
             throw new IllegalStateException("compaction " + revision + " has already taken effect");
         }
@@ -90,13 +90,13 @@ public final class WatchableStore {
      * @param limit how many of the most lagging watchers to list; 0 for counts only
      * @return completes on an event loop, or never if one of them has stopped
      */
-    public CompletableFuture<WatchSurvey> survey(int limit) {
+    public CompletableFuture<WatchStats> collectStats(int limit) {
         long published = store.publishedRevision();
-        List<CompletableFuture<WatchSurvey.ShardStats>> results = shards.stream()
+        List<CompletableFuture<WatchStats.ShardStats>> results = shards.stream()
                 .map(shard -> shard.collectStats(published, limit))
                 .toList();
         return CompletableFuture.allOf(results.toArray(CompletableFuture[]::new))
-                .thenApply(_ -> new WatchSurvey(
+                .thenApply(_ -> new WatchStats(
                         published, results.stream().map(CompletableFuture::join).toList()));
     }
 }

@@ -148,7 +148,7 @@ final class WatcherStateMachine {
             toVictim(watcher);
         } else if (synced.canJoin(watcher)) {
             toSynced(watcher);
-        } else if ((watcher.options.previous() && history.mayLackPrevKv(next)) || history.isLost(next)) {
+        } else if ((watcher.options.prevKv() && history.mayLackPrevKv(next)) || history.isLost(next)) {
             cancelCompacted(watcher, history.compactedRevision());
         } else {
             return true;
@@ -199,7 +199,7 @@ final class WatcherStateMachine {
             }
             firstLagging = Watcher.unlink(firstLagging, watcher);
         }
-        observer.watcherMoved(from, to);
+        observer.watcherStateChanged(from, to);
         watcher.setState(to);
     }
 

@@ -285,7 +285,7 @@ final class ApplierTest {
     void entry_has_an_origin_except_in_format_1() {
         EntryOrigin origin = new EntryOrigin(-5, 7);
         ByteBuffer entry = ByteBuffer.allocate(CommandCodec.ENTRY_HEADER_BYTES);
-        CommandCodec.putEntryHeader(entry, origin, 3);
+        CommandCodec.writeEntryHeader(entry, origin, 3);
         entry.flip();
         assertThat(CommandCodec.originOf(entry)).isEqualTo(origin);
         assertThat(CommandCodec.readEntryHeader(entry)).isEqualTo(3);

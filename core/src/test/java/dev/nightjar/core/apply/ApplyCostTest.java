@@ -22,7 +22,7 @@ import dev.nightjar.api.etcdserverpb.Compare;
 import dev.nightjar.api.etcdserverpb.RangeRequest;
 import dev.nightjar.api.etcdserverpb.RequestOp;
 import dev.nightjar.api.etcdserverpb.TxnRequest;
-import dev.nightjar.core.mvcc.LongRead;
+import dev.nightjar.core.mvcc.ChunkedRead;
 import dev.nightjar.core.mvcc.RangeQuery;
 import dev.nightjar.core.mvcc.ResponseBudget;
 import java.io.IOException;
@@ -108,7 +108,7 @@ final class ApplyCostTest {
         Result result = state.apply(CommandType.TXN, txn(sorted));
 
         assertThat(result).isInstanceOf(Result.Deferred.class);
-        result.drop();
+        result.discard();
     }
 
     @Test
@@ -118,7 +118,7 @@ final class ApplyCostTest {
         Result.Deferred result = (Result.Deferred) state.apply(CommandType.TXN, txn(writes, reads));
 
         long allocated = allocatedBy(() -> {
-            try (LongRead read = result.response().measure(ResponseBudget.UNLIMITED)) {
+            try (ChunkedRead read = result.response().measure(ResponseBudget.UNLIMITED)) {
                 assertThat(read.bytes()).isPositive();
             }
         });

@@ -36,9 +36,9 @@ class CommandCodecTest {
 
     private static ByteBuffer entry(CommandType type, byte[] body) {
         ByteBuffer entry =
-                ByteBuffer.allocate(CommandCodec.ENTRY_HEADER_BYTES + CommandCodec.bytes(Caller.ANONYMOUS, body));
-        CommandCodec.putEntryHeader(entry, new EntryOrigin(2, 1), 1);
-        CommandCodec.putCommand(entry, type, Caller.ANONYMOUS, body);
+                ByteBuffer.allocate(CommandCodec.ENTRY_HEADER_BYTES + CommandCodec.encodedSize(Caller.ANONYMOUS, body));
+        CommandCodec.writeEntryHeader(entry, new EntryOrigin(2, 1), 1);
+        CommandCodec.writeCommand(entry, type, Caller.ANONYMOUS, body);
         return entry.flip();
     }
 

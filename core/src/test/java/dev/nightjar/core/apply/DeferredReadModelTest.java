@@ -54,7 +54,7 @@ final class DeferredReadModelTest {
                 }
                 Result expected = copying.apply(CommandType.TXN, request);
                 Result result = deferring.apply(CommandType.TXN, request);
-                copying.budget.release(expected.heldBytes());
+                copying.budget.release(expected.reservedBytes());
                 if (expected instanceof Result.Failed) {
                     assertThat(result).isEqualTo(expected);
                     continue;

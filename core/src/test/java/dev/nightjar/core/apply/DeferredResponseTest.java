@@ -29,7 +29,7 @@ import dev.nightjar.api.etcdserverpb.RequestOp;
 import dev.nightjar.api.etcdserverpb.TxnRequest;
 import dev.nightjar.api.etcdserverpb.TxnResponse;
 import dev.nightjar.api.mvccpb.KeyValue;
-import dev.nightjar.core.mvcc.LongRead;
+import dev.nightjar.core.mvcc.ChunkedRead;
 import dev.nightjar.core.mvcc.RangeCursor;
 import dev.nightjar.core.mvcc.RangeQuery;
 import dev.nightjar.core.mvcc.ReadView;
@@ -48,7 +48,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 final class DeferredResponseTest {
     /** More keys than a cursor caches addresses for. */
-    private static final int KEY_COUNT = RangeCursor.KEPT_PLACES + 500;
+    private static final int KEY_COUNT = RangeCursor.MAX_BUFFERED_KEYS + 500;
 
     @TempDir
     Path directory;
@@ -119,10 +119,10 @@ final class DeferredResponseTest {
     }
 
     private boolean compact() {
-        while (state.store.compaction().forgetStep(Long.MAX_VALUE)) {
+        while (state.store.compaction().compactIndexStep(Long.MAX_VALUE)) {
             assertThat(state.store.compactedRevision()).isPositive();
         }
-        return state.store.compaction().forgottenRevision() == state.store.compactedRevision();
+        return state.store.compaction().indexCompactedRevision() == state.store.compactedRevision();
     }
 
     @Test
@@ -144,17 +144,17 @@ final class DeferredResponseTest {
         Result result = state.apply(CommandType.DELETE_RANGE, deleteAll());
         overwriteAndCompact();
         assertThat(compact()).isFalse();
-        result.drop();
+        result.discard();
         assertThat(compact()).isTrue();
     }
 
     @Test
     void unfinished_read_reports_that_it_blocks_compaction() {
         Result.Deferred result = (Result.Deferred) state.apply(CommandType.DELETE_RANGE, deleteAll());
-        try (LongRead read = result.response().measure(state.budget)) {
-            assertThat(read.holdsCompaction()).isFalse();
+        try (ChunkedRead read = result.response().measure(state.budget)) {
+            assertThat(read.blocksCompaction()).isFalse();
             overwriteAndCompact();
-            assertThat(read.holdsCompaction()).isTrue();
+            assertThat(read.blocksCompaction()).isTrue();
         }
         assertThat(compact()).isTrue();
     }

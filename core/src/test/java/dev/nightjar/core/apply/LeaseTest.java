@@ -167,7 +167,7 @@ class LeaseTest {
         state.close();
         state = new TestStateMachine(directory);
         assertThat(keys(1)).containsExactly("a", "b");
-        state.lessor.lead(1, () -> 0);
+        state.lessor.promote(1, () -> 0);
         Lease lease = Objects.requireNonNull(state.lessor.find(1));
         assertThat(lease.ttlSeconds()).isEqualTo(10);
         // 5 of 10 seconds have passed, plus one second of allowance for a renewal that was not logged.
@@ -182,7 +182,7 @@ class LeaseTest {
         var _ = revoke(2);
         state.close();
         state = new TestStateMachine(directory);
-        state.lessor.lead(1, () -> 0);
+        state.lessor.promote(1, () -> 0);
         Lease lease = Objects.requireNonNull(state.lessor.find(1));
         assertThat(state.lessor.remainingMillis(lease)).isEqualTo(4000);
     }
@@ -211,7 +211,7 @@ class LeaseTest {
             var _ = state.applyWithoutCommit(CommandType.LEASE_GRANT, new LeaseCommand(id, 10, id));
         }
         state.commit();
-        for (int id = 1; state.store.compaction().imageStep(); id += 1000) {
+        for (int id = 1; state.store.compaction().indexSnapshotStep(); id += 1000) {
             var _ = revoke(id);
             var _ = revoke(LEASE_COUNT - id);
             var _ = grant(LEASE_COUNT + id, 5);

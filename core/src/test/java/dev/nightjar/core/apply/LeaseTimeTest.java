@@ -116,7 +116,7 @@ class LeaseTimeTest {
 
         private void lead() {
             long origin = random.nextLong();
-            state.lessor.lead(term, () -> origin + TimeUnit.MILLISECONDS.toNanos(nowMillis));
+            state.lessor.promote(term, () -> origin + TimeUnit.MILLISECONDS.toNanos(nowMillis));
         }
 
         private void fault(long id) throws IOException {
@@ -133,7 +133,7 @@ class LeaseTimeTest {
                     lead();
                 }
                 case 1 -> { // a failed transfer: the term and its entries stay
-                    state.lessor.follow();
+                    state.lessor.demote();
                     changes++;
                     lead();
                 }
@@ -195,7 +195,7 @@ class LeaseTimeTest {
         }
 
         private void tick() {
-            if (state.lessor.isClockDue()) {
+            if (state.lessor.isTimestampDue()) {
                 LeaseCommand command = new LeaseCommand(0, 0, state.lessor.timestamp(term));
                 log.add(() -> {
                     var _ = state.apply(CommandType.LEASE_CLOCK, command);
@@ -215,7 +215,7 @@ class LeaseTimeTest {
             long id = expiry.lease().id();
             LeaseCommand command = new LeaseCommand(id, 0, expiry.recordedMillis());
             if (state.apply(CommandType.LEASE_EXPIRE, command) instanceof Result.Failed) {
-                state.lessor.expireAgain(expiry.lease());
+                state.lessor.requeue(expiry.lease());
                 return;
             }
             expired++;

@@ -18,15 +18,15 @@ class LeaseTimestampsTest {
 
     private static ByteBuffer entry(long millis, long expiryMillis) {
         ByteBuffer out = ByteBuffer.allocate(1000).putLong(0); // a forwarded entry starts at a non-zero position
-        CommandCodec.putEntryHeader(out, new EntryOrigin(1, 2), 5);
-        CommandCodec.putCommand(out, CommandType.PUT, USER, new byte[40]);
-        CommandCodec.putCommand(out, CommandType.LEASE_GRANT, USER, new LeaseCommand(7, 60, millis).encode());
+        CommandCodec.writeEntryHeader(out, new EntryOrigin(1, 2), 5);
+        CommandCodec.writeCommand(out, CommandType.PUT, USER, new byte[40]);
+        CommandCodec.writeCommand(out, CommandType.LEASE_GRANT, USER, new LeaseCommand(7, 60, millis).encode());
         byte[] renewals = new LeaseRenewals(new long[] {1, 2, 3}, millis).encode();
-        CommandCodec.putCommand(out, CommandType.LEASE_RENEW, Caller.ANONYMOUS, renewals);
-        CommandCodec.putCommand(
+        CommandCodec.writeCommand(out, CommandType.LEASE_RENEW, Caller.ANONYMOUS, renewals);
+        CommandCodec.writeCommand(
                 out, CommandType.LEASE_CLOCK, Caller.ANONYMOUS, new LeaseCommand(0, 0, millis).encode());
         byte[] expiry = new LeaseCommand(8, 0, expiryMillis).encode();
-        CommandCodec.putCommand(out, CommandType.LEASE_EXPIRE, Caller.ANONYMOUS, expiry);
+        CommandCodec.writeCommand(out, CommandType.LEASE_EXPIRE, Caller.ANONYMOUS, expiry);
         return out.flip().position(Long.BYTES);
     }
 

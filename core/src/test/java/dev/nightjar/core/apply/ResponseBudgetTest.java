@@ -67,7 +67,7 @@ final class ResponseBudgetTest {
     @Test
     void reads_beyond_the_budget_are_deferred() {
         Result result = state.apply(CommandType.TXN, txn(all(), all(), putC()));
-        assertThat(result.heldBytes()).isPositive().isEqualTo(state.budget.usedBytes());
+        assertThat(result.reservedBytes()).isPositive().isEqualTo(state.budget.usedBytes());
         TxnResponse response = Responses.txn(result);
         assertThat(response.getResponses(1).getResponseRange())
                 .isEqualTo(response.getResponses(0).getResponseRange());
@@ -79,12 +79,12 @@ final class ResponseBudgetTest {
     void results_hold_memory_until_it_is_released() {
         Result first = state.apply(CommandType.TXN, txn(all(), putC()));
         assertThat(first).isInstanceOf(Result.Txn.class);
-        assertThat(first.heldBytes()).isPositive().isEqualTo(state.budget.usedBytes());
+        assertThat(first.reservedBytes()).isPositive().isEqualTo(state.budget.usedBytes());
         PutRequest overwrite = put("a", "x").setPrevKv(true).build();
         Result deferred = state.apply(CommandType.PUT, overwrite);
         assertThat(deferred).isInstanceOf(Result.Deferred.class);
-        assertThat(deferred.heldBytes()).isZero();
-        state.budget.release(first.heldBytes());
+        assertThat(deferred.reservedBytes()).isZero();
+        state.budget.release(first.reservedBytes());
         assertThat(state.apply(CommandType.PUT, overwrite)).isInstanceOf(Result.Put.class);
     }
 
@@ -94,7 +94,7 @@ final class ResponseBudgetTest {
         List<Result> results = state.applyTogether(CommandType.TXN, read, read);
         assertThat(results.getFirst()).isInstanceOf(Result.Txn.class);
         assertThat(results.getLast()).isInstanceOf(Result.Deferred.class);
-        assertThat(state.budget.usedBytes()).isEqualTo(results.getFirst().heldBytes());
+        assertThat(state.budget.usedBytes()).isEqualTo(results.getFirst().reservedBytes());
     }
 
     @Test

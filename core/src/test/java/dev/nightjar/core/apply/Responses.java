@@ -6,7 +6,7 @@ package dev.nightjar.core.apply;
 
 import com.google.protobuf.InvalidProtocolBufferException;
 import dev.nightjar.api.etcdserverpb.TxnResponse;
-import dev.nightjar.core.mvcc.LongRead;
+import dev.nightjar.core.mvcc.ChunkedRead;
 import dev.nightjar.core.mvcc.RangeCursor;
 import dev.nightjar.core.mvcc.ResponseBudget;
 import java.io.ByteArrayOutputStream;
@@ -33,8 +33,8 @@ final class Responses {
     /** Copies the response in chunks, and fails if its size differs from the measured one. */
     static byte[] bytes(Result.Deferred result, int chunkBytes) {
         ByteArrayOutputStream out = new ByteArrayOutputStream();
-        try (LongRead read = result.response().measure(BUDGET)) {
-            ByteBuffer chunk = ByteBuffer.allocateDirect(Math.max(chunkBytes, RangeCursor.MAX_HEAD_BYTES));
+        try (ChunkedRead read = result.response().measure(BUDGET)) {
+            ByteBuffer chunk = ByteBuffer.allocateDirect(Math.max(chunkBytes, RangeCursor.MAX_FIELD_HEADER_BYTES));
             while (!read.isDone()) {
                 read.copy(chunk.clear());
                 if (chunk.position() == 0) {

@@ -13,7 +13,7 @@ import dev.nightjar.api.etcdserverpb.AlarmType;
 import dev.nightjar.api.etcdserverpb.DowngradeRequest;
 import dev.nightjar.api.etcdserverpb.LeaseRevokeRequest;
 import dev.nightjar.api.etcdserverpb.Member;
-import dev.nightjar.core.auth.AuthContent;
+import dev.nightjar.core.auth.AuthSnapshot;
 import dev.nightjar.core.lease.Lease;
 import dev.nightjar.core.lease.Lessor;
 import java.io.IOException;
@@ -91,15 +91,15 @@ class SnapshotStateTest {
                         .setVersion("3.6.0")
                         .build());
         User user = User.newBuilder().setName(ByteString.copyFromUtf8("u")).build();
-        leader.registries.auth().restore(new AuthContent(true, 9, List.of(user), List.of()));
+        leader.registries.auth().restore(new AuthSnapshot(true, 9, List.of(user), List.of()));
         leader.commit();
 
         install();
         assertThat(follower.members.all()).isEqualTo(leader.members.all()).hasSize(1);
         assertThat(follower.alarms.isRaised(AlarmType.NOSPACE)).isTrue();
         assertThat(follower.registries.version().current()).isEqualTo("3.6");
-        assertThat(follower.registries.auth().view().content())
-                .isEqualTo(leader.registries.auth().view().content());
+        assertThat(follower.registries.auth().view().snapshot())
+                .isEqualTo(leader.registries.auth().view().snapshot());
         assertThat(follower.store.appliedIndex()).isEqualTo(leader.store.appliedIndex());
     }
 
@@ -137,14 +137,14 @@ class SnapshotStateTest {
         for (TestStateMachine state : List.of(leader, follower)) {
             grant(state, 1, 0);
         }
-        follower.lessor.lead(1, () -> 0);
-        follower.lessor.follow();
+        follower.lessor.promote(1, () -> 0);
+        follower.lessor.demote();
         put(leader, "a", 1);
         var _ = leader.apply(CommandType.LEASE_CLOCK, new LeaseCommand(0, 0, 5000));
         install();
         assertThat(follower.lessor.takeExpired(10)).isEmpty();
 
-        follower.lessor.lead(3, () -> 0);
+        follower.lessor.promote(3, () -> 0);
         Lease lease = Objects.requireNonNull(follower.lessor.find(1));
         assertThat(follower.lessor.remainingMillis(lease)).isEqualTo(6000);
         var _ = follower.apply(CommandType.LEASE_CLOCK, new LeaseCommand(0, 0, 25_000));

@@ -11,7 +11,7 @@ import dev.nightjar.api.etcdserverpb.CompactionRequest;
 import dev.nightjar.api.etcdserverpb.DeleteRangeRequest;
 import dev.nightjar.api.mvccpb.KeyValue;
 import dev.nightjar.core.mvcc.Change;
-import dev.nightjar.core.storage.HostileFileSystem;
+import dev.nightjar.core.storage.FaultyFileSystem;
 import dev.nightjar.core.watch.WatchShard;
 import dev.nightjar.core.watch.WatcherQuota;
 import dev.nightjar.core.watch.model.WatchOptions;
@@ -44,7 +44,7 @@ class SnapshotWatchTest {
             KeyValue now = parse(change.keyValue());
             return new Event(
                     change.revision(),
-                    change.delete(),
+                    change.isDelete(),
                     now.getKey().toStringUtf8(),
                     now.getValue().toStringUtf8(),
                     previous == null ? "" : text(parse(previous)));
@@ -71,7 +71,7 @@ class SnapshotWatchTest {
     void watchers_see_each_event_once_across_snapshot_installs() {
         for (int round = 0; round < ROUNDS; round++) {
             long roundSeed = seed + round;
-            HostileFileSystem disk = new HostileFileSystem();
+            FaultyFileSystem disk = new FaultyFileSystem();
             try (TestStateMachine leader = new TestStateMachine(disk, Path.of("/leader"));
                     TestStateMachine follower = new TestStateMachine(disk, Path.of("/follower"))) {
                 new Round(new Random(roundSeed), leader, follower).run();

@@ -10,7 +10,7 @@ import dev.nightjar.core.apply.Applier.ApplyObserver;
 import dev.nightjar.core.apply.CommandCodec.EntryOrigin;
 import dev.nightjar.core.apply.LeaseCommand.LeaseRenewals;
 import dev.nightjar.core.auth.Caller;
-import dev.nightjar.core.auth.LoginObserver;
+import dev.nightjar.core.auth.LoginListener;
 import dev.nightjar.core.cluster.AlarmRegistry;
 import dev.nightjar.core.cluster.MemberRegistry;
 import dev.nightjar.core.lease.LeaseTable;
@@ -66,7 +66,7 @@ final class TestStateMachine implements AutoCloseable {
         this.store = MvccStore.open(
                 SegmentLog.open(new SegmentLog.Options(files, directory, segmentBytes, 1, Runnable::run)), leases);
         this.index = store.appliedIndex();
-        this.registries = new Registries(store, leases, LoginObserver.NONE);
+        this.registries = new Registries(store, leases, LoginListener.NONE);
         this.members = registries.members();
         this.alarms = registries.alarms();
         this.lessor = registries.lessor();
@@ -100,9 +100,9 @@ final class TestStateMachine implements AutoCloseable {
             bytes += CommandCodec.COMMAND_HEADER_BYTES + request.getSerializedSize();
         }
         ByteBuffer entry = ByteBuffer.allocate(bytes);
-        CommandCodec.putEntryHeader(entry, EntryOrigin.NONE, requests.length);
+        CommandCodec.writeEntryHeader(entry, EntryOrigin.NONE, requests.length);
         for (MessageLite request : requests) {
-            CommandCodec.putCommand(entry, type, Caller.ANONYMOUS, request.toByteArray());
+            CommandCodec.writeCommand(entry, type, Caller.ANONYMOUS, request.toByteArray());
         }
         List<Result> results = new ArrayList<>();
         applier.apply(index + 1, entry.flip(), results::add);
@@ -136,8 +136,8 @@ final class TestStateMachine implements AutoCloseable {
     private static ByteBuffer entry(CommandType type, byte[] body) {
         ByteBuffer entry =
                 ByteBuffer.allocate(CommandCodec.ENTRY_HEADER_BYTES + CommandCodec.COMMAND_HEADER_BYTES + body.length);
-        CommandCodec.putEntryHeader(entry, EntryOrigin.NONE, 1);
-        CommandCodec.putCommand(entry, type, Caller.ANONYMOUS, body);
+        CommandCodec.writeEntryHeader(entry, EntryOrigin.NONE, 1);
+        CommandCodec.writeCommand(entry, type, Caller.ANONYMOUS, body);
         return entry.flip();
     }
 
@@ -149,7 +149,7 @@ final class TestStateMachine implements AutoCloseable {
     /** Saves a snapshot in a new directory. */
     Path save(Path snapshot) throws IOException {
         files.createDirectories(snapshot);
-        store.cut();
+        store.rollSegment();
         store.checkpoint(snapshot);
         return snapshot;
     }

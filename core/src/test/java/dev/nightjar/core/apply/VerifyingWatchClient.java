@@ -70,7 +70,7 @@ final class VerifyingWatchClient implements WatchSink {
 
     /** Watches one key, or all keys if it is empty. */
     void watch(String key, long start, WatchOptions options) {
-        creating.add(new Watch(key, start == 0 ? store.publishedRevision() + 1 : start, options.previous()));
+        creating.add(new Watch(key, start == 0 ? store.publishedRevision() + 1 : start, options.prevKv()));
         byte[] first = key.isEmpty() ? new byte[1] : key.getBytes(StandardCharsets.UTF_8);
         stream().create(new WatchCreate(first, new byte[key.isEmpty() ? 1 : 0], start, 0, options));
     }
@@ -79,7 +79,7 @@ final class VerifyingWatchClient implements WatchSink {
     void read(int responses) {
         credits = responses;
         if (credits > 0) {
-            stream().writable();
+            stream().onWritable();
         }
     }
 
@@ -168,7 +168,7 @@ final class VerifyingWatchClient implements WatchSink {
         Watch watch = watchById(watchId);
         for (int i = 0; i < batch.size(); i++) {
             Event expected = history.stream().filter(watch::matches).findFirst().orElseThrow();
-            Event event = Event.of(batch.change(i), batch.previous(i));
+            Event event = Event.of(batch.change(i), batch.prevKv(i));
             // The previous value of an event at or below the compacted revision may be gone.
             boolean prevKvCompacted = event.revision() <= store.compactedRevision()
                     && event.previous().isEmpty();
@@ -178,17 +178,17 @@ final class VerifyingWatchClient implements WatchSink {
     }
 
     @Override
-    public void beginLong(long watchId, long headerRevision, boolean fragment, long eventBytes) {
+    public void beginChunked(long watchId, long headerRevision, boolean fragment, long eventBytes) {
         throw new AssertionError("unexpected chunked response");
     }
 
     @Override
-    public boolean takesPart() {
+    public boolean acceptsChunk() {
         throw new AssertionError("unexpected chunked response");
     }
 
     @Override
-    public void part(EventBatch batch, boolean last) {
+    public void chunk(EventBatch batch, boolean last) {
         throw new AssertionError("unexpected chunked response");
     }
 

@@ -28,14 +28,14 @@ import org.jspecify.annotations.Nullable;
 final class AuthFixtures {
     private AuthFixtures() {}
 
-    static @Nullable ApiError addUser(AuthRegistry auth, String name) {
+    static @Nullable ApiError addUser(AuthStore auth, String name) {
         return auth.addUser(AuthUserAddRequest.newBuilder()
                 .setName(name)
                 .setHashedPassword(base64("hash of " + name))
                 .build());
     }
 
-    static @Nullable ApiError addUserWithoutPassword(AuthRegistry auth, String name) {
+    static @Nullable ApiError addUserWithoutPassword(AuthStore auth, String name) {
         return auth.addUser(AuthUserAddRequest.newBuilder()
                 .setName(name)
                 .setHashedPassword(base64("ignored"))
@@ -43,21 +43,21 @@ final class AuthFixtures {
                 .build());
     }
 
-    static @Nullable ApiError changePassword(AuthRegistry auth, String name, String hashedPassword) {
+    static @Nullable ApiError changePassword(AuthStore auth, String name, String hashedPassword) {
         return auth.changePassword(AuthUserChangePasswordRequest.newBuilder()
                 .setName(name)
                 .setHashedPassword(hashedPassword)
                 .build());
     }
 
-    static @Nullable ApiError grant(AuthRegistry auth, String role, Permission.Type type, String range) {
+    static @Nullable ApiError grant(AuthStore auth, String role, Permission.Type type, String range) {
         return auth.grantPermission(AuthRoleGrantPermissionRequest.newBuilder()
                 .setName(role)
                 .setPerm(permission(type, range))
                 .build());
     }
 
-    static @Nullable ApiError revoke(AuthRegistry auth, String role, String range) {
+    static @Nullable ApiError revoke(AuthStore auth, String role, String range) {
         return auth.revokePermission(AuthRoleRevokePermissionRequest.newBuilder()
                 .setRole(role)
                 .setKey(ByteString.copyFrom(key(range)))
@@ -66,7 +66,7 @@ final class AuthFixtures {
     }
 
     /** Adds a user and a role of the same name with the given permissions. */
-    static void addUserWithRole(AuthRegistry auth, String name, Permission.Type type, String... ranges) {
+    static void addUserWithRole(AuthStore auth, String name, Permission.Type type, String... ranges) {
         addUser(auth, name);
         auth.addRole(name);
         auth.grantRole(name, name);
@@ -76,7 +76,7 @@ final class AuthFixtures {
     }
 
     /** Adds the user {@code root} with its role and enables authentication. */
-    static void enable(AuthRegistry auth) {
+    static void enable(AuthStore auth) {
         addUser(auth, "root");
         auth.grantRole("root", "root");
         if (auth.enable() != null) {

@@ -36,12 +36,12 @@ class AuthStoreTest {
     private final MemoryRecordStore records = new MemoryRecordStore();
     private final RecordingListener listener = new RecordingListener();
     private MvccStore store;
-    private AuthRegistry auth;
+    private AuthStore auth;
 
     @BeforeEach
     void open() throws IOException {
         store = MvccStore.open(records);
-        auth = new AuthRegistry(store, listener);
+        auth = new AuthStore(store, listener);
     }
 
     @AfterEach
@@ -209,11 +209,11 @@ class AuthStoreTest {
     void listener_is_notified_of_logins_and_invalidations() {
         addUser(auth, "u");
         addUserWithoutPassword(auth, "n");
-        assertThat(auth.logIn("u", "t0")).isEqualTo(ApiError.AUTH_NOT_ENABLED);
+        assertThat(auth.authenticate("u", "t0")).isEqualTo(ApiError.AUTH_NOT_ENABLED);
         AuthFixtures.enable(auth);
-        assertThat(auth.logIn("u", "t1")).isNull();
-        assertThat(auth.logIn("n", "t2")).isEqualTo(ApiError.AUTH_FAILED);
-        assertThat(auth.logIn("nobody", "t3")).isEqualTo(ApiError.AUTH_FAILED);
+        assertThat(auth.authenticate("u", "t1")).isNull();
+        assertThat(auth.authenticate("n", "t2")).isEqualTo(ApiError.AUTH_FAILED);
+        assertThat(auth.authenticate("nobody", "t3")).isEqualTo(ApiError.AUTH_FAILED);
         changePassword(auth, "u", "%");
         changePassword(auth, "u", "");
         auth.addRole("r");
@@ -239,7 +239,7 @@ class AuthStoreTest {
         store.close();
 
         store = MvccStore.open(records);
-        AuthView after = new AuthRegistry(store, LoginObserver.NONE).view();
+        AuthView after = new AuthStore(store, LoginListener.NONE).view();
         assertThat(after.enabled()).isTrue();
         assertThat(after.revision()).isEqualTo(previous.revision());
         assertThat(after.users()).containsExactly("n", "root", "u");
@@ -261,7 +261,7 @@ class AuthStoreTest {
 
     @Test
     void reload_invalidates_tokens_only_if_the_auth_state_changed() {
-        AuthRegistry other = new AuthRegistry(store, LoginObserver.NONE);
+        AuthStore other = new AuthStore(store, LoginListener.NONE);
         addUser(other, "u");
         auth.reload();
         assertThat(auth.view().users()).containsExactly("u");
@@ -295,7 +295,7 @@ class AuthStoreTest {
     @Test
     void all_older_tokens_are_revoked_if_revocations_were_not_recorded() {
         User root = User.newBuilder().setName(ByteString.copyFromUtf8("root")).build();
-        auth.restore(new AuthContent(true, 7, List.of(root), List.of()));
+        auth.restore(new AuthSnapshot(true, 7, List.of(root), List.of()));
         assertThat(auth.view().checkNotRevoked(new Caller("root", 6))).isEqualTo(ApiError.AUTH_OLD_REVISION);
         assertThat(auth.view().checkNotRevoked(new Caller("root", 7))).isNull();
 
@@ -306,7 +306,7 @@ class AuthStoreTest {
         assertThat(auth.view().checkNotRevoked(new Caller("root", 8))).isEqualTo(ApiError.AUTH_OLD_REVISION);
     }
 
-    private static final class RecordingListener implements LoginObserver {
+    private static final class RecordingListener implements LoginListener {
         private final List<String> events = new ArrayList<>();
 
         @Override

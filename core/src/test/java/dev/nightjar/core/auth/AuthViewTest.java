@@ -27,11 +27,11 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.slf4j.LoggerFactory;
 
 class AuthViewTest {
-    private AuthRegistry auth;
+    private AuthStore auth;
 
     @BeforeEach
     void enabled() throws IOException {
-        auth = new AuthRegistry(MvccStore.open(new MemoryRecordStore()), LoginObserver.NONE);
+        auth = new AuthStore(MvccStore.open(new MemoryRecordStore()), LoginListener.NONE);
         AuthFixtures.addUserWithRole(auth, "u", READ, "a", "c..e", "e..g", "f..k", "x..");
         auth.addRole("second");
         grant(auth, "second", WRITE, "d");
@@ -72,7 +72,7 @@ class AuthViewTest {
     void user_can_access_the_union_of_its_roles_ranges(Access access, String range, boolean allowed) {
         assertThat(check(auth.view().caller("u"), access, range))
                 .isEqualTo(allowed ? null : ApiError.PERMISSION_DENIED);
-        assertThat(check(auth.view().server(), access, range)).isNull();
+        assertThat(check(auth.view().rootCaller(), access, range)).isNull();
     }
 
     @Test
@@ -115,9 +115,10 @@ class AuthViewTest {
     @Test
     void read_is_rejected_if_the_auth_state_changed_meanwhile() {
         AuthView view = auth.view();
-        assertThat(view.checkStillCurrent(view.caller("u"))).isNull();
-        assertThat(view.checkStillCurrent(new Caller("u", view.revision() - 1))).isEqualTo(ApiError.AUTH_OLD_REVISION);
-        assertThat(view.checkStillCurrent(Caller.ANONYMOUS))
+        assertThat(view.checkRevisionUnchanged(view.caller("u"))).isNull();
+        assertThat(view.checkRevisionUnchanged(new Caller("u", view.revision() - 1)))
+                .isEqualTo(ApiError.AUTH_OLD_REVISION);
+        assertThat(view.checkRevisionUnchanged(Caller.ANONYMOUS))
                 .as("read started before authentication was enabled")
                 .isNull();
     }
@@ -129,14 +130,14 @@ class AuthViewTest {
         assertThat(view.checkUserGet(user, "u")).isNull();
         assertThat(view.checkUserGet(user, "root")).isEqualTo(ApiError.PERMISSION_DENIED);
         assertThat(view.checkUserGet(user, "nobody")).isEqualTo(ApiError.PERMISSION_DENIED);
-        assertThat(view.checkUserGet(view.server(), "u")).isNull();
-        assertThat(view.checkUserGet(view.server(), "nobody")).isEqualTo(ApiError.USER_NOT_FOUND);
+        assertThat(view.checkUserGet(view.rootCaller(), "u")).isNull();
+        assertThat(view.checkUserGet(view.rootCaller(), "nobody")).isEqualTo(ApiError.USER_NOT_FOUND);
         assertThat(view.checkUserGet(view.caller("nobody"), "nobody")).isEqualTo(ApiError.USER_NOT_FOUND);
         assertThat(view.checkUserGet(Caller.ANONYMOUS, "u")).isEqualTo(ApiError.USER_EMPTY);
         assertThat(view.checkRoleGet(user, "second")).isNull();
         assertThat(view.checkRoleGet(user, "root")).isEqualTo(ApiError.PERMISSION_DENIED);
-        assertThat(view.checkRoleGet(view.server(), "second")).isNull();
-        assertThat(view.checkRoleGet(view.server(), "root")).isEqualTo(ApiError.ROLE_NOT_FOUND);
+        assertThat(view.checkRoleGet(view.rootCaller(), "second")).isNull();
+        assertThat(view.checkRoleGet(view.rootCaller(), "root")).isEqualTo(ApiError.ROLE_NOT_FOUND);
     }
 
     @Test
@@ -146,7 +147,7 @@ class AuthViewTest {
         assertThat(check(Caller.ANONYMOUS, Access.WRITE, "..")).isNull();
         assertThat(view.checkRoot(Caller.ANONYMOUS)).isNull();
         assertThat(view.checkUser(Caller.ANONYMOUS)).isNull();
-        assertThat(view.checkStillCurrent(new Caller("u", 1))).isNull();
+        assertThat(view.checkRevisionUnchanged(new Caller("u", 1))).isNull();
         assertThat(view.checkUserGet(Caller.ANONYMOUS, "u")).isNull();
         assertThat(view.checkUserGet(Caller.ANONYMOUS, "nobody")).isEqualTo(ApiError.USER_NOT_FOUND);
         assertThat(view.checkRoleGet(Caller.ANONYMOUS, "second")).isNull();

@@ -36,11 +36,11 @@ import org.junit.jupiter.params.provider.MethodSource;
 
 /** User {@code u} can read r…, write w…, and read and write b…. Lease 1 has the key b; lease 2 has b and r. */
 class RequestPermissionsTest {
-    private AuthRegistry auth;
+    private AuthStore auth;
 
     @BeforeEach
     void enabled() throws IOException {
-        auth = new AuthRegistry(MvccStore.open(new MemoryRecordStore()), LoginObserver.NONE);
+        auth = new AuthStore(MvccStore.open(new MemoryRecordStore()), LoginListener.NONE);
         AuthFixtures.addUserWithRole(auth, "u", READ, "r..s");
         grant(auth, "u", WRITE, "w..x");
         grant(auth, "u", READWRITE, "b..c");
@@ -110,7 +110,7 @@ class RequestPermissionsTest {
         }
         for (TxnRequest request : List.of(inSuccess, inFailure, nested)) {
             assertThat(user.check(request)).isEqualTo(expected);
-            assertThat(of(auth.view().server()).check(request)).isNull();
+            assertThat(of(auth.view().rootCaller()).check(request)).isNull();
         }
     }
 

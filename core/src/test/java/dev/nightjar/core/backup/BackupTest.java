@@ -18,20 +18,20 @@ import dev.nightjar.api.etcdserverpb.AuthUserAddRequest;
 import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.api.mvccpb.KeyValue;
 import dev.nightjar.core.apply.Registries;
-import dev.nightjar.core.auth.AuthContent;
-import dev.nightjar.core.auth.LoginObserver;
+import dev.nightjar.core.auth.AuthSnapshot;
+import dev.nightjar.core.auth.LoginListener;
 import dev.nightjar.core.backup.StoreRestore.RestoredState;
 import dev.nightjar.core.bbolt.Bucket;
 import dev.nightjar.core.bbolt.Bucket.Pair;
 import dev.nightjar.core.bbolt.Database;
-import dev.nightjar.core.bbolt.DatabaseImage;
+import dev.nightjar.core.bbolt.DatabaseEncoder;
 import dev.nightjar.core.lease.Lease;
 import dev.nightjar.core.lease.LeaseTable;
 import dev.nightjar.core.mvcc.Change;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.RangeQuery;
 import dev.nightjar.core.mvcc.WriteTxn;
-import dev.nightjar.core.storage.HostileFileSystem;
+import dev.nightjar.core.storage.FaultyFileSystem;
 import dev.nightjar.core.storage.log.SegmentLog;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
@@ -54,7 +54,7 @@ class BackupTest {
     private static final int KEYS = 30;
     private static final byte[] NO_RANGE_END = {};
 
-    private final HostileFileSystem disk = new HostileFileSystem();
+    private final FaultyFileSystem disk = new FaultyFileSystem();
     private LeaseTable leases = new LeaseTable();
     private MvccStore store;
     private Registries registries;
@@ -62,7 +62,7 @@ class BackupTest {
     @BeforeEach
     void open() throws IOException {
         store = MvccStore.open(SegmentLog.open(files("first")), leases);
-        registries = new Registries(store, leases, LoginObserver.NONE);
+        registries = new Registries(store, leases, LoginListener.NONE);
     }
 
     @AfterEach
@@ -109,11 +109,11 @@ class BackupTest {
                 commit();
                 boolean more = true;
                 while (more) { // sometimes leave the compaction unfinished
-                    more = random.nextInt(5) > 0 && store.compaction().forgetStep(10);
+                    more = random.nextInt(5) > 0 && store.compaction().compactIndexStep(10);
                 }
                 more = true;
                 while (more) {
-                    more = random.nextInt(5) > 0 && store.compaction().packStep(true);
+                    more = random.nextInt(5) > 0 && store.compaction().mergeStep(true);
                 }
             }
         }
@@ -121,13 +121,13 @@ class BackupTest {
 
     private MemorySegment backUp() {
         try (StoreBackup backup = StoreBackup.take(store, registries)) {
-            MemorySegment file = file(backup.image());
+            MemorySegment file = file(backup.encoder());
             assertThat(backup.revision()).isEqualTo(store.publishedRevision());
             return file;
         }
     }
 
-    private static MemorySegment file(DatabaseImage encoder) {
+    private static MemorySegment file(DatabaseEncoder encoder) {
         boolean more = true;
         while (more) {
             more = encoder.measure();
@@ -142,8 +142,8 @@ class BackupTest {
         restore.writeHistory(SegmentLog.open(files(name)), revisionBump);
         LeaseTable restored = new LeaseTable();
         try (MvccStore fresh = MvccStore.open(SegmentLog.open(files(name)), restored)) {
-            RestoredState state = new RestoredState(fresh, new Registries(fresh, restored, LoginObserver.NONE), 1, 1);
-            restore.writeRest(state);
+            RestoredState state = new RestoredState(fresh, new Registries(fresh, restored, LoginListener.NONE), 1, 1);
+            restore.writeMetadata(state);
             state.commit();
         }
     }
@@ -154,7 +154,7 @@ class BackupTest {
         store.close();
         leases = new LeaseTable();
         store = MvccStore.open(SegmentLog.open(files(name)), leases);
-        registries = new Registries(store, leases, LoginObserver.NONE);
+        registries = new Registries(store, leases, LoginListener.NONE);
     }
 
     /**
@@ -182,7 +182,7 @@ class BackupTest {
     }
 
     private static String event(Change change) {
-        return change.revision() + (change.delete() ? " deletes " : " puts ") + new String(change.key(), UTF_8) + " "
+        return change.revision() + (change.isDelete() ? " deletes " : " puts ") + new String(change.key(), UTF_8) + " "
                 + Arrays.hashCode(change.keyValue());
     }
 
@@ -225,7 +225,7 @@ class BackupTest {
             writeAndCompact(random, 300);
             List<String> before = history(store);
             MemorySegment backup = backUp();
-            SnapshotFigures status = SnapshotFigures.read(Database.open(backup));
+            SnapshotStatus status = SnapshotStatus.read(Database.open(backup));
             assertThat(status.keys()).isEqualTo(store.keyCount());
             replace(backup, "restored" + seed, 0);
             assertThat(history(store)).as("seed " + seed).isEqualTo(before);
@@ -239,23 +239,23 @@ class BackupTest {
         List<String> before = history(store);
         MemorySegment backup;
         try (StoreBackup openBackup = StoreBackup.take(store, registries)) {
-            while (openBackup.image().measure()) {
+            while (openBackup.encoder().measure()) {
                 writeAndCompact(random, 10);
             }
             ByteBuffer file =
-                    ByteBuffer.allocate(Math.toIntExact(openBackup.image().sizeBytes()));
+                    ByteBuffer.allocate(Math.toIntExact(openBackup.encoder().sizeBytes()));
             while (file.hasRemaining()) {
-                openBackup.image().read(file.limit(Math.min(file.capacity(), file.position() + 1000)));
+                openBackup.encoder().read(file.limit(Math.min(file.capacity(), file.position() + 1000)));
                 writeAndCompact(random, 10);
                 file.limit(file.capacity());
             }
-            assertThat(openBackup.holdsSpace()).isTrue();
+            assertThat(openBackup.blocksCompaction()).isTrue();
             backup = MemorySegment.ofArray(file.array());
         }
-        while (store.compaction().forgetStep(Long.MAX_VALUE)) {
+        while (store.compaction().compactIndexStep(Long.MAX_VALUE)) {
             assertThat(store.compactedRevision()).isPositive();
         }
-        assertThat(store.compaction().forgottenRevision())
+        assertThat(store.compaction().indexCompactedRevision())
                 .as("backup no longer blocks compaction")
                 .isEqualTo(store.compactedRevision());
         replace(backup, "restored", 0);
@@ -270,12 +270,12 @@ class BackupTest {
                 .addRoles("r")
                 .build();
         Role role = Role.newBuilder().setName(ByteString.copyFromUtf8("r")).build();
-        AuthContent auth = new AuthContent(true, 17, List.of(user), List.of(role));
+        AuthSnapshot auth = new AuthSnapshot(true, 17, List.of(user), List.of(role));
         AlarmMember alarm = AlarmMember.newBuilder()
                 .setMemberID(5)
                 .setAlarm(AlarmType.NOSPACE)
                 .build();
-        registries.lessor().clock(100_000);
+        registries.lessor().applyTimestamp(100_000);
         registries.lessor().grant(-1, 60, 100_000);
         registries.lessor().grant(7, 600, 40_000);
         registries.auth().restore(auth);
@@ -292,7 +292,7 @@ class BackupTest {
         commit();
         MemorySegment backup = backUp();
         replace(backup, "restored", 0);
-        assertThat(registries.auth().view().content()).isEqualTo(auth);
+        assertThat(registries.auth().view().snapshot()).isEqualTo(auth);
         assertThat(registries.alarms().all()).containsExactly(alarm);
         assertThat(remainingMillis(-1)).isEqualTo(60_000);
         assertThat(remainingMillis(7)).as("elapsed TTL is preserved").isEqualTo(540_000);
@@ -336,7 +336,7 @@ class BackupTest {
                 Pair.of("consistent_index".getBytes(UTF_8), number(9)),
                 Pair.of("finishedCompactRev".getBytes(UTF_8), revision(2)),
                 Pair.of("scheduledCompactRev".getBytes(UTF_8), revision(3)));
-        DatabaseImage encoder = new DatabaseImage(List.of(
+        DatabaseEncoder encoder = new DatabaseEncoder(List.of(
                 Bucket.of("auth", List.of(Pair.of("authEnabled".getBytes(UTF_8), new byte[] {1}))),
                 Bucket.of("key", changes),
                 Bucket.of("lease", List.of(Pair.of(number(7), lease))),
@@ -346,7 +346,7 @@ class BackupTest {
         assertThat(store.compactedRevision()).isEqualTo(3);
         assertThat(history(store)).filteredOn(line -> line.contains("puts")).hasSize(2);
         assertThat(remainingMillis(7)).isEqualTo(60_000);
-        assertThat(registries.auth().view().content().enabled()).isTrue();
+        assertThat(registries.auth().view().snapshot().enabled()).isTrue();
     }
 
     private static Pair change(long revision, KeyValue.Builder change) {

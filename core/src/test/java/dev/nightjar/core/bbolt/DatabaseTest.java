@@ -44,7 +44,7 @@ class DatabaseTest {
     }
 
     private static byte[] write(List<Bucket> buckets) {
-        DatabaseImage encoder = new DatabaseImage(buckets);
+        DatabaseEncoder encoder = new DatabaseEncoder(buckets);
         int steps = 1;
         while (encoder.measure()) {
             steps++;

@@ -18,9 +18,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.core.mvcc.offline.StoreCheck;
-import dev.nightjar.core.mvcc.offline.StoreFigures;
+import dev.nightjar.core.mvcc.offline.StoreStats;
 import dev.nightjar.core.storage.CorruptStoreException;
-import dev.nightjar.core.storage.HostileFileSystem;
+import dev.nightjar.core.storage.FaultyFileSystem;
 import dev.nightjar.core.storage.log.CheckResult;
 import dev.nightjar.core.storage.log.CheckResult.Finding;
 import java.io.IOException;
@@ -61,7 +61,7 @@ public final class CheckedStore {
     }
 
     /** Checks the store and asserts that no file changed. */
-    public static List<CheckResult> check(HostileFileSystem disk) throws IOException {
+    public static List<CheckResult> check(FaultyFileSystem disk) throws IOException {
         return runReadOnly(disk, STORE, StoreCheck::check);
     }
 
@@ -69,8 +69,7 @@ public final class CheckedStore {
         void run(FileSystem files, Path directory, Consumer<CheckResult> report) throws IOException;
     }
 
-    public static List<CheckResult> runReadOnly(HostileFileSystem disk, Path directory, Check check)
-            throws IOException {
+    public static List<CheckResult> runReadOnly(FaultyFileSystem disk, Path directory, Check check) throws IOException {
         List<CheckResult> results = new ArrayList<>();
         Map<Path, String> before = contents(disk, directory);
         disk.stopAfter(0);
@@ -80,7 +79,7 @@ public final class CheckedStore {
         return results;
     }
 
-    public static Map<Path, String> contents(HostileFileSystem disk, Path directory) {
+    public static Map<Path, String> contents(FaultyFileSystem disk, Path directory) {
         Map<Path, String> contents = new TreeMap<>();
         for (String name : disk.list(directory)) {
             Path path = directory.resolve(name);
@@ -94,36 +93,36 @@ public final class CheckedStore {
         return contents;
     }
 
-    public static List<Finding> findings(HostileFileSystem disk) throws IOException {
+    public static List<Finding> findings(FaultyFileSystem disk) throws IOException {
         return check(disk).stream()
                 .flatMap(result -> result.findings().stream())
                 .toList();
     }
 
-    public static List<Finding> corruptions(HostileFileSystem disk) throws IOException {
+    public static List<Finding> corruptions(FaultyFileSystem disk) throws IOException {
         return findings(disk).stream().filter(Finding::isDamage).toList();
     }
 
-    public static List<Path> segments(HostileFileSystem disk) {
+    public static List<Path> segments(FaultyFileSystem disk) {
         return disk.list(DATA).stream()
                 .filter(name -> name.endsWith(".seg") || name.endsWith(".pack"))
                 .map(DATA::resolve)
                 .toList();
     }
 
-    public static void createStore(HostileFileSystem files) throws IOException {
+    public static void createStore(FaultyFileSystem files) throws IOException {
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             fill(store);
         }
     }
 
     /** Returns whether startup, or the scrub that follows it, rejects the store. */
-    public static boolean isRejected(HostileFileSystem disk) throws IOException {
+    public static boolean isRejected(FaultyFileSystem disk) throws IOException {
         try (MvccStore store = MvccStore.open(log(disk.copy(), "/store"))) {
             StoreTestUtil.scrub(store);
             return false;
         } catch (CorruptStoreException | UncheckedIOException e) {
-            assertThatThrownBy(() -> StoreFigures.read(disk, STORE))
+            assertThatThrownBy(() -> StoreStats.read(disk, STORE))
                     .isInstanceOf(CorruptStoreException.class)
                     .hasMessage(e.getMessage());
             return true;

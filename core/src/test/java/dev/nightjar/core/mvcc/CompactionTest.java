@@ -22,7 +22,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.core.mvcc.index.IndexCompaction;
 import dev.nightjar.core.mvcc.index.IndexScan;
-import dev.nightjar.core.storage.HostileFileSystem;
+import dev.nightjar.core.storage.FaultyFileSystem;
 import dev.nightjar.core.storage.MemoryRecordStore;
 import dev.nightjar.core.storage.RecordStore;
 import dev.nightjar.core.storage.log.SegmentLog;
@@ -57,7 +57,7 @@ class CompactionTest {
                             e -> assertThat(e.compactedRevision()).isEqualTo(3));
             long inUse = store.sizeInUseBytes();
             compactAll(store);
-            assertThat(store.compaction().forgottenRevision()).isEqualTo(3);
+            assertThat(store.compaction().indexCompactedRevision()).isEqualTo(3);
             assertThat(store.sizeInUseBytes()).isLessThan(inUse);
             assertThat(range(store, all().atRevision(3))).containsExactly("a=2");
             assertThatThrownBy(() -> store.compact(3)).isInstanceOf(RevisionCompactedException.class);
@@ -69,14 +69,14 @@ class CompactionTest {
 
     @Test
     void retained_history_survives_later_compactions() throws IOException {
-        HostileFileSystem files = new HostileFileSystem();
+        FaultyFileSystem files = new FaultyFileSystem();
         try (MvccStore store = MvccStore.open(StoreTestUtil.log(files, "/store"))) {
             put(store, "a", "1");
             store.compact(2);
             commit(store);
             put(store, "a", "2");
             put(store, "b", "1");
-            ChangeHistory kept = store.changes().kept();
+            ChangeHistory kept = store.changes().retainHistory();
             delete(store, "b");
             overwrite(store, 1000);
             store.compact(store.publishedRevision());
@@ -104,7 +104,7 @@ class CompactionTest {
             txn.end();
             store.compact(2);
             store.commit(1, 1);
-            ChangeHistory kept = store.changes().kept();
+            ChangeHistory kept = store.changes().retainHistory();
             store.publish();
             assertThat(store.compactedRevision()).isEqualTo(2);
             assertThat(kept.compactedRevision()).isEqualTo(-1);
@@ -117,7 +117,7 @@ class CompactionTest {
 
     @Test
     void merge_syncs_a_large_segment_incrementally() throws IOException {
-        HostileFileSystem files = new HostileFileSystem();
+        FaultyFileSystem files = new FaultyFileSystem();
         SegmentLog.Options options = new SegmentLog.Options(files, Path.of("/store"), 32 << 20, 7, Runnable::run);
         try (MvccStore store = MvccStore.open(SegmentLog.open(options))) {
             String value = "v".repeat(4096);
@@ -137,7 +137,7 @@ class CompactionTest {
 
     @Test
     void long_history_is_compacted_in_steps_that_a_snapshot_waits_for() throws IOException {
-        HostileFileSystem files = new HostileFileSystem();
+        FaultyFileSystem files = new FaultyFileSystem();
         SegmentLog.Options options = new SegmentLog.Options(files, Path.of("/store"), 32 << 20, 7, Runnable::run);
         int changes = 20 * IndexCompaction.MAX_DROPPED_PER_STEP;
         try (MvccStore store = MvccStore.open(SegmentLog.open(options))) {
@@ -151,22 +151,22 @@ class CompactionTest {
             store.compact(store.publishedRevision() - 2);
             commit(store);
             while (store.sizeInUseBytes() == before) {
-                assertThat(store.compaction().forgetStep(1000)).isTrue();
+                assertThat(store.compaction().compactIndexStep(1000)).isTrue();
             }
             assertThat(before - store.sizeInUseBytes()).isLessThan(before / 10);
 
             long beforeSnapshot = store.sizeInUseBytes();
-            assertThat(store.compaction().imageStep()).isTrue();
-            assertThat(store.compaction().forgetStep(1000))
+            assertThat(store.compaction().indexSnapshotStep()).isTrue();
+            assertThat(store.compaction().compactIndexStep(1000))
                     .as("paused for the snapshot")
                     .isTrue();
-            assertThat(store.compaction().packStep(false))
+            assertThat(store.compaction().mergeStep(false))
                     .as("paused for the snapshot")
                     .isTrue();
             assertThat(beforeSnapshot - store.sizeInUseBytes()).isLessThan(before / 10);
             boolean more = true;
             while (more) {
-                more = store.compaction().imageStep();
+                more = store.compaction().indexSnapshotStep();
             }
             assertThat(store.sizeInUseBytes()).as("one of the two keys").isBetween(before / 3, 2 * before / 3);
         }
@@ -236,8 +236,8 @@ class CompactionTest {
             private boolean intercepted;
 
             @Override
-            public RecordStore.Places records() {
-                RecordStore.Places records = source.records();
+            public RecordStore.RecordReader records() {
+                RecordStore.RecordReader records = source.records();
                 return address -> {
                     if (!intercepted) {
                         intercepted = true;
@@ -277,7 +277,7 @@ class CompactionTest {
             store.compact(store.currentRevision());
             commit(store);
             int steps = 1;
-            while (store.compaction().forgetStep(Long.MAX_VALUE)) {
+            while (store.compaction().compactIndexStep(Long.MAX_VALUE)) {
                 steps++;
             }
             assertThat(steps).isGreaterThanOrEqualTo(3);
@@ -299,11 +299,11 @@ class CompactionTest {
             assertThat(store.changes().previousLength(deleted)).isEqualTo(third.keyValue().length);
             assertThat(store.changes().previousLength(recreated)).isEqualTo(-1);
             assertThat(store.changes().previous(deleted)).isEqualTo(third.keyValue());
-            assertThat(recreated.previousPlace()).isZero();
+            assertThat(recreated.previousAddress()).isZero();
             assertThat(store.changes().previous(recreated)).isNull();
             store.compact(4);
             commit(store);
-            while (store.compaction().forgetStep(Long.MAX_VALUE)) {
+            while (store.compaction().compactIndexStep(Long.MAX_VALUE)) {
                 assertThat(store.compactedRevision()).isEqualTo(4);
             }
             Change scanned = scan(store, 4).getFirst();

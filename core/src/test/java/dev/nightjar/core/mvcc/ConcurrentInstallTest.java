@@ -63,7 +63,7 @@ class ConcurrentInstallTest {
 
     private void install() throws IOException {
         Path snapshot = Files.createDirectory(directory.resolve("snapshot" + snapshots++));
-        leader.cut();
+        leader.rollSegment();
         leader.checkpoint(snapshot);
         follower.install(snapshot);
         follower.publish();
@@ -157,16 +157,16 @@ class ConcurrentInstallTest {
 
     @Test
     void open_cursor_completes_on_the_state_it_started_with() throws IOException {
-        putMany(leader, RangeCursor.KEPT_PLACES + 5000, "before");
+        putMany(leader, RangeCursor.MAX_BUFFERED_KEYS + 5000, "before");
         install();
         byte[] expected = copy(follower.cursor(all(), ResponseBudget.UNLIMITED), 1 << 20);
         RangeCursor buffering = follower.cursor(all(), ResponseBudget.UNLIMITED);
         RangeCursor scanning = follower.cursor(all(), EXHAUSTED);
-        putMany(leader, RangeCursor.KEPT_PLACES + 5000, "and behind");
+        putMany(leader, RangeCursor.MAX_BUFFERED_KEYS + 5000, "and behind");
         leader.compact(leader.currentRevision());
         commit(leader);
         install();
-        assertThat(scanning.holdsCompaction()).isTrue();
+        assertThat(scanning.blocksCompaction()).isTrue();
         assertThat(copy(buffering, 10_000)).isEqualTo(expected);
         assertThat(copy(scanning, 10_000)).isEqualTo(expected);
     }
@@ -192,11 +192,11 @@ class ConcurrentInstallTest {
         install();
         putMany(leader, KEYS, "at last");
         install();
-        assertThat(follower.removedBytes()).isPositive();
+        assertThat(follower.deletedBytes()).isPositive();
 
         assertThat(view.range(all()).kvs()).hasSize(KEYS).allMatch(kv -> kv.modRevision() == 2);
         view.close();
-        assertThat(follower.removedBytes()).isZero();
+        assertThat(follower.deletedBytes()).isZero();
 
         assertThat(follower.range(all()).kvs()).hasSize(KEYS);
         try (var data = Files.list(directory.resolve("follower"))) {

@@ -188,8 +188,8 @@ class ConcurrentReadTest {
         long steps = 0;
         long merged = 0;
         while (!stop.get()) {
-            store.compaction().forgetStep(Long.MAX_VALUE);
-            merged = store.compaction().packStep(false) ? increment(merged) : merged;
+            store.compaction().compactIndexStep(Long.MAX_VALUE);
+            merged = store.compaction().mergeStep(false) ? increment(merged) : merged;
             steps++;
         }
         assertThat(merged).isPositive();

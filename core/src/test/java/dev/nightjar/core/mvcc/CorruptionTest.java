@@ -18,7 +18,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.core.storage.CorruptStoreException;
-import dev.nightjar.core.storage.HostileFileSystem;
+import dev.nightjar.core.storage.FaultyFileSystem;
 import dev.nightjar.core.storage.log.SegmentLog;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -101,7 +101,7 @@ class CorruptionTest {
             byte[] previous = store.changes().previous(change);
             events.add(List.of(
                     change.revision(),
-                    change.delete(),
+                    change.isDelete(),
                     ByteBuffer.wrap(change.key()),
                     ByteBuffer.wrap(change.keyValue()),
                     previous == null ? "" : ByteBuffer.wrap(previous)));
@@ -112,7 +112,7 @@ class CorruptionTest {
     private static List<Object> backup(MvccStore store) {
         List<Object> records = new ArrayList<>();
         try (PinnedHistory history = PinnedHistory.of(store)) {
-            PinnedHistory.Walk walk = history.walk();
+            PinnedHistory.Cursor walk = history.cursor();
             for (List<EtcdRecord> batch = walk.next(); batch != null; batch = walk.next()) {
                 for (EtcdRecord record : batch) {
                     byte[] value = new byte[record.valueLength()];
@@ -152,11 +152,11 @@ class CorruptionTest {
         });
     }
 
-    private static MvccStore open(HostileFileSystem files) throws IOException {
+    private static MvccStore open(FaultyFileSystem files) throws IOException {
         return MvccStore.open(log(files, "/store"));
     }
 
-    private static List<Path> segments(HostileFileSystem files) {
+    private static List<Path> segments(FaultyFileSystem files) {
         return files.list(DATA).stream()
                 .filter(name -> name.endsWith(".seg") || name.endsWith(".pack"))
                 .map(DATA::resolve)
@@ -164,7 +164,7 @@ class CorruptionTest {
     }
 
     /** Flips a bit of a string in the first segment that contains it, and returns an action that undoes the flip. */
-    private static Runnable flip(HostileFileSystem files, String text) {
+    private static Runnable flip(FaultyFileSystem files, String text) {
         for (Path segment : segments(files)) {
             int offset = new String(files.content(segment), ISO_8859_1).lastIndexOf(text);
             if (offset >= 0) {
@@ -188,7 +188,7 @@ class CorruptionTest {
     @ParameterizedTest
     @EnumSource
     void bit_flip_in_an_open_store_is_never_returned(SampleStore sample) throws IOException {
-        HostileFileSystem files = sample.create();
+        FaultyFileSystem files = sample.create();
         try (MvccStore store = open(files)) {
             Map<String, Object> expected = readAll(store);
             assertThat(segments(files)).anyMatch(file -> file.toString().endsWith(".pack"));
@@ -208,7 +208,7 @@ class CorruptionTest {
     @ParameterizedTest
     @EnumSource
     void bit_flip_in_a_sealed_segment_of_a_closed_store_is_never_returned(SampleStore sample) throws IOException {
-        HostileFileSystem files = sample.create();
+        FaultyFileSystem files = sample.create();
         Map<String, Object> expected;
         try (MvccStore store = open(files.copy())) {
             expected = readAll(store);
@@ -217,7 +217,7 @@ class CorruptionTest {
         for (Path file : segments(files).subList(0, segments(files).size() - 1)) {
             byte[] content = files.content(file);
             for (int offset = 0; offset < content.length; offset = next(content, offset, 61)) {
-                HostileFileSystem damaged = files.copy();
+                FaultyFileSystem damaged = files.copy();
                 damaged.flip(file, offset, 1 << offset % 8);
                 try (MvccStore store = open(damaged)) {
                     opened++;
@@ -232,8 +232,8 @@ class CorruptionTest {
 
     @Test
     void files_without_record_checksums_open_install_and_grow() throws IOException {
-        HostileFileSystem old = SampleStore.WITHOUT_RECORD_CHECKSUMS.create();
-        HostileFileSystem current = SampleStore.CURRENT.create();
+        FaultyFileSystem old = SampleStore.WITHOUT_RECORD_CHECKSUMS.create();
+        FaultyFileSystem current = SampleStore.CURRENT.create();
         try (MvccStore upgraded = open(old);
                 MvccStore reference = open(current);
                 MvccStore follower = MvccStore.open(log(old, "/follower"));
@@ -256,7 +256,7 @@ class CorruptionTest {
     @ParameterizedTest
     @EnumSource
     void detected_corruption_persists_until_the_file_is_restored(SampleStore sample) throws IOException {
-        HostileFileSystem files = sample.create();
+        FaultyFileSystem files = sample.create();
         Runnable restore = flip(files, "survives");
         try (MvccStore store = open(files)) {
             assertThat(store.corruption()).isNotDone();
@@ -273,7 +273,7 @@ class CorruptionTest {
 
     @Test
     void corruption_in_the_last_synced_frame_is_not_treated_as_a_torn_write() throws IOException {
-        HostileFileSystem files = new HostileFileSystem();
+        FaultyFileSystem files = new FaultyFileSystem();
         try (MvccStore store = open(files)) {
             put(store, "key", "canary");
             store.sync();
@@ -287,12 +287,12 @@ class CorruptionTest {
 
     @Test
     void tail_is_not_truncated_if_a_merge_dropped_records_it_superseded() throws IOException {
-        HostileFileSystem files = new HostileFileSystem();
+        FaultyFileSystem files = new FaultyFileSystem();
         try (MvccStore store = open(files)) {
             put(store, "key", "x".repeat(5000));
             put(store, "key", "canary");
             StoreTestUtil.compactAndMerge(store);
-            HostileFileSystem killed = files.copy();
+            FaultyFileSystem killed = files.copy();
             flip(killed, "canary");
 
             assertThat(CheckedStore.corruptions(killed)).isNotEmpty();
@@ -303,7 +303,7 @@ class CorruptionTest {
     @Test
     void bit_flip_during_a_paused_response_is_not_sent() throws IOException {
         for (int length : new int[] {100, 3000, 20_000}) {
-            HostileFileSystem files = new HostileFileSystem();
+            FaultyFileSystem files = new FaultyFileSystem();
             try (MvccStore store = open(files)) {
                 put(store, "a", "x".repeat(length));
                 put(store, "b", "x".repeat(length) + "canary");
@@ -327,7 +327,7 @@ class CorruptionTest {
     void scrub_covers_frames_that_span_its_steps() throws IOException {
         // The second frame's header is before, across and after the end of the first step of 256 KiB.
         for (int length = 261_820; length < 261_960; length += 20) {
-            HostileFileSystem files = new HostileFileSystem();
+            FaultyFileSystem files = new FaultyFileSystem();
             try (MvccStore store = MvccStore.open(
                     SegmentLog.open(new SegmentLog.Options(files, Path.of("/store"), 1 << 20, 7, Runnable::run)))) {
                 put(store, "a", "x".repeat(length));

@@ -17,7 +17,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.core.mvcc.index.KeyIndex;
 import dev.nightjar.core.mvcc.offline.StoreCheck;
-import dev.nightjar.core.storage.HostileFileSystem;
+import dev.nightjar.core.storage.FaultyFileSystem;
 import java.io.IOException;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -26,14 +26,14 @@ import org.junit.jupiter.api.Test;
 @Tag("full")
 class IndexSnapshotCheckTest {
 
-    private final HostileFileSystem files = new HostileFileSystem();
+    private final FaultyFileSystem files = new FaultyFileSystem();
 
     @Test
     void bit_flip_in_the_snapshot_is_corruption() throws IOException {
         createStore(files);
         int size = files.content(SNAPSHOT).length;
         for (int offset = 0; offset < size; offset += 5) {
-            HostileFileSystem damaged = files.copy();
+            FaultyFileSystem damaged = files.copy();
             // Bytes 12 to 15 of the file are padding.
             if (offset < 12 || offset >= 16) {
                 damaged.flip(SNAPSHOT, offset, 0x20);
@@ -65,8 +65,8 @@ class IndexSnapshotCheckTest {
         assertThat(corruptions(files))
                 .singleElement()
                 .matches(finding -> finding.file().equals(SNAPSHOT.toString())
-                        && finding.what().contains("\"000003\"")
-                        && finding.what().contains("version 9"));
+                        && finding.description().contains("\"000003\"")
+                        && finding.description().contains("version 9"));
     }
 
     @Test
@@ -81,7 +81,7 @@ class IndexSnapshotCheckTest {
         }
         assertThat(corruptions(files))
                 .hasSize(StoreCheck.MAX_DIFFERENCES)
-                .allMatch(finding -> finding.what().contains("but not in the log"));
+                .allMatch(finding -> finding.description().contains("but not in the log"));
     }
 
     @Test
@@ -94,6 +94,6 @@ class IndexSnapshotCheckTest {
         }
         assertThat(corruptions(files))
                 .singleElement()
-                .matches(finding -> finding.what().contains("0 rows, the log 1"));
+                .matches(finding -> finding.description().contains("0 rows, the log 1"));
     }
 }

@@ -17,7 +17,7 @@ import static dev.nightjar.core.mvcc.StoreTestUtil.putMany;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.nightjar.core.storage.HostileFileSystem;
+import dev.nightjar.core.storage.FaultyFileSystem;
 import dev.nightjar.core.storage.MemoryRecordStore;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -162,7 +162,7 @@ class KvHashTest {
 
     @Test
     void compaction_does_not_disturb_a_running_hash() throws IOException {
-        HostileFileSystem files = new HostileFileSystem();
+        FaultyFileSystem files = new FaultyFileSystem();
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             for (int i = 0; i < 40; i++) {
                 put(store, "k" + i % 4, "x".repeat((int) KvHash.Hasher.STEP_BYTES / 10));
@@ -188,7 +188,7 @@ class KvHashTest {
         try {
             boolean more = true;
             while (more) {
-                more = store.compaction().packStep(false);
+                more = store.compaction().mergeStep(false);
             }
         } catch (IOException e) {
             throw new AssertionError(e);
@@ -208,7 +208,7 @@ class KvHashTest {
     private static final class RandomHistory {
         private final Random random;
         private final String replay;
-        private final HostileFileSystem files = new HostileFileSystem();
+        private final FaultyFileSystem files = new FaultyFileSystem();
         private final Model model = new Model();
         private final EtcdHistory etcd = new EtcdHistory();
         private final int keys;
@@ -282,7 +282,7 @@ class KvHashTest {
             model.compacted = revision;
             store.compact(revision);
             commit(store);
-            while (store.compaction().forgetStep(Long.MAX_VALUE)) {
+            while (store.compaction().compactIndexStep(Long.MAX_VALUE)) {
                 if (revision < model.revision) {
                     checkAt(store, model.revision);
                 }

@@ -18,7 +18,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.core.mvcc.Change.RetainedChanges;
 import dev.nightjar.core.mvcc.offline.StoreCheck;
-import dev.nightjar.core.mvcc.offline.StoreFigures;
+import dev.nightjar.core.mvcc.offline.StoreStats;
 import dev.nightjar.core.storage.log.Checkpoint;
 import dev.nightjar.core.storage.log.SegmentLog;
 import java.io.IOException;
@@ -88,13 +88,13 @@ class MappingLifetimeTest {
     private void overwriteAndMerge() throws IOException {
         write(store);
         write(store);
-        store.cut();
+        store.rollSegment();
         compactAndMerge(store);
     }
 
     private Path checkpointOf(MvccStore source) throws IOException {
         Path checkpoint = Files.createTempDirectory(elsewhere, "checkpoint");
-        source.cut();
+        source.rollSegment();
         source.checkpoint(checkpoint);
         return checkpoint;
     }
@@ -104,9 +104,9 @@ class MappingLifetimeTest {
         write(store);
         RangeResult copied = store.range(all());
         assertThat(store.hash(0, NEVER).revision()).isEqualTo(2);
-        assertThat(store.shortCursor(all(), 1, ResponseBudget.UNLIMITED)).isNull();
-        assertThat(new ReadEstimate(store).heldBytes(all().withLimit(3))).isPositive();
-        assertThatThrownBy(() -> store.piece(all().withLimit(3).atRevision(9), 100, true))
+        assertThat(store.trySmallCursor(all(), 1, ResponseBudget.UNLIMITED)).isNull();
+        assertThat(new ReadEstimate(store).valueBytes(all().withLimit(3))).isPositive();
+        assertThatThrownBy(() -> store.chunkCursor(all().withLimit(3).atRevision(9), 100, true))
                 .isInstanceOf(FutureRevisionException.class);
         assertThatThrownBy(() -> store.cursor(all().atRevision(9), ResponseBudget.UNLIMITED))
                 .isInstanceOf(FutureRevisionException.class);
@@ -119,7 +119,7 @@ class MappingLifetimeTest {
 
         assertThat(store.sizeBytes()).isLessThan(2 * before);
         assertThat(deletedFilesInUse()).isEmpty();
-        assertThat(store.removedBytes()).isZero();
+        assertThat(store.deletedBytes()).isZero();
         assertThat(copied.kvs()).allMatch(kv -> text(kv.value()).equals(value(2)));
     }
 
@@ -127,14 +127,14 @@ class MappingLifetimeTest {
     void open_cursor_retains_merged_files_and_reports_it() throws IOException {
         write(store);
         write(store);
-        store.cut();
+        store.rollSegment();
         try (RangeCursor cursor = store.cursor(all(), ResponseBudget.UNLIMITED)) {
-            assertThat(cursor.holdsCompaction()).isFalse();
+            assertThat(cursor.blocksCompaction()).isFalse();
             compactAndMerge(store); // up to the cursor's revision, not past it
 
-            assertThat(cursor.holdsCompaction()).isTrue();
+            assertThat(cursor.blocksCompaction()).isTrue();
             assertThat(deletedFilesInUse()).isNotEmpty();
-            assertThat(store.removedBytes()).isPositive();
+            assertThat(store.deletedBytes()).isPositive();
             assertCopies(cursor);
         }
         assertThat(deletedFilesInUse()).isEmpty();
@@ -145,11 +145,11 @@ class MappingLifetimeTest {
         write(store);
         try (RangeCursor cursor = store.cursor(all(), ResponseBudget.UNLIMITED)) {
             overwriteAndMerge();
-            long held = store.removedBytes();
+            long held = store.deletedBytes();
             for (int i = 0; i < 5; i++) {
                 overwriteAndMerge();
             }
-            assertThat(store.removedBytes()).isPositive().isEqualTo(held);
+            assertThat(store.deletedBytes()).isPositive().isEqualTo(held);
             assertCopies(cursor);
         }
     }
@@ -175,7 +175,7 @@ class MappingLifetimeTest {
     @Test
     void retained_history_can_be_closed_while_it_is_read() throws IOException {
         write(store);
-        ChangeSource.Kept kept = store.changes().kept();
+        ChangeSource.RetainedHistory kept = store.changes().retainHistory();
         overwriteAndMerge();
         try (RevisionChanges reader = Objects.requireNonNull(kept.revisions(2, 2))) {
             long end = kept.scan(2, 2, change -> {
@@ -212,7 +212,7 @@ class MappingLifetimeTest {
         for (int i = 0; i < 5; i++) {
             write(store);
         }
-        store.cut();
+        store.rollSegment();
         List<String> mapped = filesInUse().stream()
                 .filter(line -> !line.startsWith("/"))
                 .map(line -> line.substring(line.indexOf('/')))
@@ -273,7 +273,7 @@ class MappingLifetimeTest {
         store.checkpoint(checkpoint);
         store.close();
 
-        assertThat(StoreFigures.read(FileSystem.real(), directory).keys()).isEqualTo(KEYS);
+        assertThat(StoreStats.read(FileSystem.real(), directory).keys()).isEqualTo(KEYS);
         assertThat(StoreCheck.check(FileSystem.real(), directory, _ -> {})).isPositive();
         assertThat(StoreCheck.checkCheckpoint(FileSystem.real(), checkpoint, _ -> {}))
                 .isPositive();
@@ -317,7 +317,7 @@ class MappingLifetimeTest {
             }
         }
         assertThat(deletedFilesInUse()).isEmpty();
-        assertThat(store.removedBytes()).isZero();
+        assertThat(store.deletedBytes()).isZero();
     }
 
     private void change(Random random, MvccStore leader) throws IOException {
@@ -330,7 +330,7 @@ class MappingLifetimeTest {
         write(store);
         if (random.nextBoolean()) {
             for (MvccStore each : List.of(leader, store)) {
-                each.cut();
+                each.rollSegment();
                 compactAndMerge(each);
             }
         }
@@ -350,7 +350,7 @@ class MappingLifetimeTest {
             case 2 -> catchUp();
             case 3 -> {
                 try (PinnedHistory history = PinnedHistory.of(store)) {
-                    PinnedHistory.Walk walk = history.walk();
+                    PinnedHistory.Cursor walk = history.cursor();
                     for (List<EtcdRecord> batch = walk.next(); batch != null; batch = walk.next()) {
                         batch.forEach(change -> change.writeValue(new byte[change.valueLength()], 0));
                     }

@@ -70,7 +70,7 @@ final class MvccBenchmark {
         compact(store);
         Path copy = Files.createDirectories(directory.resolve("copy"));
         report("checkpoint, ms", 1_000_000, () -> {
-            store.cut();
+            store.rollSegment();
             store.checkpoint(copy);
         });
         store.close();
@@ -228,7 +228,7 @@ final class MvccBenchmark {
             boolean more = true;
             while (more) {
                 long start = System.nanoTime();
-                more = store.compaction().forgetStep(Long.MAX_VALUE);
+                more = store.compaction().compactIndexStep(Long.MAX_VALUE);
                 longest[0] = Math.max(longest[0], System.nanoTime() - start);
             }
         });
@@ -237,7 +237,7 @@ final class MvccBenchmark {
         report("segment merges, ms", 1_000_000, () -> {
             boolean more = true;
             while (more) {
-                more = store.compaction().packStep(false);
+                more = store.compaction().mergeStep(false);
             }
         });
         out.printf("bytes on disk %d -> %d%n", size, store.sizeBytes());

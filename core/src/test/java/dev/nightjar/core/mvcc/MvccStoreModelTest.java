@@ -14,7 +14,7 @@ import dev.nightjar.core.mvcc.RangeQuery.SortTarget;
 import dev.nightjar.core.mvcc.WriteTxn.DeleteResult;
 import dev.nightjar.core.mvcc.index.IndexScan;
 import dev.nightjar.core.mvcc.index.KeyBytes;
-import dev.nightjar.core.storage.HostileFileSystem;
+import dev.nightjar.core.storage.FaultyFileSystem;
 import dev.nightjar.core.storage.MemoryRecordStore;
 import dev.nightjar.core.storage.RecordStore;
 import dev.nightjar.core.storage.log.SegmentLog;
@@ -51,14 +51,14 @@ class MvccStoreModelTest {
 
     @Test
     void segment_store_matches_the_model() throws Exception {
-        HostileFileSystem files = new HostileFileSystem();
+        FaultyFileSystem files = new FaultyFileSystem();
         files.writeShort(new Random(seed));
         run(() -> SegmentLog.open(new SegmentLog.Options(files, Path.of("/store"), 4096, 7, Runnable::run)), 400);
     }
 
     @Test
     void store_restarted_from_index_snapshots_matches_the_model() throws Exception {
-        HostileFileSystem files = new HostileFileSystem();
+        FaultyFileSystem files = new FaultyFileSystem();
         snapshots = true;
         run(() -> SegmentLog.open(new SegmentLog.Options(files, Path.of("/store"), 4096, 7, Runnable::run)), 600);
         assertThat(snapshotsWritten).isGreaterThan(5);
@@ -86,17 +86,17 @@ class MvccStoreModelTest {
                     compact(store);
                 }
                 if (random.nextInt(3) == 0) {
-                    store.compaction().forgetStep(Long.MAX_VALUE);
+                    store.compaction().compactIndexStep(Long.MAX_VALUE);
                 }
                 for (int i = random.nextInt(3); i > 0; i--) {
-                    store.compaction().packStep(false);
+                    store.compaction().mergeStep(false);
                 }
                 if (snapshots) {
                     snapshotSteps(store);
                 }
                 if (random.nextInt(25) == 0) {
                     long inUse = store.sizeInUseBytes();
-                    boolean settled = store.compaction().forgottenRevision() == store.compactedRevision();
+                    boolean settled = store.compaction().indexCompactedRevision() == store.compactedRevision();
                     store.close();
                     snapshotting = false;
                     store = MvccStore.open(records.call());
@@ -118,7 +118,7 @@ class MvccStoreModelTest {
         if (snapshotting || random.nextInt(10) == 0) {
             for (int i = random.nextInt(3); i > 0; i--) {
                 boolean before = snapshotting;
-                snapshotting = store.compaction().imageStep();
+                snapshotting = store.compaction().indexSnapshotStep();
                 snapshotsWritten += before && !snapshotting ? 1 : 0;
             }
         }
@@ -310,7 +310,7 @@ class MvccStoreModelTest {
                 .toList();
         List<Change> seen = new ArrayList<>();
         long reached = store.changes().scanKeys(from, end, first, last, seen::add);
-        if (reached == ChangeSource.MANY) {
+        if (reached == ChangeSource.TOO_MANY_CHANGES) {
             assertThat(keys.size()).as("few keys with few changes").isGreaterThan(IndexScan.CHUNK_ENTRIES);
             return;
         }
@@ -341,7 +341,7 @@ class MvccStoreModelTest {
         Model.Entry now = event.now();
         assertThat(change.key()).isEqualTo(now.key());
         assertThat(change.revision()).isEqualTo(now.mod());
-        assertThat(change.delete()).isEqualTo(!now.exists());
+        assertThat(change.isDelete()).isEqualTo(!now.exists());
         assertThat(change.keyValue()).isEqualTo(KeyValues.encode(now));
         byte[] previous = store.changes().previous(change);
         Model.Entry before = event.before();

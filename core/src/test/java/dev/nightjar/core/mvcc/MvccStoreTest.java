@@ -23,10 +23,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.nightjar.core.mvcc.WriteTxn.DeleteResult;
 import dev.nightjar.core.mvcc.index.KeyBytes;
 import dev.nightjar.core.mvcc.rows.Rows;
+import dev.nightjar.core.storage.FaultyFileSystem;
 import dev.nightjar.core.storage.Frame;
 import dev.nightjar.core.storage.Frame.RecordFields;
 import dev.nightjar.core.storage.FrameInfo;
-import dev.nightjar.core.storage.HostileFileSystem;
 import dev.nightjar.core.storage.MemoryRecordStore;
 import dev.nightjar.core.storage.StoreFailedException;
 import dev.nightjar.core.storage.log.SegmentLog;
@@ -109,7 +109,7 @@ class MvccStoreTest {
                     .isEqualTo(10);
             put(store, "a", "");
             assertThat(store.changes().scanKeys(bytes("a"), end, 2, last + 1, seen::add))
-                    .isEqualTo(ChangeSource.MANY);
+                    .isEqualTo(ChangeSource.TOO_MANY_CHANGES);
         }
     }
 
@@ -129,7 +129,7 @@ class MvccStoreTest {
                 txn.end();
                 List<Change> changes = commit(store);
                 assertThat(changes).extracting(Change::revision).containsExactly(base + 1, base + 1);
-                assertThat(changes).extracting(Change::delete).containsExactly(false, true);
+                assertThat(changes).extracting(Change::isDelete).containsExactly(false, true);
                 assertThat(store.keyCount()).isZero();
                 assertThat(range(store, RangeQuery.of(bytes("a")))).isEmpty();
                 if (existed) {
@@ -174,7 +174,7 @@ class MvccStoreTest {
             assertThatThrownBy(() -> txn.put(bytes("a"), ByteBuffer.allocate(1), 0))
                     .isInstanceOf(IllegalStateException.class);
             assertThatThrownBy(store::publish).isInstanceOf(IllegalStateException.class);
-            assertThatThrownBy(store::cut).isInstanceOf(IllegalStateException.class);
+            assertThatThrownBy(store::rollSegment).isInstanceOf(IllegalStateException.class);
             commit(store);
         }
     }
@@ -247,7 +247,7 @@ class MvccStoreTest {
 
     @Test
     void checkpoint_restores_the_same_state() throws IOException {
-        HostileFileSystem files = new HostileFileSystem();
+        FaultyFileSystem files = new FaultyFileSystem();
         Path copy = Path.of("/copy");
         files.createDirectories(copy);
         List<String> expected;
@@ -261,7 +261,7 @@ class MvccStoreTest {
             store.commit(1000, 7);
             store.publish();
             expected = range(store, all());
-            store.cut();
+            store.rollSegment();
             store.checkpoint(copy);
             delete(store, "key0");
         }
@@ -279,7 +279,7 @@ class MvccStoreTest {
 
     @Test
     void failed_write_stops_the_store_and_restart_recovers_the_previous_state() throws IOException {
-        HostileFileSystem files = new HostileFileSystem();
+        FaultyFileSystem files = new FaultyFileSystem();
         MvccStore store = MvccStore.open(log(files, "/store"));
         put(store, "a", "1");
         files.setFreeBytes(70);
@@ -306,7 +306,7 @@ class MvccStoreTest {
         long seed = Long.getLong("nightjar.seed", System.nanoTime());
         Random random = new Random(seed);
         for (int run = 0; run < 20; run++) {
-            HostileFileSystem files = new HostileFileSystem();
+            FaultyFileSystem files = new FaultyFileSystem();
             MvccStore store = MvccStore.open(log(files, "/store"));
             List<List<String>> states = new ArrayList<>();
             states.add(range(store, all()));
@@ -339,7 +339,7 @@ class MvccStoreTest {
 
     @Test
     void reads_after_close_are_rejected() throws IOException {
-        MvccStore store = MvccStore.open(log(new HostileFileSystem(), "/store"));
+        MvccStore store = MvccStore.open(log(new FaultyFileSystem(), "/store"));
         put(store, "a", "1");
         KvView kept = get(store, "a");
         store.close();
@@ -360,9 +360,9 @@ class MvccStoreTest {
             small.put(bytes("k"), ByteBuffer.wrap(bytes("v")), 0);
             small.end();
             List<Change> changes = commit(store);
-            assertThat(changes).extracting(Change::isOmission).containsExactly(true, false);
+            assertThat(changes).extracting(Change::isGap).containsExactly(true, false);
             assertThat(changes).extracting(Change::revision).containsExactly(2L, 3L);
-            assertThat(put(store, "k", "w").isOmission()).isFalse();
+            assertThat(put(store, "k", "w").isGap()).isFalse();
             long[] seen = {0};
             store.changes().scan(2, 2, change -> ++seen[0] > 0);
             assertThat(seen[0]).isEqualTo(keys);

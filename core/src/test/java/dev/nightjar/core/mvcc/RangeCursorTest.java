@@ -21,7 +21,7 @@ import dev.nightjar.core.mvcc.RangeCursor.ReadTooLargeException;
 import dev.nightjar.core.mvcc.RangeQuery.RevisionFilter;
 import dev.nightjar.core.mvcc.RangeQuery.SortOrder;
 import dev.nightjar.core.mvcc.RangeQuery.SortTarget;
-import dev.nightjar.core.storage.HostileFileSystem;
+import dev.nightjar.core.storage.FaultyFileSystem;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -37,11 +37,11 @@ import org.junit.jupiter.api.Test;
 class RangeCursorTest {
 
     /** More keys than a cursor buffers. */
-    private static final int KEYS = RangeCursor.KEPT_PLACES + 900;
+    private static final int KEYS = RangeCursor.MAX_BUFFERED_KEYS + 900;
 
     private final long seed = Long.getLong("nightjar.seed", System.nanoTime());
     private final Random random = new Random(seed);
-    private final HostileFileSystem files = new HostileFileSystem();
+    private final FaultyFileSystem files = new FaultyFileSystem();
     private final ResponseBudget budget = new ResponseBudget(Long.MAX_VALUE);
 
     @Test
@@ -156,7 +156,7 @@ class RangeCursorTest {
     private List<KeyValue> drain(RangeCursor cursor, Runnable afterChunk) throws IOException {
         ByteArrayOutputStream bytes = new ByteArrayOutputStream();
         while (!cursor.isDone()) {
-            ByteBuffer chunk = ByteBuffer.allocateDirect(RangeCursor.MAX_HEAD_BYTES + random.nextInt(20_000));
+            ByteBuffer chunk = ByteBuffer.allocateDirect(RangeCursor.MAX_FIELD_HEADER_BYTES + random.nextInt(20_000));
             cursor.copy(chunk);
             assertThat(chunk.position()).isPositive();
             byte[] got = new byte[chunk.position()];
@@ -188,7 +188,7 @@ class RangeCursorTest {
             List<KeyValue> expected = keyValues(store.range(all()).kvs(), false);
             try (RangeCursor cursor = store.cursor(all(), budget)) {
                 assertThat(drain(cursor, () -> overwriteAndCompact(store))).isEqualTo(expected);
-                assertThat(cursor.holdsCompaction()).isTrue();
+                assertThat(cursor.blocksCompaction()).isTrue();
             }
             assertThat(compactAll(store)).isEqualTo(store.compactedRevision());
             assertSame(store, all());
@@ -211,7 +211,7 @@ class RangeCursorTest {
         commit(store);
         compactAll(store);
         try {
-            for (int i = 0; i < 20 && store.compaction().packStep(false); i++) {}
+            for (int i = 0; i < 20 && store.compaction().mergeStep(false); i++) {}
         } catch (IOException e) {
             throw new AssertionError(e);
         }
@@ -221,16 +221,16 @@ class RangeCursorTest {
     void buffered_cursor_pins_no_revision_and_survives_segment_deletion() throws IOException {
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             fill(store);
-            RangeQuery few = all().withLimit(RangeCursor.KEPT_PLACES);
+            RangeQuery few = all().withLimit(RangeCursor.MAX_BUFFERED_KEYS);
             RangeQuery byValue = all().withSort(SortTarget.VALUE, SortOrder.DESCEND);
             for (RangeQuery query : List.of(few, byValue)) {
                 List<KeyValue> expected = keyValues(store.range(query).kvs(), false);
                 try (RangeCursor cursor = store.cursor(query, budget)) {
                     assertThat(drain(cursor, () -> overwriteAndCompact(store))).isEqualTo(expected);
-                    assertThat(cursor.holdsCompaction())
+                    assertThat(cursor.blocksCompaction())
                             .as("holds deleted files")
                             .isTrue();
-                    assertThat(store.compaction().forgottenRevision()).isEqualTo(store.compactedRevision());
+                    assertThat(store.compaction().indexCompactedRevision()).isEqualTo(store.compactedRevision());
                 }
             }
         }
@@ -247,21 +247,21 @@ class RangeCursorTest {
             RangeQuery filtered = all().withFilter(new RevisionFilter(1, 0, 0, 0));
             for (RangeQuery all : List.of(all(), sorted, filtered)) {
                 assertSmallCursor(store, all, 1000, 1000);
-                assertThat(store.shortCursor(all, 999, budget)).isNull();
+                assertThat(store.trySmallCursor(all, 999, budget)).isNull();
             }
             // A limit ends the scan early, unless the query is sorted or filtered.
             assertSmallCursor(store, all().withLimit(5), 5, 5);
             assertSmallCursor(store, all().withCountOnly(), 5, 0);
-            assertThat(store.shortCursor(sorted.withLimit(5), 999, budget)).isNull();
-            assertThat(store.shortCursor(filtered.withLimit(5), 999, budget)).isNull();
-            assertThat(store.shortCursor(all().atRevision(oldRevision), 1000, budget))
+            assertThat(store.trySmallCursor(sorted.withLimit(5), 999, budget)).isNull();
+            assertThat(store.trySmallCursor(filtered.withLimit(5), 999, budget)).isNull();
+            assertThat(store.trySmallCursor(all().atRevision(oldRevision), 1000, budget))
                     .isNull();
         }
         assertThat(budget.usedBytes()).isZero();
     }
 
     private void assertSmallCursor(MvccStore store, RangeQuery query, long maxKeys, long keys) throws IOException {
-        try (RangeCursor cursor = Objects.requireNonNull(store.shortCursor(query, maxKeys, budget))) {
+        try (RangeCursor cursor = Objects.requireNonNull(store.trySmallCursor(query, maxKeys, budget))) {
             assertThat(cursor.count()).isEqualTo(1000);
             assertThat(cursor.keys()).isEqualTo(keys);
             assertThat(drain(cursor, () -> {}))
@@ -310,7 +310,7 @@ class RangeCursorTest {
                 assertThat(drain(cursor, () -> {
                             if (store.compactedRevision() <= 0) {
                                 overwriteAndCompact(store);
-                                assertThat(store.compaction().forgottenRevision())
+                                assertThat(store.compaction().indexCompactedRevision())
                                         .isLessThan(store.compactedRevision());
                             }
                         }))
@@ -336,10 +336,10 @@ class RangeCursorTest {
             commit(store);
             cursor.copy(ByteBuffer.allocateDirect(1000));
             assertThat(compactAll(store)).isLessThan(store.compactedRevision());
-            assertThat(cursor.holdsCompaction()).isTrue();
+            assertThat(cursor.blocksCompaction()).isTrue();
             cursor.close();
             cursor.close();
-            assertThat(cursor.holdsCompaction()).isFalse();
+            assertThat(cursor.blocksCompaction()).isFalse();
             assertThat(compactAll(store)).isEqualTo(store.compactedRevision());
         }
     }
@@ -348,22 +348,22 @@ class RangeCursorTest {
     void chunk_ends_with_the_key_that_reaches_the_target_size() throws IOException {
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             putMany(store, 1000, "0123456789");
-            try (RangeCursor chunk = store.piece(all().withLimit(100), 200, true)) {
+            try (RangeCursor chunk = store.chunkCursor(all().withLimit(100), 200, true)) {
                 assertThat(chunk.bytes()).isBetween(200L, 240L);
                 assertThat(chunk.more()).isTrue();
                 assertThat(chunk.count()).isEqualTo(1000);
                 List<KeyValue> kvs = drain(chunk, () -> {});
                 assertThat(chunk.lastKey()).isEqualTo(kvs.getLast().getKey().toByteArray());
             }
-            try (RangeCursor chunk = store.piece(all().withLimit(1000), 1 << 20, false)) {
+            try (RangeCursor chunk = store.chunkCursor(all().withLimit(1000), 1 << 20, false)) {
                 assertThat(chunk.keys()).isEqualTo(1000);
                 assertThat(chunk.more()).isFalse();
             }
-            try (RangeCursor chunk = store.piece(all().withLimit(999), 1 << 20, false)) {
+            try (RangeCursor chunk = store.chunkCursor(all().withLimit(999), 1 << 20, false)) {
                 assertThat(chunk.keys()).isEqualTo(999);
                 assertThat(chunk.more()).isTrue();
             }
-            assertThatThrownBy(() -> store.piece(all(), 1, true)).isInstanceOf(IllegalArgumentException.class);
+            assertThatThrownBy(() -> store.chunkCursor(all(), 1, true)).isInstanceOf(IllegalArgumentException.class);
         }
     }
 
@@ -373,18 +373,19 @@ class RangeCursorTest {
             for (int i = 0; i < 4; i++) {
                 put(store, "k" + i, "v".repeat(i == 0 ? 10 : 900));
             }
-            try (RangeCursor large = store.piece(all().withLimit(10), 1, true)) {
+            try (RangeCursor large = store.chunkCursor(all().withLimit(10), 1, true)) {
                 assertThat(large.keys()).isEqualTo(1);
             }
-            try (RangeCursor some = store.piece(all().withLimit(10), 1000, true)) {
+            try (RangeCursor some = store.chunkCursor(all().withLimit(10), 1000, true)) {
                 assertThat(some.keys()).isEqualTo(3);
             }
             RangeQuery keysOnly = new RangeQuery(
                     StoreTestUtil.ALL, StoreTestUtil.ALL, 0, 10, true, false, RevisionFilter.NONE, all().sort());
-            try (RangeCursor keys = store.piece(keysOnly, 1000, true)) {
+            try (RangeCursor keys = store.chunkCursor(keysOnly, 1000, true)) {
                 assertThat(keys.keys()).isEqualTo(4);
             }
-            try (RangeCursor nothing = store.piece(RangeQuery.of(bytes("x")).withLimit(10), 1000, true)) {
+            try (RangeCursor nothing =
+                    store.chunkCursor(RangeQuery.of(bytes("x")).withLimit(10), 1000, true)) {
                 assertThat(nothing.keys()).isZero();
                 assertThat(nothing.isDone()).isTrue();
             }

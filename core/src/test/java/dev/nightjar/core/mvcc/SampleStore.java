@@ -12,7 +12,7 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import dev.nightjar.common.fs.FileHandle;
 import dev.nightjar.common.fs.FileSystem.OpenMode;
-import dev.nightjar.core.storage.HostileFileSystem;
+import dev.nightjar.core.storage.FaultyFileSystem;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -26,8 +26,8 @@ import java.util.zip.GZIPInputStream;
 enum SampleStore {
     CURRENT {
         @Override
-        HostileFileSystem create() throws IOException {
-            HostileFileSystem files = new HostileFileSystem();
+        FaultyFileSystem create() throws IOException {
+            FaultyFileSystem files = new FaultyFileSystem();
             files.createDirectories(CHECKPOINT);
             try (MvccStore store = MvccStore.open(StoreTestUtil.log(files, "/store"))) {
                 write(store, CHECKPOINT);
@@ -39,8 +39,8 @@ enum SampleStore {
     /** The files that {@link #write} produced before records had checksums: paths and their gzipped content. */
     WITHOUT_RECORD_CHECKSUMS {
         @Override
-        HostileFileSystem create() throws IOException {
-            HostileFileSystem files = new HostileFileSystem();
+        FaultyFileSystem create() throws IOException {
+            FaultyFileSystem files = new FaultyFileSystem();
             try (InputStream resource = SampleStore.class.getResourceAsStream("without-record-checksums.txt")) {
                 String text = new String(Objects.requireNonNull(resource).readAllBytes(), US_ASCII);
                 for (String entry : text.split("\\R\\R", -1)) {
@@ -55,7 +55,7 @@ enum SampleStore {
     static final Path CHECKPOINT = Path.of("/checkpoint");
     static final int ROW_TYPE = 3;
 
-    abstract HostileFileSystem create() throws IOException;
+    abstract FaultyFileSystem create() throws IOException;
 
     static void write(MvccStore store, Path checkpoint) throws IOException {
         put(store, "oldest", "survives a merge");
@@ -72,16 +72,16 @@ enum SampleStore {
         delete(store, "key3");
         boolean more = true;
         while (more) {
-            more = store.compaction().imageStep();
+            more = store.compaction().indexSnapshotStep();
         }
         put(store, "key4", "newest");
-        store.cut();
+        store.rollSegment();
         store.checkpoint(checkpoint);
         store.putRow(ROW_TYPE, bytes("role"), bytes("permission"));
         put(store, "key5", "in the active segment");
     }
 
-    private static void restore(HostileFileSystem files, Path path, byte[] gzipped) throws IOException {
+    private static void restore(FaultyFileSystem files, Path path, byte[] gzipped) throws IOException {
         files.createDirectories(Objects.requireNonNull(path.getParent()));
         try (InputStream content = new GZIPInputStream(new ByteArrayInputStream(gzipped));
                 FileHandle file = files.open(path, OpenMode.CREATE_NEW)) {

@@ -14,7 +14,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.core.storage.CorruptStoreException;
-import dev.nightjar.core.storage.HostileFileSystem;
+import dev.nightjar.core.storage.FaultyFileSystem;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -27,7 +27,7 @@ class SealedSegmentStartupTest {
 
     private static final Path DATA = Path.of("/store/data-00000001");
 
-    private final HostileFileSystem files = new HostileFileSystem();
+    private final FaultyFileSystem files = new FaultyFileSystem();
     private List<String> state = List.of();
     private List<Long> revisions = List.of();
 
@@ -54,7 +54,7 @@ class SealedSegmentStartupTest {
                 .toList();
     }
 
-    private long bytesReadToOpen(HostileFileSystem disk) throws IOException {
+    private long bytesReadToOpen(FaultyFileSystem disk) throws IOException {
         long before = disk.readBytes();
         try (MvccStore store = MvccStore.open(log(disk, "/store"))) {
             long read = disk.readBytes() - before;
@@ -70,7 +70,7 @@ class SealedSegmentStartupTest {
     @Test
     void sealed_segments_are_not_read_at_startup() throws IOException {
         assertThat(revisions).hasSize(607);
-        HostileFileSystem withoutSnapshot = files.copy();
+        FaultyFileSystem withoutSnapshot = files.copy();
         withoutSnapshot.lose(DATA.resolve("index"));
         long everything = bytesReadToOpen(withoutSnapshot);
         assertThat(bytesReadToOpen(files)).isLessThan(everything / 2);
@@ -80,7 +80,7 @@ class SealedSegmentStartupTest {
     @Test
     void truncated_segment_is_rejected() {
         for (Path segment : segments().subList(0, segments().size() - 1)) {
-            HostileFileSystem damaged = files.copy();
+            FaultyFileSystem damaged = files.copy();
             damaged.truncate(segment, 300);
             assertThatThrownBy(() -> MvccStore.open(log(damaged, "/store")))
                     .isInstanceOf(CorruptStoreException.class)
@@ -91,7 +91,7 @@ class SealedSegmentStartupTest {
     @Test
     void corrupt_segment_list_falls_back_to_reading_all_segments() throws IOException {
         for (int offset = 0; offset < 3000; offset += 3) {
-            HostileFileSystem damaged = files.copy();
+            FaultyFileSystem damaged = files.copy();
             damaged.flip(DATA.resolve("index"), offset, offset % 2 == 0 ? 0x40 : 0x80);
             try (MvccStore store = MvccStore.open(log(damaged, "/store"))) {
                 assertThat(range(store, all())).isEqualTo(state);

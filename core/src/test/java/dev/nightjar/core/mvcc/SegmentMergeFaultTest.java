@@ -17,7 +17,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.core.storage.CorruptStoreException;
-import dev.nightjar.core.storage.HostileFileSystem;
+import dev.nightjar.core.storage.FaultyFileSystem;
 import dev.nightjar.core.storage.log.SegmentLog;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -33,7 +33,7 @@ class SegmentMergeFaultTest {
     private static final Path DATA = Path.of("/store/data-00000001");
 
     private final long seed = Long.getLong("nightjar.seed", System.nanoTime());
-    private final HostileFileSystem files = new HostileFileSystem();
+    private final FaultyFileSystem files = new FaultyFileSystem();
 
     @Test
     void checkpoint_during_a_merge_is_complete() throws IOException {
@@ -46,10 +46,10 @@ class SegmentMergeFaultTest {
             int step = 0;
             boolean more = true;
             while (more) {
-                more = store.compaction().packStep(false);
+                more = store.compaction().mergeStep(false);
                 Path copy = Path.of("/copy" + step);
                 files.createDirectories(copy);
-                store.cut();
+                store.rollSegment();
                 store.checkpoint(copy);
                 SegmentLog.restore(options(files, "/other"), copy);
                 try (MvccStore other = MvccStore.open(log(files, "/other"))) {
@@ -66,7 +66,7 @@ class SegmentMergeFaultTest {
     void power_loss_at_any_merge_step_loses_nothing() throws IOException {
         Random random = new Random(seed);
         for (int run = 0; run < 40; run++) {
-            HostileFileSystem disk = new HostileFileSystem();
+            FaultyFileSystem disk = new FaultyFileSystem();
             MvccStore store = MvccStore.open(log(disk, "/store"));
             overwrite(store, 300);
             store.compact(200);
@@ -76,9 +76,9 @@ class SegmentMergeFaultTest {
             List<String> state = range(store, all());
             int steps = random.nextInt(8);
             for (int i = 0; i < steps; i++) {
-                store.compaction().packStep(false);
+                store.compaction().mergeStep(false);
             }
-            HostileFileSystem after = disk.crash(random);
+            FaultyFileSystem after = disk.crash(random);
             try (MvccStore again = MvccStore.open(log(after, "/store"))) {
                 assertThat(again.appliedIndex()).as("seed %d", seed).isEqualTo(durable);
                 assertThat(range(again, all())).as("seed %d", seed).isEqualTo(state);
@@ -92,7 +92,7 @@ class SegmentMergeFaultTest {
     @Test
     void merge_on_a_full_disk_loses_nothing_and_can_be_retried() throws IOException {
         for (int budget = 0; budget < 4000; budget += 130) {
-            HostileFileSystem disk = new HostileFileSystem();
+            FaultyFileSystem disk = new FaultyFileSystem();
             try (MvccStore store = MvccStore.open(log(disk, "/store"))) {
                 overwrite(store, 300);
                 store.compact(store.currentRevision());
@@ -109,7 +109,7 @@ class SegmentMergeFaultTest {
                 assertThat(disk.list(DATA)).noneMatch(name -> name.endsWith(".tmp"));
                 disk.setFreeBytes(Long.MAX_VALUE);
                 merge(store);
-                assertThat(store.compaction().packStep(false)).isFalse();
+                assertThat(store.compaction().mergeStep(false)).isFalse();
                 assertThat(range(store, all())).isEqualTo(state);
             }
         }
@@ -128,7 +128,7 @@ class SegmentMergeFaultTest {
                     .hasMessageContaining(first + ", offset");
             assertThat(files.list(DATA)).noneMatch(name -> name.endsWith(".tmp") || name.endsWith(".pack"));
             try (PinnedHistory history = PinnedHistory.of(store)) {
-                assertThatThrownBy(() -> history.walk().next()).hasCauseInstanceOf(CorruptStoreException.class);
+                assertThatThrownBy(() -> history.cursor().next()).hasCauseInstanceOf(CorruptStoreException.class);
             }
         }
     }
@@ -145,16 +145,16 @@ class SegmentMergeFaultTest {
                 .orElseThrow());
         int length = files.content(merged).length;
         for (int at = 0; at < length; at++) {
-            HostileFileSystem damaged = files.copy();
+            FaultyFileSystem damaged = files.copy();
             damaged.flip(merged, at, 1);
             assertThatThrownBy(() -> log(damaged, "/store"))
                     .isInstanceOf(CorruptStoreException.class)
                     .hasMessageContaining(".pack, offset");
         }
-        HostileFileSystem cut = files.copy();
+        FaultyFileSystem cut = files.copy();
         cut.truncate(merged, length - 1);
         assertThatThrownBy(() -> log(cut, "/store")).isInstanceOf(CorruptStoreException.class);
-        HostileFileSystem lost = files.copy();
+        FaultyFileSystem lost = files.copy();
         lost.lose(merged);
         assertThatThrownBy(() -> log(lost, "/store")).isInstanceOf(CorruptStoreException.class);
     }

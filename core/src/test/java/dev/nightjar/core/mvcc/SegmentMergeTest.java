@@ -25,7 +25,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.core.mvcc.WriteTxn.DeleteResult;
 import dev.nightjar.core.mvcc.rows.Rows;
-import dev.nightjar.core.storage.HostileFileSystem;
+import dev.nightjar.core.storage.FaultyFileSystem;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -37,7 +37,7 @@ class SegmentMergeTest {
 
     private static final Path DATA = Path.of("/store/data-00000001");
 
-    private final HostileFileSystem files = new HostileFileSystem();
+    private final FaultyFileSystem files = new FaultyFileSystem();
 
     @Test
     void space_of_superseded_values_is_reclaimed() throws IOException {
@@ -50,7 +50,7 @@ class SegmentMergeTest {
             assertThat(store.sizeBytes()).isLessThan(before / 10);
             assertThat(files.list(DATA).size()).isLessThan(filesBefore / 10);
             assertThat(range(store, all())).isEqualTo(state);
-            assertThat(store.compaction().packStep(false)).isFalse();
+            assertThat(store.compaction().mergeStep(false)).isFalse();
             put(store, "key1", "after");
             assertThat(text(get(store, "key1").value())).isEqualTo("after");
             assertThat(get(store, "key1").version()).isEqualTo(201);
@@ -119,7 +119,7 @@ class SegmentMergeTest {
             files.createDirectories(copy);
             try (MvccStore store = MvccStore.open(log(files, "/store"))) {
                 put(store, "key" + i, "v");
-                store.cut();
+                store.rollSegment();
                 store.checkpoint(copy);
             }
         }
@@ -195,7 +195,7 @@ class SegmentMergeTest {
             commit(store);
             compactAll(store);
             int steps = 0;
-            while (store.compaction().packStep(false)) {
+            while (store.compaction().mergeStep(false)) {
                 steps++;
             }
             // One step to start, one to copy, and six to relocate 1400 addresses, 256 per step.
@@ -268,10 +268,10 @@ class SegmentMergeTest {
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             history(store, "v");
             assertThat(store.hash(0, NEVER)).isEqualTo(lazy);
-            while (store.compaction().forgetStep(Long.MAX_VALUE)) {
+            while (store.compaction().compactIndexStep(Long.MAX_VALUE)) {
                 assertThat(store.hash(0, NEVER)).isEqualTo(lazy);
             }
-            while (store.compaction().packStep(false)) {
+            while (store.compaction().mergeStep(false)) {
                 assertThat(store.hash(0, NEVER)).isEqualTo(lazy);
             }
             assertThat(files.list(DATA)).anyMatch(name -> name.endsWith(".pack"));

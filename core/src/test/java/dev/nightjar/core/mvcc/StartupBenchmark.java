@@ -67,16 +67,16 @@ final class StartupBenchmark {
             }
             store.commit(store.appliedIndex() + 1, 1);
             store.publish();
-            if (snapshotting || store.compaction().isImageDue()) {
+            if (snapshotting || store.compaction().isIndexSnapshotDue()) {
                 long start = System.nanoTime();
                 boolean before = snapshotting;
-                snapshotting = store.compaction().imageStep();
+                snapshotting = store.compaction().indexSnapshotStep();
                 snapshotNanos += System.nanoTime() - start;
                 snapshots += before && !snapshotting ? 1 : 0;
             }
         }
         out.printf(
                 "%d index snapshots, %d ms, %d bytes since the last%n",
-                snapshots, snapshotNanos / 1_000_000, store.state().records.bytesBehindImage());
+                snapshots, snapshotNanos / 1_000_000, store.state().records.bytesSinceIndexSnapshot());
     }
 }

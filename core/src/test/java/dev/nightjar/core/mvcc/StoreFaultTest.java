@@ -7,7 +7,7 @@ package dev.nightjar.core.mvcc;
 import static dev.nightjar.core.mvcc.StoreTestUtil.options;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.core.storage.HostileFileSystem;
+import dev.nightjar.core.storage.FaultyFileSystem;
 import dev.nightjar.core.storage.StoreFailedException;
 import dev.nightjar.core.storage.log.SegmentLog;
 import java.io.IOException;
@@ -64,7 +64,7 @@ class StoreFaultTest {
     private final class Round {
         private final Random random;
         private final Batches batches;
-        private HostileFileSystem disk = new HostileFileSystem();
+        private FaultyFileSystem disk = new FaultyFileSystem();
         private Batches.State state = new Batches.State();
         private long durable;
         private boolean snapshotting;
@@ -154,7 +154,7 @@ class StoreFaultTest {
                     batches.next(state);
                     batches.apply(store, batches.size());
                 }
-                case 3 -> store.compaction().forgetStep(Long.MAX_VALUE);
+                case 3 -> store.compaction().compactIndexStep(Long.MAX_VALUE);
                 case 4 -> merge(store);
                 case 5 -> snapshot(store);
                 case 6 -> {
@@ -181,7 +181,7 @@ class StoreFaultTest {
         /** A maintenance step may fail with an I/O error and be retried. */
         private void merge(MvccStore store) {
             try {
-                merges += store.compaction().packStep(false) ? 1 : 0;
+                merges += store.compaction().mergeStep(false) ? 1 : 0;
             } catch (IOException e) {
                 assertThat(e).hasMessageMatching(".*(No space left on device|Input/output error).*");
             }
@@ -190,7 +190,7 @@ class StoreFaultTest {
         private void snapshot(MvccStore store) {
             try {
                 boolean before = snapshotting;
-                snapshotting = store.compaction().imageStep();
+                snapshotting = store.compaction().indexSnapshotStep();
                 snapshots += before && !snapshotting ? 1 : 0;
             } catch (IOException e) {
                 snapshotting = false;
@@ -201,7 +201,7 @@ class StoreFaultTest {
         private void checkpoint(MvccStore store) {
             Path target = Path.of("/checkpoint" + checkpoints++);
             disk.createDirectories(target);
-            store.cut();
+            store.rollSegment();
             try {
                 store.checkpoint(target);
                 complete.put(target, batches.size());

@@ -9,7 +9,7 @@ import static dev.nightjar.core.mvcc.StoreTestUtil.options;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.nightjar.core.storage.HostileFileSystem;
+import dev.nightjar.core.storage.FaultyFileSystem;
 import dev.nightjar.core.storage.StoreFailedException;
 import dev.nightjar.core.storage.log.SegmentLog;
 import java.io.IOException;
@@ -54,7 +54,7 @@ class StoreInstallTest {
         private final Random random;
         private final Batches batches;
         private final Batches.State written = new Batches.State();
-        private HostileFileSystem disk = new HostileFileSystem();
+        private FaultyFileSystem disk = new FaultyFileSystem();
 
         Round(Random random) {
             this.random = random;
@@ -106,7 +106,7 @@ class StoreInstallTest {
                     runMaintenance(leader);
                 }
                 disk.createDirectories(snapshot);
-                leader.cut();
+                leader.rollSegment();
                 leader.checkpoint(snapshot);
             }
             return snapshot;
@@ -125,9 +125,9 @@ class StoreInstallTest {
 
         private void runMaintenance(MvccStore store) throws IOException {
             switch (random.nextInt(6)) {
-                case 0 -> store.compaction().forgetStep(Long.MAX_VALUE);
-                case 1, 2 -> store.compaction().packStep(false);
-                case 3 -> store.compaction().imageStep();
+                case 0 -> store.compaction().compactIndexStep(Long.MAX_VALUE);
+                case 1, 2 -> store.compaction().mergeStep(false);
+                case 3 -> store.compaction().indexSnapshotStep();
                 default -> {}
             }
         }
@@ -147,7 +147,7 @@ class StoreInstallTest {
                     runMaintenance(follower);
                 }
                 before.checkResult(view.range(all().atRevision(at)), at);
-                assertThat(view.holdsCompaction()).isTrue();
+                assertThat(view.blocksCompaction()).isTrue();
             }
             check(follower, batches.size());
         }

@@ -12,7 +12,7 @@ import static dev.nightjar.core.mvcc.StoreTestUtil.put;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.core.storage.HostileFileSystem;
+import dev.nightjar.core.storage.FaultyFileSystem;
 import dev.nightjar.core.storage.log.SegmentLog;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -30,11 +30,11 @@ public final class StoreTestUtil {
 
     private StoreTestUtil() {}
 
-    public static SegmentLog log(HostileFileSystem files, String directory) throws IOException {
+    public static SegmentLog log(FaultyFileSystem files, String directory) throws IOException {
         return SegmentLog.open(options(files, directory));
     }
 
-    public static SegmentLog.Options options(HostileFileSystem files, String directory) {
+    public static SegmentLog.Options options(FaultyFileSystem files, String directory) {
         return new SegmentLog.Options(files, Path.of(directory), 4096, 7, Runnable::run);
     }
 
@@ -84,22 +84,22 @@ public final class StoreTestUtil {
     public static long compactAll(MvccStore store) {
         boolean more = true;
         while (more) {
-            more = store.compaction().forgetStep(Long.MAX_VALUE);
+            more = store.compaction().compactIndexStep(Long.MAX_VALUE);
         }
-        return store.compaction().forgottenRevision();
+        return store.compaction().indexCompactedRevision();
     }
 
     public static void merge(MvccStore store) throws IOException {
         boolean more = true;
         while (more) {
-            more = store.compaction().packStep(false);
+            more = store.compaction().mergeStep(false);
         }
     }
 
     public static void writeSnapshot(MvccStore store) throws IOException {
         boolean more = true;
         while (more) {
-            more = store.compaction().imageStep();
+            more = store.compaction().indexSnapshotStep();
         }
     }
 

@@ -24,11 +24,11 @@ class FrameTest {
         fields.revision = 300;
         fields.sub = 7;
         fields.previousRevision = 200;
-        fields.previousPlace = 12345;
+        fields.previousAddress = 12345;
         fields.createRevision = 2;
         fields.version = 4;
         fields.lease = -1;
-        long address = frame.nextPlace();
+        long address = frame.nextAddress();
         ByteBuffer value = ByteBuffer.wrap("xvaluex".getBytes(UTF_8), 1, 5);
         frame.put(fields, "key".getBytes(UTF_8), value);
         assertThat(value.remaining()).isEqualTo(5);
@@ -37,7 +37,7 @@ class FrameTest {
         assertThat(record.revision()).isEqualTo(300);
         assertThat(record.sub()).isEqualTo(7);
         assertThat(record.previousRevision()).isEqualTo(200);
-        assertThat(record.previousPlace()).isEqualTo(12345);
+        assertThat(record.previousAddress()).isEqualTo(12345);
         assertThat(record.key()).isEqualTo("key".getBytes(UTF_8));
         assertThat(frame.body(address)).isEqualTo(record.body());
         // key, create_revision, mod_revision, version, lease, value
@@ -75,7 +75,7 @@ class FrameTest {
         });
         assertThat(record.prefixLength()).isEqualTo(23);
 
-        long tombstone = frame.nextPlace();
+        long tombstone = frame.nextAddress();
         fields.lease = 0;
         frame.tombstone(fields, "key".getBytes(UTF_8));
         assertThat(frame.read(tombstone).type()).isEqualTo(RecordType.TOMBSTONE);

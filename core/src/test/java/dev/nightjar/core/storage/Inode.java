@@ -14,7 +14,7 @@ import java.util.List;
 import java.util.Random;
 import org.jspecify.annotations.Nullable;
 
-/** A file of a {@link HostileFileSystem}, with its cached and durable content. Guarded by that file system's lock. */
+/** A file of a {@link FaultyFileSystem}, with its cached and durable content. Guarded by that file system's lock. */
 final class Inode {
 
     /** An unsynced write, or a resize to {@code offset} if {@code bytes} is null. */

@@ -26,7 +26,7 @@ public final class MemoryRecordStore implements RecordStore {
     /** Encoded frames by address. */
     private final TreeMap<Long, byte[]> frames = new TreeMap<>();
 
-    private FrameInfo last = FrameInfo.FRESH;
+    private FrameInfo last = FrameInfo.INITIAL;
     private long end = FIRST_ADDRESS;
 
     @Override
@@ -65,7 +65,7 @@ public final class MemoryRecordStore implements RecordStore {
     }
 
     @Override
-    public long removedBytes() {
+    public long deletedBytes() {
         return 0;
     }
 
@@ -88,7 +88,7 @@ public final class MemoryRecordStore implements RecordStore {
     }
 
     @Override
-    public boolean packStep(Owner index) {
+    public boolean mergeStep(MergeIndex index) {
         return false;
     }
 
@@ -130,7 +130,7 @@ public final class MemoryRecordStore implements RecordStore {
     }
 
     @Override
-    public synchronized void replay(Replay visitor) {
+    public synchronized void replay(ReplayVisitor visitor) {
         frames.forEach((address, bytes) -> {
             int pos = FrameFormat.HEADER_BYTES;
             while (pos < bytes.length) {
@@ -165,7 +165,7 @@ public final class MemoryRecordStore implements RecordStore {
     }
 
     @Override
-    public void cut() {}
+    public void rollSegment() {}
 
     @Override
     public PendingCheckpoint beginCheckpoint(Path directory) {
@@ -173,45 +173,45 @@ public final class MemoryRecordStore implements RecordStore {
     }
 
     @Override
-    public RecordStore openLater(Path checkpoint) {
+    public RecordStore openReplacement(Path checkpoint) {
         throw new UnsupportedOperationException("there are no files");
     }
 
     @Override
-    public void replaceBy(RecordStore replacement) {
+    public void replaceWith(RecordStore replacement) {
         throw new UnsupportedOperationException("there are no files");
     }
 
     @Override
-    public boolean isImageDue() {
+    public boolean isIndexSnapshotDue() {
         return false;
     }
 
     @Override
-    public long bytesBehindImage() {
+    public long bytesSinceIndexSnapshot() {
         return 0;
     }
 
     @Override
-    public boolean isPacking() {
+    public boolean isMerging() {
         return false;
     }
 
     @Override
-    public void settle(Owner index) {}
+    public void finishOrAbortMerge(MergeIndex index) {}
 
     @Override
-    public ImageWriter beginImage(long indexCompactedRevision) {
+    public IndexSnapshotWriter beginIndexSnapshot(long indexCompactedRevision) {
         throw new UnsupportedOperationException("there are no files");
     }
 
     @Override
-    public @Nullable ImageReader image() {
+    public @Nullable IndexSnapshotReader indexSnapshot() {
         return null;
     }
 
     @Override
-    public void rejectImage(CorruptStoreException cause) {
+    public void rejectIndexSnapshot(CorruptStoreException cause) {
         throw new IllegalStateException("there is no index snapshot");
     }
 

@@ -21,7 +21,7 @@ public final class TestRecords {
     }
 
     public static long put(Frame frame, long revision, String key, String value) {
-        long address = frame.nextPlace();
+        long address = frame.nextAddress();
         RecordFields fields = new RecordFields();
         fields.revision = revision;
         fields.createRevision = revision;

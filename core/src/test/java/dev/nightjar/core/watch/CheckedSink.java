@@ -85,7 +85,7 @@ class CheckedSink implements WatchSink {
     }
 
     @Override
-    public boolean prefersParts() {
+    public boolean prefersChunks() {
         chunkPreferences += lowMemory ? 1 : 0;
         return lowMemory;
     }
@@ -109,11 +109,11 @@ class CheckedSink implements WatchSink {
     @Override
     public boolean isWritable() {
         mustSignalWritable |= chunkedWatch != null;
-        return takesPart() && chunkedWatch == null;
+        return acceptsChunk() && chunkedWatch == null;
     }
 
     @Override
-    public boolean takesPart() {
+    public boolean acceptsChunk() {
         mustSignalWritable |= capacity <= 0;
         backpressureCount += capacity <= 0 ? 1 : 0;
         return capacity > 0;
@@ -128,7 +128,7 @@ class CheckedSink implements WatchSink {
     }
 
     @Override
-    public void beginLong(long watchId, long headerRevision, boolean fragment, long eventBytes) {
+    public void beginChunked(long watchId, long headerRevision, boolean fragment, long eventBytes) {
         assertThat(isWritable()).isTrue();
         CheckedWatch watch = known(watchId);
         assertThat(fragment).isEqualTo(watch.request().options().fragment());
@@ -143,7 +143,7 @@ class CheckedSink implements WatchSink {
 
     /** A response is completed even if its watcher is canceled halfway. */
     @Override
-    public void part(EventBatch batch, boolean last) {
+    public void chunk(EventBatch batch, boolean last) {
         CheckedWatch watch = Objects.requireNonNull(chunkedWatch);
         consumeCapacity();
         chunks++;

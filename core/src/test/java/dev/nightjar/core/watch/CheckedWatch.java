@@ -123,7 +123,7 @@ final class CheckedWatch {
         assertThat(inResponse).isTrue();
         assertThat(headerRevision).as("all fragments have the same header").isEqualTo(header);
         for (int i = 0; i < batch.size(); i++) {
-            event(batch.change(i), batch.previous(i));
+            event(batch.change(i), batch.prevKv(i));
         }
     }
 
@@ -158,15 +158,15 @@ final class CheckedWatch {
         }
         assertThat(change.revision()).isLessThanOrEqualTo(store.publishedRevision());
         assertThat(change.keyValue()).isEqualTo(expected.keyValue());
-        assertThat(change.delete()).isEqualTo(expected.delete());
+        assertThat(change.isDelete()).isEqualTo(expected.isDelete());
         seen++;
         lastRevision = change.revision();
         byte[] expectedPrevious = store.valueAt(change.key(), change.revision() - 1);
         if (previous != null) {
-            assertThat(request.options().previous()).isTrue();
+            assertThat(request.options().prevKv()).isTrue();
             assertThat(change.revision() - 1).isGreaterThanOrEqualTo(compactedAtStart);
             assertThat(previous).isEqualTo(expectedPrevious);
-        } else if (request.options().previous() && expectedPrevious != null) {
+        } else if (request.options().prevKv() && expectedPrevious != null) {
             assertThat(change.revision() - 1)
                     .as("a previous value may be missing only if it is compacted")
                     .isLessThan(store.compactedRevision());
@@ -191,7 +191,7 @@ final class CheckedWatch {
     private boolean matches(Change change) {
         return change.revision() >= firstRevision
                 && Objects.requireNonNull(range).contains(change.key())
-                && !(change.delete()
+                && !(change.isDelete()
                         ? request.options().noDelete()
                         : request.options().noPut());
     }
@@ -199,8 +199,8 @@ final class CheckedWatch {
     private static String text(@Nullable Change change) {
         return change == null
                 ? "nothing"
-                : (change.delete() ? "DELETE " : "PUT ") + MemoryStore.text(ByteString.copyFrom(change.key())) + " at "
-                        + change.revision();
+                : (change.isDelete() ? "DELETE " : "PUT ") + MemoryStore.text(ByteString.copyFrom(change.key()))
+                        + " at " + change.revision();
     }
 
     @Override

@@ -5,7 +5,7 @@
 package dev.nightjar.core.watch;
 
 import dev.nightjar.core.watch.model.WatcherState;
-import dev.nightjar.core.watch.stats.WatchSurvey.StalledStream;
+import dev.nightjar.core.watch.stats.WatchStats.StalledStream;
 import java.util.EnumMap;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -44,7 +44,7 @@ final class Counters implements WatchObserver {
     }
 
     @Override
-    public void watcherMoved(WatcherState from, WatcherState to) {
+    public void watcherStateChanged(WatcherState from, WatcherState to) {
         watchers.merge(from, -1, Integer::sum);
         watchers.merge(to, 1, Integer::sum);
     }
@@ -55,7 +55,7 @@ final class Counters implements WatchObserver {
     }
 
     @Override
-    public void scanned(int changes) {
+    public void catchUpPassCompleted(int changes) {
         scans++;
     }
 

@@ -19,7 +19,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
 /** An in-memory store with fault injection: compacted history can be removed, and scans can stop early or fail. */
-public class MemoryStore implements ChangeSource, ChangeSource.Kept {
+public class MemoryStore implements ChangeSource, ChangeSource.RetainedHistory {
     /** One operation of a transaction; a null value deletes. */
     public record Op(String key, @Nullable String value) {}
 
@@ -115,7 +115,7 @@ public class MemoryStore implements ChangeSource, ChangeSource.Kept {
             if (superseded != null) {
                 records.set(superseded, null);
             }
-            if (change.delete() && change.revision() < compacted) {
+            if (change.isDelete() && change.revision() < compacted) {
                 records.set(i, null);
             }
         }
@@ -131,7 +131,7 @@ public class MemoryStore implements ChangeSource, ChangeSource.Kept {
         for (int i = log.size() - 1; i >= 0; i--) {
             Change change = log.get(i);
             if (change.revision() <= revision && Arrays.equals(change.key(), key)) {
-                return change.delete() ? null : change.keyValue();
+                return change.isDelete() ? null : change.keyValue();
             }
         }
         return null;
@@ -204,7 +204,7 @@ public class MemoryStore implements ChangeSource, ChangeSource.Kept {
                         && (end == null || Arrays.compareUnsigned(change.key(), end) < 0))
                 .toList();
         if (changes.size() > MAX_LOOKUP_CHANGES) {
-            return MANY;
+            return TOO_MANY_CHANGES;
         }
         lookups++;
         for (Change change : changes) {
@@ -230,7 +230,11 @@ public class MemoryStore implements ChangeSource, ChangeSource.Kept {
         for (Change change : records) {
             if (change != null && change.revision() >= from && change.revision() <= to) {
                 copy.add(new Change(
-                        change.revision(), change.delete(), change.key(), change.keyValue(), change.previousPlace()));
+                        change.revision(),
+                        change.isDelete(),
+                        change.key(),
+                        change.keyValue(),
+                        change.previousAddress()));
             }
         }
         return copy;
@@ -244,15 +248,15 @@ public class MemoryStore implements ChangeSource, ChangeSource.Kept {
 
     @Override
     public synchronized byte @Nullable [] previous(Change change) {
-        if (change.previousPlace() == 0) {
+        if (change.previousAddress() == 0) {
             return null;
         }
-        Change record = records.get((int) change.previousPlace() - 1);
+        Change record = records.get((int) change.previousAddress() - 1);
         return record == null ? null : record.keyValue();
     }
 
     @Override
-    public synchronized MemoryStore kept() {
+    public synchronized MemoryStore retainHistory() {
         MemoryStore kept = new MemoryStore();
         kept.records.addAll(records);
         kept.openReaders = openReaders;
@@ -276,12 +280,12 @@ public class MemoryStore implements ChangeSource, ChangeSource.Kept {
         for (Change change : changes) {
             byte[] previous = previous(change);
             if (previous != null) {
-                before.put(change.previousPlace(), previous);
+                before.put(change.previousAddress(), previous);
             }
         }
         openReaders.incrementAndGet();
         return new ListRevisionChanges(
-                changes, change -> before.get(change.previousPlace()), openReaders::decrementAndGet);
+                changes, change -> before.get(change.previousAddress()), openReaders::decrementAndGet);
     }
 
     /** Only called on a pinned view. */

@@ -89,7 +89,7 @@ final class ModelClient {
 
     private void capacity(int responses) {
         if (sink.capacity(responses)) {
-            stream.writable();
+            stream.onWritable();
         }
     }
 

@@ -198,7 +198,7 @@ final class ModelRun {
         if (from <= store.publishedRevision()) {
             int span = (int) (store.publishedRevision() - from) + 1;
             long revision = from + random.nextInt(random.nextInt(4) == 0 ? span : 1 + span / 4);
-            server.watchable.compacting(revision);
+            server.watchable.beforeCompaction(revision);
             if (random.nextBoolean()) {
                 server.loop.runOne();
             }
@@ -216,7 +216,7 @@ final class ModelRun {
             write(false);
         }
         compact();
-        server.watchable.append(List.of(Change.omission(store.publishedRevision())));
+        server.watchable.append(List.of(Change.gap(store.publishedRevision())));
         server.watchable.wake();
     }
 
@@ -261,7 +261,7 @@ final class ModelRun {
                 .mapToInt(client -> client.sink().watches().size())
                 .sum());
         if (store.compactedRevision() < store.publishedRevision()) {
-            server.watchable.compacting(store.publishedRevision());
+            server.watchable.beforeCompaction(store.publishedRevision());
             runAll();
             store.compact(store.publishedRevision());
             clients.forEach(client -> client.sink().watches().values().forEach(CheckedWatch::assertResumable));

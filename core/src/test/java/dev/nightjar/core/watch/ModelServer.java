@@ -33,7 +33,7 @@ final class ModelServer {
         SmallLimits small = new SmallLimits(random, random.nextInt(8) == 0);
         return new WatchLimits(
                 1 + random.nextInt(5000),
-                new WatchLimits.Turn(small.upTo(10), small.upTo(200), small.upTo(5)),
+                new WatchLimits.Dispatch(small.upTo(10), small.upTo(200), small.upTo(5)),
                 new WatchLimits.CatchUp(small.upTo(10), small.upTo(200), small.upTo(5), random.nextInt(6)),
                 new WatchLimits.Revision(small.upTo(2000), small.upTo(3000), small.upTo(80), small.upTo(4)),
                 new WatchLimits.Stream(1000, 1000, small.upTo(200), small.upTo(120), small.upTo(10)),

@@ -119,7 +119,7 @@ class PlantedFaultTest {
             return super.scan(
                     fromRevision,
                     toRevision,
-                    change -> (change.delete() && change.revision() == compactedRevision()) || visitor.visit(change));
+                    change -> (change.isDelete() && change.revision() == compactedRevision()) || visitor.visit(change));
         }
     }
 

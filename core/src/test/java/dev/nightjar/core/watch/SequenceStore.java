@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  * fifth revision also changes {@code five} many times. Compaction takes effect during a running scan. Supports one
  * writer and any number of readers.
  */
-final class SequenceStore implements ChangeSource, ChangeSource.Kept {
+final class SequenceStore implements ChangeSource, ChangeSource.RetainedHistory {
     static final int KEYS = 7;
     static final int FIVE = 5;
     static final int MANY = 10;
@@ -92,7 +92,7 @@ final class SequenceStore implements ChangeSource, ChangeSource.Kept {
     }
 
     @Override
-    public SequenceStore kept() {
+    public SequenceStore retainHistory() {
         SequenceStore kept = new SequenceStore();
         kept.published = published;
         kept.compacted = compacted;
@@ -116,7 +116,7 @@ final class SequenceStore implements ChangeSource, ChangeSource.Kept {
 
     @Override
     public byte @Nullable [] previous(Change change) {
-        return change.previousPlace() == 0 ? null : value(change.previousPlace());
+        return change.previousAddress() == 0 ? null : value(change.previousAddress());
     }
 
     @Override

@@ -7,7 +7,7 @@ package dev.nightjar.core.watch;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.core.watch.model.WatcherState;
-import dev.nightjar.core.watch.stats.WatchSurvey.StalledStream;
+import dev.nightjar.core.watch.stats.WatchStats.StalledStream;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeEach;
@@ -42,7 +42,7 @@ class StalledStreamsTest {
         StalledStream longest = Objects.requireNonNull(script.counters().longestStalled);
         assertThat(longest.lag()).isEqualTo(3);
         assertThat(longest.stream().lagging()).isEqualTo(3);
-        assertThat(longest.stream().takesEvents()).isFalse();
+        assertThat(longest.stream().writable()).isFalse();
         assertThat(longest.nowNanos() - longest.sinceNanos())
                 .isBetween(SyncVictimsLoop.STALL_THRESHOLD_NANOS, seconds(41));
         script.check("> wait 60000\n");
@@ -54,7 +54,7 @@ class StalledStreamsTest {
         for (int i = 0; i < 20; i++) {
             script.check("> wait 10000\n");
             assertThat(script.sink("s").capacity(1)).isTrue();
-            script.stream("s").writable();
+            script.stream("s").onWritable();
             script.puts(1, _ -> "a");
             script.run();
             assertThat(script.takeOutput())
@@ -78,7 +78,7 @@ class StalledStreamsTest {
         script.check("> t close\n> wait 10000\n");
         assertThat(script.counters().stalled).isEqualTo(1);
         script.sink("s").capacity(Transcript.UNLIMITED);
-        script.stream("s").writable();
+        script.stream("s").onWritable();
         script.run();
         assertThat(script.takeOutput()).hasSize(3);
         script.check("> wait 10000\n");

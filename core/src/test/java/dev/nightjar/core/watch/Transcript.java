@@ -62,31 +62,31 @@ final class Transcript implements WatchSink {
     }
 
     @Override
-    public boolean prefersParts() {
+    public boolean prefersChunks() {
         return prefersParts;
     }
 
     @Override
     public boolean isWritable() {
         mustSignalWritable |= inChunked;
-        return takesPart() && !inChunked;
+        return acceptsChunk() && !inChunked;
     }
 
     @Override
-    public boolean takesPart() {
+    public boolean acceptsChunk() {
         mustSignalWritable |= capacity <= 0;
         return capacity > 0;
     }
 
     @Override
-    public void beginLong(long watchId, long headerRevision, boolean fragment, long eventBytes) {
+    public void beginChunked(long watchId, long headerRevision, boolean fragment, long eventBytes) {
         inChunked = true;
         fragments = fragment;
         chunkPrefix = watchId + " @" + headerRevision + (fragment ? "" : " (" + eventBytes + ")");
     }
 
     @Override
-    public void part(EventBatch batch, boolean last) {
+    public void chunk(EventBatch batch, boolean last) {
         written();
         String text = chunkPrefix + text(batch) + (last ? "" : fragments ? " ..." : " +");
         inChunked = false;
@@ -154,9 +154,9 @@ final class Transcript implements WatchSink {
         StringBuilder text = new StringBuilder();
         for (int i = 0; i < batch.size(); i++) {
             Change change = batch.change(i);
-            text.append(i == 0 ? " " : "; ").append(change.delete() ? "DELETE " : "PUT ");
+            text.append(i == 0 ? " " : "; ").append(change.isDelete() ? "DELETE " : "PUT ");
             text.append(StoredValue.decode(change.keyValue()));
-            byte[] previous = batch.previous(i);
+            byte[] previous = batch.prevKv(i);
             if (previous != null) {
                 text.append(" was ").append(StoredValue.decode(previous));
             }

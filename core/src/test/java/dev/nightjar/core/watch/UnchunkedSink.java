@@ -9,17 +9,17 @@ import dev.nightjar.core.watch.model.EventBatch;
 /** A sink that does not expect chunked responses. */
 interface UnchunkedSink extends WatchSink {
     @Override
-    default void beginLong(long watchId, long headerRevision, boolean fragment, long eventBytes) {
+    default void beginChunked(long watchId, long headerRevision, boolean fragment, long eventBytes) {
         throw new AssertionError("unexpected chunked response");
     }
 
     @Override
-    default boolean takesPart() {
+    default boolean acceptsChunk() {
         throw new AssertionError("unexpected chunked response");
     }
 
     @Override
-    default void part(EventBatch batch, boolean last) {
+    default void chunk(EventBatch batch, boolean last) {
         throw new AssertionError("unexpected chunked response");
     }
 }

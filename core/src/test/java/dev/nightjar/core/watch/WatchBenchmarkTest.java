@@ -87,7 +87,7 @@ class WatchBenchmarkTest {
             byte[] encoded = batch.encoded();
             if (encoded == null) {
                 encoded = encode(batch);
-                batch.keepEncoded(encoded, 0, encoded.length);
+                batch.cacheEncoded(encoded, 0, encoded.length);
             }
             out.write(HEADER, 0, HEADER.length);
             out.write(encoded, 0, encoded.length);
@@ -216,7 +216,7 @@ class WatchBenchmarkTest {
                 run();
                 int chosen = i % streams.size();
                 sinks.get(chosen).capacity = 100;
-                streams.get(chosen).writable();
+                streams.get(chosen).onWritable();
                 run();
             }
             long events = sinks.stream().mapToLong(sink -> sink.events).sum() - before;

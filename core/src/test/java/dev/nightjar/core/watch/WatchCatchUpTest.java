@@ -20,7 +20,7 @@ class WatchCatchUpTest {
     private static WatchLimits catchUp(int changes, long bytes, int watchers) {
         return new WatchLimits(
                 LARGE,
-                WatchLimits.Turn.DEFAULT,
+                WatchLimits.Dispatch.DEFAULT,
                 new WatchLimits.CatchUp(changes, bytes, watchers, 0),
                 WatchLimits.Revision.DEFAULT,
                 WatchLimits.Stream.DEFAULT,

@@ -14,7 +14,7 @@ class WatchChunkedResponseTest {
     private static WatchLimits limits(long historyBytes, long responseBytes, long heldBytes) {
         return new WatchLimits(
                 historyBytes,
-                WatchLimits.Turn.DEFAULT,
+                WatchLimits.Dispatch.DEFAULT,
                 WatchLimits.CatchUp.DEFAULT,
                 new WatchLimits.Revision(responseBytes, heldBytes, 10, 2),
                 WatchLimits.Stream.DEFAULT,

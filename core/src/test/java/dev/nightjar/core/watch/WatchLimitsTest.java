@@ -19,7 +19,7 @@ class WatchLimitsTest {
     private static WatchLimits dispatch(int changes, long bytes, int responses) {
         return new WatchLimits(
                 LARGE,
-                new WatchLimits.Turn(changes, bytes, responses),
+                new WatchLimits.Dispatch(changes, bytes, responses),
                 WatchLimits.CatchUp.DEFAULT,
                 WatchLimits.Revision.DEFAULT,
                 WatchLimits.Stream.DEFAULT,
@@ -30,7 +30,7 @@ class WatchLimitsTest {
     private static WatchLimits stream(WatchLimits.Stream stream) {
         return new WatchLimits(
                 LARGE,
-                WatchLimits.Turn.DEFAULT,
+                WatchLimits.Dispatch.DEFAULT,
                 WatchLimits.CatchUp.DEFAULT,
                 WatchLimits.Revision.DEFAULT,
                 stream,
@@ -43,7 +43,7 @@ class WatchLimitsTest {
         WatchLimits.Revision revision = new WatchLimits.Revision(LARGE, LARGE, LARGE, 1);
         WatchLimits limits = new WatchLimits(
                 LARGE,
-                WatchLimits.Turn.DEFAULT,
+                WatchLimits.Dispatch.DEFAULT,
                 WatchLimits.CatchUp.DEFAULT,
                 revision,
                 WatchLimits.Stream.DEFAULT,
@@ -355,7 +355,7 @@ class WatchLimitsTest {
                 > put other 3
                 > hold
                 """);
-        script.watchable().compacting(3);
+        script.watchable().beforeCompaction(3);
         int notified = 0;
         while (script.loop().runOne()) {
             int now = script.takeOutput().size();
@@ -374,7 +374,7 @@ class WatchLimitsTest {
                 > hold
                 """);
         script.puts(5, revision -> "other");
-        script.watchable().compacting(5);
+        script.watchable().beforeCompaction(5);
         script.run();
         assertThat(script.takeOutput()).containsExactly("s 0 progress @5");
     }

@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Test;
 class WatchProgressTest {
     private static final WatchLimits LIMITS = new WatchLimits(
             WatchLimits.DEFAULT.historyBytes(),
-            WatchLimits.Turn.DEFAULT,
+            WatchLimits.Dispatch.DEFAULT,
             WatchLimits.CatchUp.DEFAULT,
             WatchLimits.Revision.DEFAULT,
             WatchLimits.Stream.DEFAULT,
@@ -46,7 +46,7 @@ class WatchProgressTest {
 
     @Test
     void flood_of_requests_does_not_starve_periodic_progress() {
-        WatchLimits.Turn dispatch = new WatchLimits.Turn(1000, 1 << 20, 1);
+        WatchLimits.Dispatch dispatch = new WatchLimits.Dispatch(1000, 1 << 20, 1);
         WatchScript busy = new WatchScript(
                 new WatchLimits(
                         LIMITS.historyBytes(),

@@ -195,7 +195,7 @@ final class WatchScript {
     }
 
     private void compact(long revision, boolean drop) {
-        watchable.compacting(revision);
+        watchable.beforeCompaction(revision);
         runUnlessHeld();
         store.compact(revision);
         if (drop) {
@@ -204,7 +204,7 @@ final class WatchScript {
     }
 
     private void omit(long revision) {
-        watchable.append(List.of(Change.omission(revision)));
+        watchable.append(List.of(Change.gap(revision)));
         while (store.publishedRevision() < revision) {
             String value = Long.toString(store.publishedRevision() + 1);
             store.write(List.of(new MemoryStore.Op("many", value)));
@@ -225,7 +225,7 @@ final class WatchScript {
         WatchStream stream = stream(name);
         switch (words[0]) {
             case "create" -> stream.create(request(words));
-            case "refuse" -> stream.refuse(words[1]);
+            case "refuse" -> stream.reject(words[1]);
             case "cancel" -> stream.cancel(Long.parseLong(words[1]));
             case "progress" -> stream.requestProgress();
             case "close" -> {
@@ -236,7 +236,7 @@ final class WatchScript {
             case "allow" -> {
                 int capacity = words[1].equals("all") ? Transcript.UNLIMITED : Integer.parseInt(words[1]);
                 if (sink(name).capacity(capacity)) {
-                    stream.writable();
+                    stream.onWritable();
                 }
             }
             case "chunks" -> sink(name).preferChunks(words[1].equals("yes"));

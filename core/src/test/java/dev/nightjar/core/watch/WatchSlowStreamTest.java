@@ -289,7 +289,7 @@ class WatchSlowStreamTest {
         script.takeOutput();
 
         script.sink("s").capacity(Transcript.UNLIMITED);
-        stream.writable();
+        stream.onWritable();
         script.run();
 
         assertThat(script.takeOutput()).hasSize(watchers).doesNotHaveDuplicates();
@@ -370,7 +370,7 @@ class WatchSlowStreamTest {
                 """);
         script.sink("s").onEvents(() -> {
             if (script.sink("s").capacity(1)) {
-                script.stream("s").writable();
+                script.stream("s").onWritable();
             }
         });
         script.check("""

@@ -12,8 +12,8 @@ import dev.nightjar.core.watch.model.WatchCreate;
 import dev.nightjar.core.watch.model.WatchLimits;
 import dev.nightjar.core.watch.model.WatchOptions;
 import dev.nightjar.core.watch.model.WatcherState;
-import dev.nightjar.core.watch.stats.WatchSurvey;
-import dev.nightjar.core.watch.stats.WatchSurvey.WatchTotals;
+import dev.nightjar.core.watch.stats.WatchStats;
+import dev.nightjar.core.watch.stats.WatchStats.Totals;
 import java.util.List;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
@@ -23,13 +23,13 @@ import org.junit.jupiter.api.Test;
 class WatchStatsTest {
     private final WatchScript script = new WatchScript();
 
-    private WatchSurvey stats(int limit) {
+    private WatchStats stats(int limit) {
         return stats(script, limit);
     }
 
     /** Runs event loop tasks only until the stats are complete. */
-    private static WatchSurvey stats(WatchScript script, int limit) {
-        CompletableFuture<WatchSurvey> result = script.watchable().survey(limit);
+    private static WatchStats stats(WatchScript script, int limit) {
+        CompletableFuture<WatchStats> result = script.watchable().collectStats(limit);
         while (!result.isDone()) {
             assertThat(script.loop().runOne()).isTrue();
         }
@@ -37,7 +37,7 @@ class WatchStatsTest {
     }
 
     /** Formats each watcher as "id state next/lag". */
-    private static List<String> lines(WatchSurvey stats, int limit) {
+    private static List<String> lines(WatchStats stats, int limit) {
         return stats.slowest(limit).stream()
                 .map(watcher -> watcher.request().watchId() + " " + watcher.state() + " "
                         + watcher.request().startRevision() + "/" + watcher.lag())
@@ -58,12 +58,12 @@ class WatchStatsTest {
                 > put x 3
                 > put a 4
                 """);
-        WatchSurvey stats = stats(10);
+        WatchStats stats = stats(10);
         assertThat(lines(stats, 10)).containsExactly("1 VICTIM 2/3", "0 VICTIM 4/1", "2 SYNCED 5/0");
         assertThat(lines(stats, 1)).containsExactly("1 VICTIM 2/3");
         assertThat(stats.lag(1)).isEqualTo(3);
         assertThat(stats.lag(0.5)).isEqualTo(1);
-        assertThat(stats.totals()).isEqualTo(new WatchTotals(1, 3, 0, 2, 0));
+        assertThat(stats.totals()).isEqualTo(new Totals(1, 3, 0, 2, 0));
     }
 
     @Test
@@ -77,7 +77,7 @@ class WatchStatsTest {
                 """);
         // The history reader has not run yet.
         assertThat(lines(stats(small, 1), 1)).containsExactly("0 UNSYNCED 2/5");
-        assertThat(stats(small, 1).totals()).isEqualTo(new WatchTotals(1, 1, 1, 0, 0));
+        assertThat(stats(small, 1).totals()).isEqualTo(new Totals(1, 1, 1, 0, 0));
         small.run();
         assertThat(lines(stats(small, 1), 1)).containsExactly("0 SYNCED 7/0");
     }
@@ -124,7 +124,7 @@ class WatchStatsTest {
         script.run();
         assertThat(script.counters().watchers(WatcherState.VICTIM)).isEqualTo(count);
 
-        CompletableFuture<WatchSurvey> result = script.watchable().survey(count);
+        CompletableFuture<WatchStats> result = script.watchable().collectStats(count);
         int tasks = 0;
         while (!result.isDone()) {
             assertThat(script.loop().runOne()).isTrue();
@@ -148,8 +148,8 @@ class WatchStatsTest {
                 > s allow 0
                 > put a 2
                 """);
-        CompletableFuture<WatchSurvey> first = script.watchable().survey(5);
-        CompletableFuture<WatchSurvey> second = script.watchable().survey(0);
+        CompletableFuture<WatchStats> first = script.watchable().collectStats(5);
+        CompletableFuture<WatchStats> second = script.watchable().collectStats(0);
         script.run();
         assertThat(lines(first.join(), 5)).containsExactly("0 VICTIM 2/1");
         assertThat(second.join().slowest(5)).isEmpty();
@@ -172,7 +172,7 @@ class WatchStatsTest {
         for (int step = 0; step < 3000; step++) {
             act(script, "s" + random.nextInt(3), random);
             if (random.nextInt(10) == 0) {
-                WatchTotals totals = stats(script, random.nextInt(10)).totals();
+                Totals totals = stats(script, random.nextInt(10)).totals();
                 long synced = totals.watchers() - totals.unsynced() - totals.victims();
                 assertThat(synced + "/" + totals.unsynced() + "/" + totals.victims())
                         .isEqualTo(script.counters().states());
@@ -189,7 +189,7 @@ class WatchStatsTest {
             case 2, 3 -> script.puts(1, _ -> key);
             case 4 -> {
                 if (script.sink(name).capacity(random.nextInt(4))) {
-                    stream.writable();
+                    stream.onWritable();
                 }
             }
             case 5 -> script.loop().runOne();

@@ -131,7 +131,7 @@ class WatchThreadsTest {
             }
             stalled = false;
             capacity = 1 + random.nextInt(100);
-            stream.writable();
+            stream.onWritable();
         }
 
         @Override
@@ -181,7 +181,7 @@ class WatchThreadsTest {
             for (int i = 0; i < batch.size(); i++) {
                 Change change = batch.change(i);
                 assertThat(change.revision()).as("watcher %d", watchId).isEqualTo(next);
-                byte[] previous = batch.previous(i);
+                byte[] previous = batch.prevKv(i);
                 if (previous != null) {
                     assertThat(previous).isEqualTo(SequenceStore.value(next - SequenceStore.KEYS));
                 }
@@ -246,7 +246,7 @@ class WatchThreadsTest {
             store.publish(revision);
             watchable.wake();
             if (revision % 8_000 == 0) { // more compactions than a shard can pin
-                watchable.compacting(revision - 5000);
+                watchable.beforeCompaction(revision - 5000);
                 store.compact(revision - 5000);
             }
         }

@@ -18,7 +18,7 @@ class WatchThrottleTest {
     /** One revision per response, no inline catch-up, and a maximum delay of 20 ms. */
     private static final WatchLimits SHORT_RESPONSES = new WatchLimits(
             WatchLimits.DEFAULT.historyBytes(),
-            WatchLimits.Turn.DEFAULT,
+            WatchLimits.Dispatch.DEFAULT,
             new WatchLimits.CatchUp(1000, 1 << 20, 100, 0),
             WatchLimits.Revision.DEFAULT,
             new WatchLimits.Stream(100, 100, 1, 1 << 20, 100),

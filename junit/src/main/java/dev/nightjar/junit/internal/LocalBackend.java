@@ -10,8 +10,8 @@ import dev.nightjar.Store;
 import dev.nightjar.api.etcdserverpb.AlarmType;
 import dev.nightjar.embedded.InProcessStore;
 import dev.nightjar.server.FaultHooks;
-import dev.nightjar.server.StartFailure;
-import dev.nightjar.server.security.tls.CertificateMaker;
+import dev.nightjar.server.StartupException;
+import dev.nightjar.server.security.tls.SelfSignedCertificates;
 import dev.nightjar.server.security.tls.TlsFilesException;
 import dev.nightjar.testkit.ClusterSettings;
 import dev.nightjar.testkit.LocalCluster;
@@ -101,7 +101,7 @@ final class LocalBackend implements Backend {
                     .toList();
             ClusterSettings settings = new ClusterSettings(places, null, flags(spec, directory));
             return new LocalBackend(spec, LocalCluster.create(settings, directory), ports);
-        } catch (IOException | StartFailure | TlsFilesException | IllegalStateException e) {
+        } catch (IOException | StartupException | TlsFilesException | IllegalStateException e) {
             ports.close();
             if (directory != null) {
                 Directories.delete(directory);
@@ -117,7 +117,7 @@ final class LocalBackend implements Backend {
             flags.put("election-timeout", "500");
         }
         if (spec.tls()) {
-            CertificateMaker.Pair pair = CertificateMaker.provide(
+            SelfSignedCertificates.CertificateFiles pair = SelfSignedCertificates.loadOrGenerate(
                     directory, List.of("127.0.0.1", "localhost"), Instant.now().minus(1, ChronoUnit.DAYS), 1);
             flags.put("cert-file", pair.certificate().toString());
             flags.put("key-file", pair.key().toString());

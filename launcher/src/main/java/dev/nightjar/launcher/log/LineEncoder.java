@@ -12,7 +12,7 @@ import ch.qos.logback.core.encoder.EncoderBase;
 import dev.nightjar.core.JsonString;
 import dev.nightjar.server.config.LogLevel;
 import dev.nightjar.server.config.ServerConfig.LogFormat;
-import dev.nightjar.server.logging.JsonText;
+import dev.nightjar.server.logging.JsonValues;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.time.ZoneOffset;
@@ -131,7 +131,7 @@ final class LineEncoder extends EncoderBase<ILoggingEvent> {
         if (value instanceof Instant time) {
             out.append('"').append(formatTime(time)).append('"');
         } else {
-            JsonText.appendValue(out, value);
+            JsonValues.appendValue(out, value);
         }
     }
 

@@ -37,7 +37,7 @@ public record Bootstrap(Identity identity, List<MemberId> voters, List<Member> m
                 .forEach((memberName, urls) -> members.add(Member.newBuilder()
                         .setID(cluster.memberId(memberName).value())
                         .setName(memberName)
-                        .addAllPeerURLs(ServerUrl.texts(urls))
+                        .addAllPeerURLs(ServerUrl.toStrings(urls))
                         .build()));
         members.sort(Comparator.comparing(Member::getID, Long::compareUnsigned));
         return new Bootstrap(

@@ -14,7 +14,7 @@ import dev.nightjar.api.mvccpb.KeyValue;
 import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.Discovery;
 import dev.nightjar.server.config.InitialCluster;
-import dev.nightjar.server.security.tls.OutgoingTls;
+import dev.nightjar.server.security.tls.DiscoveryTls;
 import dev.nightjar.server.security.tls.TlsFilesException;
 import io.grpc.ChannelCredentials;
 import io.grpc.Grpc;
@@ -62,14 +62,14 @@ final class DiscoveryClient implements AutoCloseable {
         this.root = "/_etcd/registry/" + discovery.token() + "/";
         for (String endpoint : discovery.endpoints()) {
             channels.add(Grpc.newChannelBuilder(endpoint.replaceFirst("^https?://", ""), credentials(endpoint))
-                    .keepAliveTime(discovery.pace().keepaliveTime().toMillis(), TimeUnit.MILLISECONDS)
-                    .keepAliveTimeout(discovery.pace().keepaliveTimeout().toMillis(), TimeUnit.MILLISECONDS)
+                    .keepAliveTime(discovery.timeouts().keepaliveTime().toMillis(), TimeUnit.MILLISECONDS)
+                    .keepAliveTimeout(discovery.timeouts().keepaliveTimeout().toMillis(), TimeUnit.MILLISECONDS)
                     .build());
         }
     }
 
     private ChannelCredentials credentials(String endpoint) throws BootstrapException {
-        Discovery.Access access = discovery.access();
+        Discovery.Security access = discovery.security();
         boolean tlsConfigured = !access.insecureTransport()
                 || !access.cert().isEmpty()
                 || !access.cacert().isEmpty();
@@ -77,7 +77,7 @@ final class DiscoveryClient implements AutoCloseable {
             return InsecureChannelCredentials.create();
         }
         try {
-            return OutgoingTls.open(access.cert(), access.key(), access.cacert(), access.insecureSkipTlsVerify())
+            return DiscoveryTls.open(access.cert(), access.key(), access.cacert(), access.insecureSkipTlsVerify())
                     .credentials();
         } catch (TlsFilesException e) {
             throw new BootstrapException(String.valueOf(e.getMessage()), e);
@@ -189,10 +189,10 @@ final class DiscoveryClient implements AutoCloseable {
     }
 
     private KVGrpc.KVBlockingStub kvStub(ManagedChannel channel) {
-        long timeoutMillis = discovery.pace().requestTimeout().toMillis();
+        long timeoutMillis = discovery.timeouts().requestTimeout().toMillis();
         KVGrpc.KVBlockingStub kvStub =
                 KVGrpc.newBlockingStub(channel).withDeadlineAfter(timeoutMillis, TimeUnit.MILLISECONDS);
-        if (discovery.access().user().isEmpty()) {
+        if (discovery.security().user().isEmpty()) {
             return kvStub;
         }
         Metadata headers = new Metadata();
@@ -201,8 +201,8 @@ final class DiscoveryClient implements AutoCloseable {
                 AuthGrpc.newBlockingStub(channel)
                         .withDeadlineAfter(timeoutMillis, TimeUnit.MILLISECONDS)
                         .authenticate(AuthenticateRequest.newBuilder()
-                                .setName(discovery.access().user())
-                                .setPassword(discovery.access().password())
+                                .setName(discovery.security().user())
+                                .setPassword(discovery.security().password())
                                 .build())
                         .getToken());
         return kvStub.withInterceptors(MetadataUtils.newAttachHeadersInterceptor(headers));

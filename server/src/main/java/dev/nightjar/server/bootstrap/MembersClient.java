@@ -12,12 +12,12 @@ import dev.nightjar.consensus.MemberId;
 import dev.nightjar.server.config.InitialCluster.HostResolver;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerUrl;
-import dev.nightjar.server.http.PeerFrontend;
+import dev.nightjar.server.http.PeerHandler;
 import dev.nightjar.server.node.datadir.MemberLostException;
 import dev.nightjar.server.security.tls.TlsEndpoint;
 import dev.nightjar.server.security.tls.TlsFilesException;
 import dev.nightjar.wire.EventLoops;
-import dev.nightjar.wire.client.PageClient;
+import dev.nightjar.wire.client.SimpleHttpClient;
 import io.netty.channel.unix.DomainSocketAddress;
 import io.netty.handler.ssl.SslContext;
 import java.net.InetSocketAddress;
@@ -57,7 +57,7 @@ record MembersClient(ServerConfig.Peer peer) {
         void requireNeverStarted(MemberId self) throws BootstrapException {
             if (members.stream()
                     .anyMatch(member -> member.getID() == self.value() && member.getClientURLsCount() > 0)) {
-                throw new BootstrapException(MemberLostException.withInstructions(
+                throw new BootstrapException(MemberLostException.withRemedy(
                         "member " + self + " has already been bootstrapped, but its data directory is empty"));
             }
         }
@@ -76,9 +76,9 @@ record MembersClient(ServerConfig.Peer peer) {
         SslContext tls = ServerUrl.firstSecure(urls) == null ? null : tls();
         EventLoops loops = EventLoops.create(1);
         try {
-            PageClient client = new PageClient(loops, loops::runBlocking, MAX_RESPONSE_BYTES);
+            SimpleHttpClient client = new SimpleHttpClient(loops, loops::runBlocking, MAX_RESPONSE_BYTES);
             for (ServerUrl url : urls) {
-                Cluster cluster = fetch(client, url, url.scheme().secure() ? tls : null, timeout);
+                Cluster cluster = fetch(client, url, url.scheme().isSecure() ? tls : null, timeout);
                 if (cluster != null) {
                     return cluster;
                 }
@@ -97,7 +97,7 @@ record MembersClient(ServerConfig.Peer peer) {
         while (true) {
             List<ServerUrl> unresolved = new ArrayList<>();
             for (ServerUrl url : remaining) {
-                boolean resolves = url.scheme().local()
+                boolean resolves = url.scheme().isUnixSocket()
                         || !HostResolver.SYSTEM.addresses(url.host()).isEmpty();
                 Cluster cluster = resolves ? fetch(List.of(url), timeout) : null;
                 if (cluster != null) {
@@ -116,18 +116,18 @@ record MembersClient(ServerConfig.Peer peer) {
 
     private SslContext tls() throws BootstrapException {
         try {
-            return TlsEndpoint.openForPages(peer.links()).context();
+            return TlsEndpoint.openForPeerHttp(peer.outbound()).context();
         } catch (TlsFilesException e) {
             throw new BootstrapException(String.valueOf(e.getMessage()), e);
         }
     }
 
     private static @Nullable Cluster fetch(
-            PageClient client, ServerUrl url, @Nullable SslContext tls, Duration timeout) {
-        SocketAddress address = url.scheme().local()
+            SimpleHttpClient client, ServerUrl url, @Nullable SslContext tls, Duration timeout) {
+        SocketAddress address = url.scheme().isUnixSocket()
                 ? new DomainSocketAddress(url.socketPath())
                 : InetSocketAddress.createUnresolved(url.host(), url.port());
-        CompletableFuture<PageClient.Page> response = client.get(address, tls, "/members");
+        CompletableFuture<SimpleHttpClient.Response> response = client.get(address, tls, "/members");
         try {
             return parseCluster(response.get(timeout.toMillis(), TimeUnit.MILLISECONDS));
         } catch (InterruptedException e) {
@@ -144,11 +144,11 @@ record MembersClient(ServerConfig.Peer peer) {
         return null;
     }
 
-    private static Cluster parseCluster(PageClient.Page response) {
+    private static Cluster parseCluster(SimpleHttpClient.Response response) {
         if (response.status() != OK) {
             throw new IllegalArgumentException("status " + response.status());
         }
-        String id = response.headers().get(PeerFrontend.CLUSTER_ID, "");
+        String id = response.headers().get(PeerHandler.CLUSTER_ID, "");
         List<Member> members = new ArrayList<>();
         for (JsonElement element : JsonParser.parseString(response.body()).getAsJsonArray()) {
             members.add(member(element.getAsJsonObject()));
@@ -157,7 +157,7 @@ record MembersClient(ServerConfig.Peer peer) {
             throw new IllegalArgumentException("no members");
         }
         return new Cluster(
-                Long.parseUnsignedLong(id, 16), members, response.headers().contains(PeerFrontend.NIGHTJAR_VERSION));
+                Long.parseUnsignedLong(id, 16), members, response.headers().contains(PeerHandler.NIGHTJAR_VERSION));
     }
 
     /** Parses the format that {@link dev.nightjar.core.cluster.MemberJson} writes. */

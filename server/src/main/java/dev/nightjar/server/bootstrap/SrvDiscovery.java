@@ -50,7 +50,7 @@ record SrvDiscovery(String servers, HostResolver hosts) {
         SortedMap<String, List<ServerUrl>> members = new TreeMap<>();
         List<String> problems = new ArrayList<>();
         for (Scheme scheme : List.of(Scheme.HTTPS, Scheme.HTTP)) {
-            String service = (scheme.secure() ? "_etcd-server-ssl" : "_etcd-server")
+            String service = (scheme.isSecure() ? "_etcd-server-ssl" : "_etcd-server")
                     + (discovery.srvName().isEmpty() ? "" : "-" + discovery.srvName());
             try {
                 List<ServerUrl> urls = urls(scheme, service + "._tcp." + discovery.srv());
@@ -75,7 +75,8 @@ record SrvDiscovery(String servers, HostResolver hosts) {
 
     /** An advertised URL that is listed literally needs no lookup, which could wait for another member's name. */
     private boolean isLocalUrl(List<ServerUrl> advertised, ServerUrl url, List<ServerUrl> listed) {
-        return advertised.stream().anyMatch(own -> listed.contains(own) ? own.equals(url) : hosts.samePlace(own, url));
+        return advertised.stream()
+                .anyMatch(own -> listed.contains(own) ? own.equals(url) : hosts.isSameEndpoint(own, url));
     }
 
     @SuppressWarnings({"BanJNDI", "JdkObsolete"}) // the DNS provider returns only strings, never deserialized objects

@@ -6,7 +6,7 @@
  * Determines a new member's identity and initial membership from static configuration, DNS SRV records or a discovery
  * service. Runs on the thread that starts the server and writes nothing to disk.
  *
- * <p>Start reading at {@link dev.nightjar.server.bootstrap.FirstStart}, which produces a
+ * <p>Start reading at {@link dev.nightjar.server.bootstrap.Bootstrapper}, which produces a
  * {@link dev.nightjar.server.bootstrap.Bootstrap}.
  */
 @org.jspecify.annotations.NullMarked

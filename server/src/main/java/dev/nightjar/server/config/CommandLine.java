@@ -43,7 +43,7 @@ public final class CommandLine {
             return new StartRequest.Help();
         }
         if (commandLine.positionalArgument != null) {
-            return new StartRequest.Unusable(
+            return new StartRequest.Invalid(
                     List.of(failure("\"" + commandLine.positionalArgument + "\" is not a valid flag")));
         }
         if (commandLine.values.get(Flags.VERSION)) {
@@ -54,7 +54,7 @@ public final class CommandLine {
             return resolve(commandLine.values, environment, notices);
         } catch (ConfigException e) {
             notices.add(failure(e.getMessage()));
-            return new StartRequest.Unusable(List.copyOf(notices));
+            return new StartRequest.Invalid(List.copyOf(notices));
         }
     }
 
@@ -89,7 +89,7 @@ public final class CommandLine {
             values = ConfigFile.read(file);
             notices.add(new StartRequest.Notice(LogLevel.INFO, FILE_LOADED_MESSAGE, Map.of("path", file)));
         } else if (!EnvironmentVariables.apply(environment, values, notices)) {
-            return new StartRequest.Unusable(List.copyOf(notices));
+            return new StartRequest.Invalid(List.copyOf(notices));
         }
         try {
             var _ = LogLevel.parse(values.get(Flags.LOG_LEVEL));

@@ -136,7 +136,7 @@ final class ConfigReader {
                 existing ? ServerConfig.ClusterState.EXISTING : ServerConfig.ClusterState.NEW,
                 discovery(),
                 flags.get(Flags.FORCE_NEW_CLUSTER),
-                new ServerConfig.Changes(flags.get(Flags.STRICT_RECONFIG_CHECK), flags.get(Flags.MAX_LEARNERS)),
+                new ServerConfig.Reconfig(flags.get(Flags.STRICT_RECONFIG_CHECK), flags.get(Flags.MAX_LEARNERS)),
                 new ServerConfig.Checks(
                         flags.get(Flags.CORRUPT_CHECK_TIME),
                         compactHashInterval,
@@ -188,7 +188,7 @@ final class ConfigReader {
                         flags.get(Flags.DISCOVERY_REQUEST_TIMEOUT),
                         flags.get(Flags.DISCOVERY_KEEPALIVE_TIME),
                         flags.get(Flags.DISCOVERY_KEEPALIVE_TIMEOUT)),
-                new Discovery.Access(
+                new Discovery.Security(
                         flags.get(Flags.DISCOVERY_INSECURE_TRANSPORT),
                         flags.get(Flags.DISCOVERY_INSECURE_SKIP_TLS_VERIFY),
                         flags.get(Flags.DISCOVERY_CERT),
@@ -207,7 +207,7 @@ final class ConfigReader {
                 flags.get(Flags.LISTEN_PEER_URLS),
                 flags.get(Flags.INITIAL_ADVERTISE_PEER_URLS),
                 listenerTls,
-                new ServerConfig.Links(tls.outboundPeer(listenerTls), serverName, readTimeout));
+                new ServerConfig.PeerClient(tls.outboundPeer(listenerTls), serverName, readTimeout));
     }
 
     private ServerConfig.Grpc grpc() {
@@ -247,7 +247,7 @@ final class ConfigReader {
     private static void checkBindable(List<ServerUrl> urls) throws ConfigException {
         for (ServerUrl url : urls) {
             String host = url.host();
-            if (!url.scheme().local()
+            if (!url.scheme().isUnixSocket()
                     && !host.equals("localhost")
                     && !IP_ADDRESS.matcher(host).matches()) {
                 throw new ConfigException("expected IP in URL for binding (" + url + ")");
@@ -257,7 +257,7 @@ final class ConfigReader {
 
     private static void checkAdvertised(List<ServerUrl> urls, String flag, String form) throws ConfigException {
         for (ServerUrl url : urls) {
-            if (!url.scheme().local() && url.host().isEmpty()) {
+            if (!url.scheme().isUnixSocket() && url.host().isEmpty()) {
                 throw new ConfigException(flag + " \"" + ServerUrl.join(urls) + "\" must be " + form
                         + " (unexpected empty host (" + url + "))");
             }
@@ -480,7 +480,7 @@ final class ConfigReader {
 
     private FeatureGates featureGates() throws ConfigException {
         FeatureGates gates = flags.get(Flags.FEATURE_GATES);
-        if (gates.isOn(FeatureGates.LEASE_CHECKPOINT_PERSIST) && !gates.isOn(FeatureGates.LEASE_CHECKPOINT)) {
+        if (gates.isEnabled(FeatureGates.LEASE_CHECKPOINT_PERSIST) && !gates.isEnabled(FeatureGates.LEASE_CHECKPOINT)) {
             throw new ConfigException(
                     "enabling feature gate LeaseCheckpointPersist requires enabling feature gate LeaseCheckpoint");
         }

@@ -15,14 +15,14 @@ import java.util.List;
  * @param srvName suffix of the service name in the SRV records
  */
 public record Discovery(
-        String token, List<String> endpoints, String srv, String srvName, Timeouts pace, Access access) {
+        String token, List<String> endpoints, String srv, String srvName, Timeouts timeouts, Security security) {
 
     /** Timeouts of the discovery client. */
     public record Timeouts(
             Duration dialTimeout, Duration requestTimeout, Duration keepaliveTime, Duration keepaliveTimeout) {}
 
     /** TLS settings and credentials of the discovery client. Unset values are empty. */
-    public record Access(
+    public record Security(
             boolean insecureTransport,
             boolean insecureSkipTlsVerify,
             String cert,

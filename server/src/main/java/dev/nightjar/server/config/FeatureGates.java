@@ -82,7 +82,7 @@ public record FeatureGates(SortedMap<String, Boolean> overrides) {
         }
     }
 
-    public boolean isOn(String name) {
+    public boolean isEnabled(String name) {
         return overrides.getOrDefault(name, BETA.contains(name) || name.equals(COMPACT_HASH_CHECK));
     }
 

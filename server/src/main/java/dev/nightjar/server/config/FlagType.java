@@ -25,7 +25,7 @@ final class FlagType<T> {
             "list", text -> text.isEmpty() ? List.of() : List.copyOf(new TreeSet<>(List.of(text.split(",", -1)))));
 
     static final FlagType<List<String>> ORIGINS = new FlagType<>(
-            "origins", text -> text.equals("*") ? List.of(text) : ServerUrl.texts(ServerUrl.parseList(text)));
+            "origins", text -> text.equals("*") ? List.of(text) : ServerUrl.toStrings(ServerUrl.parseList(text)));
     static final FlagType<FeatureGates> GATES = new FlagType<>("gates", FeatureGates::parse);
     static final FlagType<Long> INT64 =
             new FlagType<>("int", text -> parseInteger(text, BigInteger.valueOf(Long.MIN_VALUE), Long.MAX_VALUE));

@@ -99,7 +99,7 @@ public record InitialCluster(SortedMap<String, List<ServerUrl>> members, String 
     }
 
     /** Returns the peer URLs of all members except the named one. */
-    public List<ServerUrl> urlsOfOthers(String name) {
+    public List<ServerUrl> peerUrlsExcept(String name) {
         List<ServerUrl> urls = new ArrayList<>();
         members.forEach((memberName, memberUrls) -> urls.addAll(memberName.equals(name) ? List.of() : memberUrls));
         return urls;
@@ -123,7 +123,7 @@ public record InitialCluster(SortedMap<String, List<ServerUrl>> members, String 
     private static List<ServerUrl> difference(List<ServerUrl> from, List<ServerUrl> others, HostResolver resolver) {
         List<ServerUrl> result = new ArrayList<>();
         for (ServerUrl url : from) {
-            if (!others.contains(url) && others.stream().noneMatch(other -> resolver.samePlace(url, other))) {
+            if (!others.contains(url) && others.stream().noneMatch(other -> resolver.isSameEndpoint(url, other))) {
                 result.add(url);
             }
         }
@@ -171,7 +171,7 @@ public record InitialCluster(SortedMap<String, List<ServerUrl>> members, String 
         Set<String> addresses(String host);
 
         /** Returns whether two URLs are equal, or differ only in host names that resolve to a common address. */
-        default boolean samePlace(ServerUrl a, ServerUrl b) {
+        default boolean isSameEndpoint(ServerUrl a, ServerUrl b) {
             if (a.equals(b)) {
                 return true;
             }

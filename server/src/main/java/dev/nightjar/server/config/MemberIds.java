@@ -27,7 +27,7 @@ public final class MemberIds {
      */
     public static MemberId memberId(List<ServerUrl> peerUrls, String token) {
         MessageDigest sha1 = sha1();
-        for (String url : ServerUrl.texts(peerUrls).stream().sorted().toList()) {
+        for (String url : ServerUrl.toStrings(peerUrls).stream().sorted().toList()) {
             sha1.update(url.getBytes(StandardCharsets.UTF_8));
         }
         sha1.update(token.getBytes(StandardCharsets.UTF_8));

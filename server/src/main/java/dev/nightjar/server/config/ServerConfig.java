@@ -51,18 +51,19 @@ public record ServerConfig(
             ClusterState state,
             Discovery discovery,
             boolean forceNew,
-            Changes changes,
+            Reconfig reconfig,
             Checks checks) {}
 
     /** Restrictions on membership changes. */
-    public record Changes(boolean strict, long maxLearners) {}
+    public record Reconfig(boolean strictCheck, long maxLearners) {}
 
     /**
      * Intervals of the periodic checks across members.
      *
-     * @param corruption zero disables the full corruption check
+     * @param corruptCheckInterval zero disables the full corruption check
      */
-    public record Checks(Duration corruption, Duration compactHash, Duration downgrade) {}
+    public record Checks(
+            Duration corruptCheckInterval, Duration compactHashCheckInterval, Duration downgradeCheckInterval) {}
 
     /** Whether a new member bootstraps a cluster or joins a running one. */
     public enum ClusterState {
@@ -76,7 +77,7 @@ public record ServerConfig(
     }
 
     /** Peer traffic. {@code tls} applies to the listener. */
-    public record Peer(List<ServerUrl> listenUrls, List<ServerUrl> advertiseUrls, TlsConfig tls, Links links) {}
+    public record Peer(List<ServerUrl> listenUrls, List<ServerUrl> advertiseUrls, TlsConfig tls, PeerClient outbound) {}
 
     /**
      * Outgoing peer connections.
@@ -85,7 +86,7 @@ public record ServerConfig(
      * @param serverName the name that peer certificates must be valid for, or empty for the host of each URL
      * @param readTimeout time without inbound data after which a connection is considered dead
      */
-    public record Links(TlsConfig tls, String serverName, Duration readTimeout) {}
+    public record PeerClient(TlsConfig tls, String serverName, Duration readTimeout) {}
 
     /** Client traffic. */
     public record Client(
@@ -96,14 +97,14 @@ public record ServerConfig(
      *
      * @param listenUrls HTTP-only listeners; if there are any, the client listeners serve only gRPC
      * @param corsOrigins allowed origins, or {@code *} alone
-     * @param hosts allowed {@code Host} values for plaintext requests, or {@code *} alone
+     * @param hostWhitelist allowed {@code Host} values for plaintext requests, or {@code *} alone
      * @param debugEndpoints whether {@code /debug/pprof/} and {@code /debug/watchers} are served
      */
     public record Http(
             List<ServerUrl> listenUrls,
             List<ServerUrl> metricsUrls,
             List<String> corsOrigins,
-            List<String> hosts,
+            List<String> hostWhitelist,
             boolean gateway,
             boolean debugEndpoints) {}
 

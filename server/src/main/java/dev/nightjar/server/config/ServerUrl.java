@@ -31,12 +31,12 @@ public record ServerUrl(Scheme scheme, String host, int port, String path) {
         UNIXS;
 
         /** Returns whether the scheme uses TLS. */
-        public boolean secure() {
+        public boolean isSecure() {
             return this == HTTPS || this == UNIXS;
         }
 
         /** Returns whether the scheme denotes a Unix domain socket. */
-        public boolean local() {
+        public boolean isUnixSocket() {
             return this == UNIX || this == UNIXS;
         }
 
@@ -75,7 +75,7 @@ public record ServerUrl(Scheme scheme, String host, int port, String path) {
         String path = slash < 0 ? "" : remainder.substring(slash);
         checkCharacters(text, authority);
         HostPort hostPort = HostPort.split(text, authority);
-        if (!scheme.local()) {
+        if (!scheme.isUnixSocket()) {
             if (!hostPort.hasPort()) {
                 throw new ConfigException("URL address does not have the form \"host:port\": " + text);
             }
@@ -92,12 +92,12 @@ public record ServerUrl(Scheme scheme, String host, int port, String path) {
     }
 
     /** Parses at least one URL and returns the URLs sorted and deduplicated. */
-    public static List<ServerUrl> parseAll(List<String> texts) throws ConfigException {
-        if (texts.isEmpty()) {
+    public static List<ServerUrl> parseAll(List<String> toStrings) throws ConfigException {
+        if (toStrings.isEmpty()) {
             throw new ConfigException("no valid URLs given");
         }
         TreeMap<String, ServerUrl> sorted = new TreeMap<>();
-        for (String text : texts) {
+        for (String text : toStrings) {
             ServerUrl url = parse(text);
             sorted.put(url.toString(), url);
         }
@@ -107,7 +107,7 @@ public record ServerUrl(Scheme scheme, String host, int port, String path) {
     /** Returns the first URL that uses TLS, or null if there is none. */
     public static @Nullable ServerUrl firstSecure(List<ServerUrl> urls) {
         for (ServerUrl url : urls) {
-            if (url.scheme().secure()) {
+            if (url.scheme().isSecure()) {
                 return url;
             }
         }
@@ -116,10 +116,10 @@ public record ServerUrl(Scheme scheme, String host, int port, String path) {
 
     /** Returns the URLs as a comma-separated string. */
     public static String join(List<ServerUrl> urls) {
-        return String.join(",", texts(urls));
+        return String.join(",", toStrings(urls));
     }
 
-    public static List<String> texts(List<ServerUrl> urls) {
+    public static List<String> toStrings(List<ServerUrl> urls) {
         return urls.stream().map(ServerUrl::toString).toList();
     }
 
@@ -130,7 +130,7 @@ public record ServerUrl(Scheme scheme, String host, int port, String path) {
 
     /** Returns the socket path or {@code host:port}, for log messages. */
     public String address() {
-        return scheme.local() ? socketPath() : authority();
+        return scheme.isUnixSocket() ? socketPath() : authority();
     }
 
     /** Returns {@code host:port}, with an IPv6 address in brackets. */

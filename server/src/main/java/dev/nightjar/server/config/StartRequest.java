@@ -14,22 +14,22 @@ public sealed interface StartRequest {
     record Serve(ServerConfig config, List<Notice> notices) implements StartRequest {}
 
     /** Any result that ends the process without starting a server. */
-    sealed interface Answered extends StartRequest {}
+    sealed interface Exit extends StartRequest {}
 
     /** Print the version. */
-    record Version() implements Answered {}
+    record Version() implements Exit {}
 
     /** Print the {@link Usage}. */
-    record Help() implements Answered {}
+    record Help() implements Exit {}
 
     /** A syntax error: print the message and the usage, and exit with code 2. */
-    record Malformed(String message) implements Answered {}
+    record Malformed(String message) implements Exit {}
 
     /** An error on which etcd panics: log the notices, print {@code panic:} and the message, and exit with code 2. */
-    record Panic(List<Notice> notices, String message) implements Answered {}
+    record Panic(List<Notice> notices, String message) implements Exit {}
 
     /** A validation error: log the notices, of which the last is the error, and exit with code 1. */
-    record Unusable(List<Notice> notices) implements Answered {}
+    record Invalid(List<Notice> notices) implements Exit {}
 
     /** A log message that is deferred until logging has been configured. */
     record Notice(LogLevel level, String message, Map<String, String> fields) {

@@ -11,9 +11,9 @@ import java.util.List;
  *
  * @param certFile the certificate chain (PEM)
  * @param keyFile the private key (PEM)
- * @param auto whether to generate a self-signed certificate if none is configured
+ * @param autoTls whether to generate a self-signed certificate if none is configured
  */
-public record TlsConfig(String certFile, String keyFile, boolean auto, Clients clients, Options terms) {
+public record TlsConfig(String certFile, String keyFile, boolean autoTls, Verification verification, Options options) {
 
     /**
      * Verification of the remote certificate.
@@ -25,15 +25,15 @@ public record TlsConfig(String certFile, String keyFile, boolean auto, Clients c
      * @param allowedCommonNames if not empty, the certificate must have one of these
      * @param fromTheirAddress whether the certificate must be valid for the connection's remote address
      */
-    public record Clients(
+    public record Verification(
             boolean certAuth,
             String trustedCaFile,
             String crlFile,
             List<String> allowedHostnames,
             List<String> allowedCommonNames,
-            boolean fromTheirAddress) {
+            boolean verifyRemoteAddress) {
 
-        public boolean certificatesDemanded() {
+        public boolean isCertificateRequired() {
             return certAuth || !trustedCaFile.isEmpty();
         }
     }
@@ -49,7 +49,7 @@ public record TlsConfig(String certFile, String keyFile, boolean auto, Clients c
 
     /** Returns whether a certificate is configured or will be generated. */
     public boolean isConfigured() {
-        return auto || hasFiles();
+        return autoTls || hasFiles();
     }
 
     /** Returns whether a certificate or key file is configured. */

@@ -59,7 +59,7 @@ final class TlsConfigReader {
     }
 
     TlsConfig client() throws ConfigException {
-        TlsConfig.Clients clientAuth = new TlsConfig.Clients(
+        TlsConfig.Verification clientAuth = new TlsConfig.Verification(
                 flags.get(Flags.CLIENT_CERT_AUTH),
                 flags.get(Flags.TRUSTED_CA_FILE),
                 flags.get(Flags.CLIENT_CRL_FILE),
@@ -82,7 +82,7 @@ final class TlsConfigReader {
                     + ConfigReader.formatGoStrings(commonNames) + ", hostnames="
                     + ConfigReader.formatGoStrings(hostnames) + ")");
         }
-        TlsConfig.Clients clientAuth = new TlsConfig.Clients(
+        TlsConfig.Verification clientAuth = new TlsConfig.Verification(
                 flags.get(Flags.PEER_CLIENT_CERT_AUTH),
                 flags.get(Flags.PEER_TRUSTED_CA_FILE),
                 flags.get(Flags.PEER_CRL_FILE),
@@ -105,23 +105,23 @@ final class TlsConfigReader {
         return new TlsConfig(
                 overridden ? certFile : listener.certFile(),
                 overridden ? keyFile : listener.keyFile(),
-                listener.auto() && !listener.hasFiles(),
-                listener.clients(),
-                listener.terms());
+                listener.autoTls() && !listener.hasFiles(),
+                listener.verification(),
+                listener.options());
     }
 
     /** Returns warnings about client TLS settings that are ignored. */
     static List<Notice> warnings(ServerConfig.Client client) {
         TlsConfig tls = client.tls();
         List<Notice> warnings = new ArrayList<>();
-        if (tls.auto() && tls.hasFiles()) {
+        if (tls.autoTls() && tls.hasFiles()) {
             warnings.add(Notice.warning("ignoring client auto TLS since certs given"));
         }
         for (ServerUrl url : client.listenUrls()) {
-            if (!url.scheme().secure() && tls.hasFiles()) {
+            if (!url.scheme().isSecure() && tls.hasFiles()) {
                 warnings.add(plaintextWarning("key and cert files are present; ignoring key and cert files", url));
             }
-            if (!url.scheme().secure() && tls.clients().certAuth()) {
+            if (!url.scheme().isSecure() && tls.verification().certAuth()) {
                 warnings.add(
                         plaintextWarning("--client-cert-auth is enabled; ignoring client cert auth for this URL", url));
             }

@@ -79,7 +79,7 @@ public final class Gateway implements HttpHandler {
         MethodDescriptor<?, ?> method = Route.METHODS.get(path);
         if (method == null) {
             reject(exchange, NOT_FOUND);
-        } else if (exchange.method().equals("POST") || exchange.wantsWebSocket()) {
+        } else if (exchange.method().equals("POST") || exchange.isWebSocketUpgrade()) {
             call(exchange, method);
         } else {
             reject(exchange, NOT_ALLOWED);
@@ -119,14 +119,14 @@ public final class Gateway implements HttpHandler {
     /** Extracts the gRPC metadata from the HTTP headers. */
     private static Http2Headers metadata(HttpExchange exchange) {
         Http2Headers metadata = new DefaultHttp2Headers(false);
-        exchange.eachHeader((name, value) -> {
+        exchange.forEachHeader((name, value) -> {
             if (name.startsWith(METADATA_PREFIX)) {
                 metadata.add(name.substring(METADATA_PREFIX.length()), value);
             } else if (name.equals("authorization")) {
                 metadata.add(name, value);
             }
         });
-        String token = exchange.wantsWebSocket() ? webSocketToken(exchange.header("sec-websocket-protocol")) : null;
+        String token = exchange.isWebSocketUpgrade() ? webSocketToken(exchange.header("sec-websocket-protocol")) : null;
         if (token != null) {
             metadata.set("authorization", BEARER + " " + token);
         }

@@ -68,7 +68,7 @@ final class JsonCall implements RawCall, HttpCall.Listener, JsonRequestReader.Si
 
     private State state = State.NEW;
     private boolean startsEarly;
-    private Listener listener = Listener.DEAF;
+    private Listener listener = Listener.NOOP;
     private @Nullable Future<?> deadline;
 
     JsonCall(HttpCall http, Route route, Http2Headers headers) {
@@ -83,7 +83,7 @@ final class JsonCall implements RawCall, HttpCall.Listener, JsonRequestReader.Si
 
     /** Sets the deadline of the call, relative to now. */
     void setTimeout(long nanos) {
-        deadline = http.loop().schedule(() -> fail(DEADLINE_EXCEEDED), nanos, TimeUnit.NANOSECONDS);
+        deadline = http.eventLoop().schedule(() -> fail(DEADLINE_EXCEEDED), nanos, TimeUnit.NANOSECONDS);
     }
 
     /** Starts the handler on the first bytes of the body, so that it can reject the call before they are parsed. */
@@ -177,7 +177,7 @@ final class JsonCall implements RawCall, HttpCall.Listener, JsonRequestReader.Si
     private void offload(Supplier<Runnable> work) {
         route.conversionExecutor().execute(() -> {
             Runnable continuation = runConversion(work);
-            COMPLETIONS.submit(http.loop(), () -> runContinuation(continuation));
+            COMPLETIONS.submit(http.eventLoop(), () -> runContinuation(continuation));
             Thread.yield(); // with few cores, a thread on the write path may be waiting for the CPU
         });
     }
@@ -228,7 +228,7 @@ final class JsonCall implements RawCall, HttpCall.Listener, JsonRequestReader.Si
     }
 
     @Override
-    public void read(boolean enabled) {
+    public void setAutoRead(boolean enabled) {
         reader.read(enabled);
     }
 
@@ -260,7 +260,7 @@ final class JsonCall implements RawCall, HttpCall.Listener, JsonRequestReader.Si
     }
 
     @Override
-    public void reply(ByteBuf framedMessage) {
+    public void sendAndFinish(ByteBuf framedMessage) {
         delivered.release();
         if (state == State.OPEN) {
             int bytes = framedMessage.readableBytes() - PREFIX_BYTES;
@@ -320,8 +320,8 @@ final class JsonCall implements RawCall, HttpCall.Listener, JsonRequestReader.Si
     }
 
     @Override
-    public void whenRoom(long expectedBytes, Runnable task) {
-        http.whenRoom(expectedBytes, () -> runGuarded(task));
+    public void reserveResponse(long expectedBytes, Runnable task) {
+        http.reserveResponse(expectedBytes, () -> runGuarded(task));
     }
 
     @Override
@@ -335,8 +335,8 @@ final class JsonCall implements RawCall, HttpCall.Listener, JsonRequestReader.Si
     }
 
     @Override
-    public EventLoop loop() {
-        return http.loop();
+    public EventLoop eventLoop() {
+        return http.eventLoop();
     }
 
     @Override
@@ -345,8 +345,8 @@ final class JsonCall implements RawCall, HttpCall.Listener, JsonRequestReader.Si
     }
 
     @Override
-    public <T> T ofConnection(AttributeKey<T> key, Supplier<T> first) {
-        return http.ofConnection(key, first);
+    public <T> T connectionAttribute(AttributeKey<T> key, Supplier<T> first) {
+        return http.connectionAttribute(key, first);
     }
 
     @Override
@@ -370,7 +370,7 @@ final class JsonCall implements RawCall, HttpCall.Listener, JsonRequestReader.Si
     }
 
     @Override
-    public boolean compresses() {
+    public boolean isCompressionEnabled() {
         return false;
     }
 

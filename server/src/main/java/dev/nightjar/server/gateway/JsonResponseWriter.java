@@ -211,7 +211,7 @@ final class JsonResponseWriter {
     private void writeJson(ByteBuf json) {
         if (json.isReadable() && !headersSent) {
             headersSent = true;
-            http.begin(200, JSON, GRPC_HEADERS);
+            http.sendHeaders(200, JSON, GRPC_HEADERS);
         }
         if (isChunkPerMessage()) {
             http.sendLines(json, lineEncoder.remainingLineBytes());
@@ -263,7 +263,7 @@ final class JsonResponseWriter {
     private void chargeBacklog() {
         int now = backlogBytes();
         if (now != chargedBytes) {
-            http.keeps(now - chargedBytes);
+            http.addBufferedBytes(now - chargedBytes);
             chargedBytes = now;
         }
     }
@@ -271,7 +271,7 @@ final class JsonResponseWriter {
     private void respond(int status, ByteBuf body, Map<String, String> extraHeaders) {
         Map<String, String> headers = new HashMap<>(extraHeaders);
         headers.put("content-length", Integer.toString(body.readableBytes()));
-        http.begin(status, JSON, headers);
+        http.sendHeaders(status, JSON, headers);
         http.send(body);
         http.end();
     }

@@ -50,14 +50,14 @@ public final class AccessController implements HttpHandler {
         }
         String requestOrigin = exchange.header("origin");
         String origin = allowedOrigin(requestOrigin);
-        if (requestOrigin != null && origin == null && exchange.wantsWebSocket()) {
+        if (requestOrigin != null && origin == null && exchange.isWebSocketUpgrade()) {
             forbiddenOrigin(requestOrigin).send(exchange); // browsers do not apply CORS to WebSockets
             return;
         }
         if (origin != null && !exchange.path().startsWith(DEBUG_PREFIX)) {
-            exchange.answerHeader("Access-Control-Allow-Methods", "POST, GET, OPTIONS, PUT, DELETE");
-            exchange.answerHeader("Access-Control-Allow-Origin", origin);
-            exchange.answerHeader("Access-Control-Allow-Headers", "accept, content-type, authorization");
+            exchange.setResponseHeader("Access-Control-Allow-Methods", "POST, GET, OPTIONS, PUT, DELETE");
+            exchange.setResponseHeader("Access-Control-Allow-Origin", origin);
+            exchange.setResponseHeader("Access-Control-Allow-Headers", "accept, content-type, authorization");
         }
         if (exchange.method().equals("OPTIONS")) {
             Response.text(200, "").send(exchange);

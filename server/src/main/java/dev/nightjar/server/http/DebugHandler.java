@@ -6,7 +6,7 @@ package dev.nightjar.server.http;
 
 import dev.nightjar.consensus.ConsensusStatus;
 import dev.nightjar.server.config.CommandLine;
-import dev.nightjar.server.logging.JsonText;
+import dev.nightjar.server.logging.JsonValues;
 import dev.nightjar.server.metrics.RuntimeMetrics;
 import dev.nightjar.server.node.Node;
 import dev.nightjar.wire.HttpExchange;
@@ -60,7 +60,7 @@ public final class DebugHandler implements HttpHandler {
         raft.put("term", status.term());
         raft.put("commit", status.committedIndex());
         raft.put("lead", status.leader() == null ? "0" : status.leader().toString());
-        raft.put("raftState", status.leading() ? "StateLeader" : "StateFollower");
+        raft.put("raftState", status.isLeader() ? "StateLeader" : "StateFollower");
         raft.put("applied", status.appliedIndex());
 
         Map<String, Object> variables = new LinkedHashMap<>();
@@ -108,9 +108,9 @@ public final class DebugHandler implements HttpHandler {
         String separator = "\n";
         for (Map.Entry<String, Object> variable : variables.get().entrySet()) {
             out.append(separator);
-            JsonText.appendValue(out, variable.getKey());
+            JsonValues.appendValue(out, variable.getKey());
             out.append(": ");
-            JsonText.appendValue(out, variable.getValue());
+            JsonValues.appendValue(out, variable.getValue());
             separator = ",\n";
         }
         Response.json(out.append("\n}\n").toString()).send(exchange);

@@ -91,7 +91,7 @@ public final class HashKvHandler implements HttpHandler {
         return Response.json("{\"header\":{\"revision\":" + currentRevision.getAsLong() + "},\"hash\":"
                         + Integer.toUnsignedString(hash.hash()) + ",\"compact_revision\":" + hash.compactedRevision()
                         + ",\"hash_revision\":" + hash.revision() + "}")
-                .withHeader(PeerFrontend.CLUSTER_ID, clusterId);
+                .withHeader(PeerHandler.CLUSTER_ID, clusterId);
     }
 
     private static String errorText(Throwable reason) {
@@ -126,7 +126,7 @@ public final class HashKvHandler implements HttpHandler {
         @Override
         public void onEnd() {
             if (!responded) {
-                var _ = process(body.toString()).thenAcceptAsync(this::respond, call.loop());
+                var _ = process(body.toString()).thenAcceptAsync(this::respond, call.eventLoop());
             }
         }
 
@@ -138,7 +138,7 @@ public final class HashKvHandler implements HttpHandler {
         private void respond(Response response) {
             if (!responded) {
                 responded = true;
-                call.begin(response.status(), response.contentType(), Map.copyOf(response.headers()));
+                call.sendHeaders(response.status(), response.contentType(), Map.copyOf(response.headers()));
                 call.send(Unpooled.wrappedBuffer(response.body()));
                 call.end();
             }

@@ -52,7 +52,7 @@ public final class NodeHealth implements HealthSource {
 
     @Override
     public boolean hasLeader() {
-        return node.leaderKnown();
+        return node.hasLeader();
     }
 
     @Override
@@ -73,8 +73,7 @@ public final class NodeHealth implements HealthSource {
             return CompletableFuture.completedFuture(fault.reason()); // a read could block until its timeout
         }
         if (!waitingReads.tryAcquire()) {
-            return CompletableFuture.completedFuture(
-                    errorText(node.leaderKnown() ? lastReadError : ApiError.NO_LEADER));
+            return CompletableFuture.completedFuture(errorText(node.hasLeader() ? lastReadError : ApiError.NO_LEADER));
         }
         CompletableFuture<@Nullable String> result = new CompletableFuture<>();
         node.afterReadBarrier(Runnable::run, error -> {

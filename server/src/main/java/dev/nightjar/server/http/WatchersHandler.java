@@ -6,11 +6,11 @@ package dev.nightjar.server.http;
 
 import dev.nightjar.core.watch.model.WatchCreate;
 import dev.nightjar.core.watch.model.WatchOptions;
-import dev.nightjar.core.watch.stats.WatchSurvey;
-import dev.nightjar.core.watch.stats.WatchSurvey.StreamView;
-import dev.nightjar.core.watch.stats.WatchSurvey.WatchTotals;
-import dev.nightjar.core.watch.stats.WatchSurvey.WatcherView;
-import dev.nightjar.server.logging.JsonText;
+import dev.nightjar.core.watch.stats.WatchStats;
+import dev.nightjar.core.watch.stats.WatchStats.StreamInfo;
+import dev.nightjar.core.watch.stats.WatchStats.Totals;
+import dev.nightjar.core.watch.stats.WatchStats.WatcherInfo;
+import dev.nightjar.server.logging.JsonValues;
 import dev.nightjar.wire.HttpExchange;
 import dev.nightjar.wire.HttpHandler;
 import java.nio.ByteBuffer;
@@ -47,12 +47,12 @@ public final class WatchersHandler implements HttpHandler {
 
     private static final Logger LOG = LoggerFactory.getLogger(WatchersHandler.class);
 
-    private final IntFunction<CompletableFuture<WatchSurvey>> collector;
+    private final IntFunction<CompletableFuture<WatchStats>> collector;
     private final Executor executor;
     private final Semaphore permits = new Semaphore(MAX_CONCURRENT_REQUESTS);
 
     /** @param collector collects watch stats with up to the given number of watchers, without blocking */
-    public WatchersHandler(IntFunction<CompletableFuture<WatchSurvey>> collector, Executor executor) {
+    public WatchersHandler(IntFunction<CompletableFuture<WatchStats>> collector, Executor executor) {
         this.collector = collector;
         this.executor = executor;
     }
@@ -87,25 +87,25 @@ public final class WatchersHandler implements HttpHandler {
         }
     }
 
-    private static String text(WatchSurvey stats, int limit) {
-        List<WatcherView> slowest = stats.slowest(limit);
+    private static String text(WatchStats stats, int limit) {
+        List<WatcherInfo> slowest = stats.slowest(limit);
         Map<String, Object> fields = new LinkedHashMap<>();
         fields.put("revision", stats.revision());
         fields.put("totals", totals(stats.totals()));
         fields.put(
                 "streams",
                 slowest.stream()
-                        .map(WatcherView::stream)
+                        .map(WatcherInfo::stream)
                         .distinct()
                         .map(WatchersHandler::stream)
                         .toList());
         fields.put("watchers", slowest.stream().map(WatchersHandler::watcher).toList());
         StringBuilder out = new StringBuilder();
-        JsonText.appendValue(out, fields);
+        JsonValues.appendValue(out, fields);
         return out.append('\n').toString();
     }
 
-    private static Map<String, Object> totals(WatchTotals totals) {
+    private static Map<String, Object> totals(Totals totals) {
         Map<String, Object> fields = new LinkedHashMap<>();
         fields.put("streams", totals.streams());
         fields.put("watchers", totals.watchers());
@@ -115,18 +115,18 @@ public final class WatchersHandler implements HttpHandler {
         return fields;
     }
 
-    private static Map<String, Object> stream(StreamView stream) {
+    private static Map<String, Object> stream(StreamInfo stream) {
         Map<String, Object> fields = new LinkedHashMap<>();
         fields.put("stream", stream.number());
         fields.put("client", stream.client());
         fields.put("watchers", stream.watchers());
         fields.put("lagging", stream.lagging());
         fields.put("queued_bytes", stream.queuedBytes());
-        fields.put("takes_events", stream.takesEvents());
+        fields.put("takes_events", stream.writable());
         return fields;
     }
 
-    private static Map<String, Object> watcher(WatcherView watcher) {
+    private static Map<String, Object> watcher(WatcherInfo watcher) {
         WatchCreate request = watcher.request();
         Map<String, Object> fields = new LinkedHashMap<>();
         fields.put("lag", watcher.lag());
@@ -149,7 +149,7 @@ public final class WatchersHandler implements HttpHandler {
         addIf(names, options.progressNotify(), "progress_notify");
         addIf(names, options.noPut(), "noput");
         addIf(names, options.noDelete(), "nodelete");
-        addIf(names, options.previous(), "prev_kv");
+        addIf(names, options.prevKv(), "prev_kv");
         addIf(names, options.fragment(), "fragment");
         return names;
     }

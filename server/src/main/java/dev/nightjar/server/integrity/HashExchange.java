@@ -63,10 +63,10 @@ final class HashExchange {
                                         revision,
                                         () -> node.isClosing()
                                                 || System.nanoTime() - submittedNanos > TIMEOUT.toNanos());
-                        node.observer().hashedRevision(System.nanoTime() - startNanos);
+                        node.observer().onHashKv(System.nanoTime() - startNanos);
                         return hash;
                     },
-                    node.hashes());
+                    node.hashExecutor());
         } catch (RejectedExecutionException e) {
             return CompletableFuture.failedFuture(e);
         }
@@ -106,7 +106,7 @@ final class HashExchange {
     }
 
     private CompletableFuture<ByteBuffer> query(MemberId peer, Topic topic, ByteBuffer request) {
-        return node.queries().ask(peer, topic, request, TIMEOUT).exceptionally(failure -> {
+        return node.queries().send(peer, topic, request, TIMEOUT).exceptionally(failure -> {
             LOG.atWarn()
                     .addKeyValue("remote-peer-id", peer.toString())
                     .addKeyValue("error", failure.getMessage())

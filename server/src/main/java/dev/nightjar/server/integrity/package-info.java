@@ -6,7 +6,7 @@
  * Consistency checks between members: that they store the same data, and which version they all support. They
  * correspond to {@code corrupt.go} and the version monitor in etcd's {@code etcdserver} package.
  *
- * <p>Start at {@link dev.nightjar.server.integrity.CorruptionChecks}. The checks run on the threads of
+ * <p>Start at {@link dev.nightjar.server.integrity.CorruptionChecker}. The checks run on the threads of
  * {@code server.node}.
  */
 @org.jspecify.annotations.NullMarked

@@ -18,24 +18,24 @@ import dev.nightjar.server.gateway.Gateway;
 import dev.nightjar.server.metrics.Metrics;
 import dev.nightjar.server.metrics.RequestMetrics;
 import dev.nightjar.server.node.Node;
-import dev.nightjar.server.rpc.Authority;
+import dev.nightjar.server.rpc.Authenticator;
 import dev.nightjar.server.rpc.CallInterceptor;
 import dev.nightjar.server.rpc.HeaderWriter;
 import dev.nightjar.server.rpc.RequestObserver;
-import dev.nightjar.server.rpc.Services;
-import dev.nightjar.server.rpc.SizeLimit;
-import dev.nightjar.server.rpc.admin.AuthService;
-import dev.nightjar.server.rpc.admin.ClusterService;
+import dev.nightjar.server.rpc.RequestSizeLimit;
+import dev.nightjar.server.rpc.ServiceRegistry;
+import dev.nightjar.server.rpc.admin.AuthServer;
+import dev.nightjar.server.rpc.admin.ClusterServer;
 import dev.nightjar.server.rpc.admin.HealthService;
-import dev.nightjar.server.rpc.admin.MaintenanceService;
+import dev.nightjar.server.rpc.admin.MaintenanceServer;
 import dev.nightjar.server.rpc.admin.ReflectionService;
-import dev.nightjar.server.rpc.kv.KvService;
-import dev.nightjar.server.rpc.lease.ElectionService;
-import dev.nightjar.server.rpc.lease.LeaseService;
-import dev.nightjar.server.rpc.lease.LockService;
+import dev.nightjar.server.rpc.kv.KvServer;
+import dev.nightjar.server.rpc.lease.ElectionServer;
+import dev.nightjar.server.rpc.lease.LeaseServer;
+import dev.nightjar.server.rpc.lease.LockServer;
 import dev.nightjar.server.rpc.watch.WatchServer;
-import dev.nightjar.server.security.token.Passwords;
-import dev.nightjar.server.security.token.Tokens;
+import dev.nightjar.server.security.token.PasswordHasher;
+import dev.nightjar.server.security.token.TokenProvider;
 import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.HttpHandler;
 import dev.nightjar.wire.RawHandler;
@@ -85,7 +85,7 @@ public final class ClientServices {
     public ClientServices(
             ServerConfig config,
             Node node,
-            Tokens tokens,
+            TokenProvider tokens,
             Metrics metrics,
             InFlightCalls calls,
             ScheduledExecutorService timer,
@@ -97,29 +97,31 @@ public final class ClientServices {
         HeaderWriter headers = new HeaderWriter(node.identity().clusterId(), memberId, node::term);
         RequestObserver observer =
                 new RequestMetrics(metrics, node.counts(), config.monitoring().slowApplyThreshold());
-        Authority authority =
-                new Authority(node, tokens, config.client().tls().clients().certAuth());
-        Passwords passwords = new Passwords(config.client().auth().bcryptCost(), SecureRandom::new, node.passwords());
-        SizeLimit maxSize = new SizeLimit(memberId, requests.maxRequestBytes());
+        Authenticator authority = new Authenticator(
+                node, tokens, config.client().tls().verification().certAuth());
+        PasswordHasher passwords =
+                new PasswordHasher(config.client().auth().bcryptCost(), SecureRandom::new, node.passwordExecutor());
+        RequestSizeLimit maxSize = new RequestSizeLimit(memberId, requests.maxRequestBytes());
         Duration electionTimeout = config.raft().electionTimeout();
-        LeaseService leases = new LeaseService(node, headers, observer, electionTimeout);
-        Predicate<String> hasLeader = method -> method.equals(KEEP_ALIVE) ? node.canRenewLeases() : node.leaderKnown();
+        LeaseServer leases = new LeaseServer(node, headers, observer, electionTimeout);
+        Predicate<String> hasLeader = method -> method.equals(KEEP_ALIVE) ? node.canRenewLeases() : node.hasLeader();
         CallInterceptor interceptor = new CallInterceptor(node::isLearner, hasLeader, metrics::recordClientRequest);
 
-        handlers = new Services(interceptor, authority, config.monitoring().slowRequestThreshold())
-                .add(new KvService(node, headers, observer, maxSize, requests.maxTxnOps()))
+        handlers = new ServiceRegistry(
+                        interceptor, authority, config.monitoring().slowRequestThreshold())
+                .add(new KvServer(node, headers, observer, maxSize, requests.maxTxnOps()))
                 .add(new WatchServer(node, headers, observer))
                 .add(leases)
-                .add(new LockService(node, headers, leases, maxSize))
-                .add(new ElectionService(node, headers, leases, maxSize))
-                .add(new AuthService(node, headers, observer, tokens, passwords, maxSize))
-                .add(new MaintenanceService(node, headers, config.maxThrottleDelay()))
-                .add(new ClusterService(node, headers, config.cluster().changes(), InstantSource.system(), observer))
+                .add(new LockServer(node, headers, leases, maxSize))
+                .add(new ElectionServer(node, headers, leases, maxSize))
+                .add(new AuthServer(node, headers, observer, tokens, passwords, maxSize))
+                .add(new MaintenanceServer(node, headers, config.maxThrottleDelay()))
+                .add(new ClusterServer(node, headers, config.cluster().reconfig(), InstantSource.system(), observer))
                 .handlers();
         handlers.replaceAll(decorator);
         health = new HealthService(node::isLearner, () -> node.storageFault() == null);
         gateway = config.http().gateway()
-                ? new Gateway(handlers, calls, requests.maxMessageBytes(), node.conversions(), authority::isEnabled)
+                ? new Gateway(handlers, calls, requests.maxMessageBytes(), node.jsonExecutor(), authority::isEnabled)
                 : null;
 
         long periodMillis = electionTimeout.toMillis();
@@ -158,10 +160,10 @@ public final class ClientServices {
     }
 
     void register(WireServer.Builder builder) {
-        builder.observer(calls).service(health.definition());
-        handlers.forEach(builder::raw);
+        builder.observer(calls).addService(health.definition());
+        handlers.forEach(builder::addMethod);
         if (config.client().grpc().reflection()) {
-            ReflectionService.METHODS.forEach(method -> builder.rare(method, ClientServices::reflection));
+            ReflectionService.METHODS.forEach(method -> builder.addLazyMethod(method, ClientServices::reflection));
         }
     }
 

@@ -61,7 +61,7 @@ public final class InFlightCalls implements WireObserver {
     }
 
     @Override
-    public void connections(int delta) {
-        delegate.connections(delta);
+    public void connectionCountChanged(int delta) {
+        delegate.connectionCountChanged(delta);
     }
 }

@@ -31,7 +31,7 @@ public final class ListenUrls {
         checkClientUrls(config);
         if (!config.reusePort()) {
             for (SocketAddress address : toAddresses(all(config)).keySet()) {
-                WireServer.requireFree(address);
+                WireServer.checkBindable(address);
             }
         }
     }
@@ -78,14 +78,14 @@ public final class ListenUrls {
     static Map<SocketAddress, Encryption> toAddresses(List<ServerUrl> urls) {
         Map<SocketAddress, Encryption> addresses = new LinkedHashMap<>();
         for (ServerUrl url : urls) {
-            Encryption encryption = url.scheme().secure() ? Encryption.REQUIRED : Encryption.NONE;
+            Encryption encryption = url.scheme().isSecure() ? Encryption.REQUIRED : Encryption.NONE;
             addresses.merge(toAddress(url), encryption, (a, b) -> a == b ? a : Encryption.OPTIONAL);
         }
         return addresses;
     }
 
     private static SocketAddress toAddress(ServerUrl url) {
-        if (url.scheme().local()) {
+        if (url.scheme().isUnixSocket()) {
             return new DomainSocketAddress(url.socketPath());
         }
         if (url.host().isEmpty()) {
@@ -117,7 +117,7 @@ public final class ListenUrls {
             for (ServerUrl listener : listeners) {
                 port = port == 0 && listener.scheme() == url.scheme() ? listener.port() : port;
             }
-            urls.add(url.scheme().local() ? url : withPort(url, port));
+            urls.add(url.scheme().isUnixSocket() ? url : withPort(url, port));
         }
         return urls;
     }

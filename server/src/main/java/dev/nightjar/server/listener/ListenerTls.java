@@ -7,7 +7,7 @@ package dev.nightjar.server.listener;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerUrl;
 import dev.nightjar.server.config.TlsConfig;
-import dev.nightjar.server.security.tls.CertificateMaker;
+import dev.nightjar.server.security.tls.SelfSignedCertificates;
 import dev.nightjar.server.security.tls.TlsEndpoint;
 import dev.nightjar.server.security.tls.TlsFilesException;
 import dev.nightjar.wire.EventLoops;
@@ -50,13 +50,13 @@ public final class ListenerTls {
                 .map(url -> url.host().isEmpty() ? "localhost" : url.host())
                 .distinct()
                 .toList();
-        CertificateMaker.Pair generated = CertificateMaker.provide(
-                fixtures, hosts, Instant.now(), config.terms().selfSignedYears());
+        SelfSignedCertificates.CertificateFiles generated = SelfSignedCertificates.loadOrGenerate(
+                fixtures, hosts, Instant.now(), config.options().selfSignedYears());
         return new TlsConfig(
                 generated.certificate().toString(),
                 generated.key().toString(),
                 false,
-                config.clients(),
-                config.terms());
+                config.verification(),
+                config.options());
     }
 }

@@ -87,12 +87,12 @@ public final class PeerAddressBook implements AddressBook {
     }
 
     @Override
-    public List<ServerUrl> own() {
+    public List<ServerUrl> localUrls() {
         return ownUrls;
     }
 
     @Override
-    public void heard(MemberId member, List<ServerUrl> urls) {
+    public void recordAdvertisedUrls(MemberId member, List<ServerUrl> urls) {
         if (urls.isEmpty()) {
             advertised.remove(member);
         } else if (advertised.size() < MAX_ADVERTISED_MEMBERS || advertised.containsKey(member)) {

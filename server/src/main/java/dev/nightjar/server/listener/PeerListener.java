@@ -53,9 +53,9 @@ public final class PeerListener implements AutoCloseable {
                 identity.memberId(),
                 addresses,
                 loops,
-                config.peer().links().readTimeout(),
+                config.peer().outbound().readTimeout(),
                 loops::runBlocking,
-                new LazyClientTls(config.peer().links()),
+                new LazyClientTls(config.peer().outbound()),
                 new PeerMetrics(metrics, identity.memberId(), addresses));
     }
 
@@ -67,7 +67,7 @@ public final class PeerListener implements AutoCloseable {
         int maxConnections = Math.max(1, RuntimeMetrics.descriptorLimit() / DESCRIPTOR_DIVISOR);
         try {
             WireServer.Builder builder = connections
-                    .serveOn(WireServer.builder(loops), maxConnections)
+                    .register(WireServer.builder(loops), maxConnections)
                     .http(handler)
                     .reusePort(config.reusePort());
             ListenUrls.toAddresses(urls).forEach(builder::listen);
@@ -110,10 +110,10 @@ public final class PeerListener implements AutoCloseable {
 
     /** The TLS context for outgoing connections, loaded when the first one needs it. Thread-safe. */
     private static final class LazyClientTls implements Supplier<SslContext> {
-        private final ServerConfig.Links config;
+        private final ServerConfig.PeerClient config;
         private @Nullable TlsEndpoint endpoint;
 
-        LazyClientTls(ServerConfig.Links config) {
+        LazyClientTls(ServerConfig.PeerClient config) {
             this.config = config;
         }
 
@@ -121,7 +121,7 @@ public final class PeerListener implements AutoCloseable {
         public synchronized SslContext get() {
             if (endpoint == null) {
                 try {
-                    endpoint = TlsEndpoint.openForCalls(config);
+                    endpoint = TlsEndpoint.openForPeerRpc(config);
                 } catch (TlsFilesException e) {
                     throw new IllegalStateException(e.getMessage(), e);
                 }

@@ -3,8 +3,8 @@
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
 /**
- * Helpers for structured logging: {@link dev.nightjar.server.logging.RareLines} rate-limits repeated messages, and
- * {@link dev.nightjar.server.logging.JsonText} renders field values as JSON. The logging backend is configured by the
+ * Helpers for structured logging: {@link dev.nightjar.server.logging.LogRateLimiter} rate-limits repeated messages, and
+ * {@link dev.nightjar.server.logging.JsonValues} renders field values as JSON. The logging backend is configured by the
  * launcher, not here.
  */
 @org.jspecify.annotations.NullMarked

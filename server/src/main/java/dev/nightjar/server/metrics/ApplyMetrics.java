@@ -30,7 +30,7 @@ public final class ApplyMetrics implements ApplyObserver {
     }
 
     @Override
-    public void applied(CommandType type, byte[] body, Result result, long nanos) {
+    public void onApplied(CommandType type, byte[] body, Result result, long nanos) {
         boolean success = !(result instanceof Result.Failed);
         (success ? successes : failures)
                 .computeIfAbsent(

@@ -6,7 +6,7 @@ package dev.nightjar.server.metrics;
 
 import dev.nightjar.consensus.LogObserver;
 import dev.nightjar.consensus.MemberId;
-import dev.nightjar.server.logging.RareLines;
+import dev.nightjar.server.logging.LogRateLimiter;
 import java.time.Duration;
 import java.util.concurrent.atomic.LongAdder;
 import org.slf4j.Logger;
@@ -21,7 +21,7 @@ public final class LogMetrics implements LogObserver {
 
     private final Metrics metrics;
     private final LongAdder bytes = new LongAdder();
-    private final RareLines logLimiter = new RareLines(System::nanoTime);
+    private final LogRateLimiter logLimiter = new LogRateLimiter(System::nanoTime);
 
     private volatile Runnable snapshotRejectionListener = () -> {};
 
@@ -36,13 +36,13 @@ public final class LogMetrics implements LogObserver {
     }
 
     @Override
-    public void written(long writtenBytes, long nanos) {
+    public void onWrite(long writtenBytes, long nanos) {
         bytes.add(writtenBytes);
         metrics.walWriteDuration.observe(Metrics.seconds(nanos));
     }
 
     @Override
-    public void synced(long nanos) {
+    public void onSync(long nanos) {
         if (nanos > SLOW_SYNC_THRESHOLD.toNanos()) {
             LOG.atWarn()
                     .addKeyValue("took", Duration.ofNanos(nanos))
@@ -53,9 +53,9 @@ public final class LogMetrics implements LogObserver {
     }
 
     @Override
-    public void heartbeatLate(MemberId follower, long nanos) {
+    public void onLateHeartbeat(MemberId follower, long nanos) {
         metrics.lateHeartbeats.inc();
-        if (logLimiter.mayTell(follower.toString())) {
+        if (logLimiter.tryAcquire(follower.toString())) {
             LOG.atWarn()
                     .addKeyValue("to", follower.toString())
                     .addKeyValue("exceeded-duration", Duration.ofNanos(nanos))
@@ -65,23 +65,23 @@ public final class LogMetrics implements LogObserver {
     }
 
     @Override
-    public Transfer snapshotTo(MemberId follower) {
+    public Transfer onSnapshotSend(MemberId follower) {
         Transfer transfer = startTransfer(metrics.snapshotSends, "sent database snapshot", follower);
         return new Transfer() {
             @Override
-            public void ended(boolean succeeded) {
-                transfer.ended(succeeded);
+            public void onComplete(boolean succeeded) {
+                transfer.onComplete(succeeded);
             }
 
             @Override
-            public void rejected() {
+            public void onRejected() {
                 snapshotRejectionListener.run();
             }
         };
     }
 
     @Override
-    public Transfer snapshotFrom(MemberId leader) {
+    public Transfer onSnapshotReceive(MemberId leader) {
         return startTransfer(metrics.snapshotReceives, "received and saved database snapshot", leader);
     }
 

@@ -22,64 +22,64 @@ public final class MaintenanceMetrics implements MaintenanceObserver {
     }
 
     @Override
-    public void committed(long nanos) {
+    public void onCommit(long nanos) {
         metrics.backendCommitDuration.observe(Metrics.seconds(nanos));
     }
 
     @Override
-    public void compactionStep(long nanos) {
+    public void onCompactionSlice(long nanos) {
         metrics.compactionPause.observe(nanos / NANOS_PER_MILLI);
     }
 
     @Override
-    public void compacted(long nanos) {
+    public void onCompactionFinished(long nanos) {
         metrics.compactionDuration.observe(nanos / NANOS_PER_MILLI);
         lastCompactionSeconds = clock.instant().getEpochSecond();
     }
 
     @Override
-    public void packingStep(long nanos) {
+    public void onMergeSlice(long nanos) {
         metrics.mergePause.observe(nanos / NANOS_PER_MILLI);
     }
 
     @Override
-    public void snapshotSaved(long nanos) {
+    public void onSnapshotSaved(long nanos) {
         metrics.snapshotSaveDuration.observe(Metrics.seconds(nanos));
     }
 
     @Override
-    public void installing() {
+    public void onSnapshotInstallStarted() {
         metrics.installingSnapshots.inc();
     }
 
     @Override
-    public void installed(long nanos) {
+    public void onSnapshotInstallFinished(long nanos) {
         metrics.installingSnapshots.dec();
         metrics.snapshotInstallDuration.observe(Metrics.seconds(nanos));
     }
 
     @Override
-    public void hashed(long nanos) {
+    public void onHash(long nanos) {
         metrics.hashDuration.observe(Metrics.seconds(nanos));
     }
 
     @Override
-    public void hashedRevision(long nanos) {
+    public void onHashKv(long nanos) {
         metrics.hashRevDuration.observe(Metrics.seconds(nanos));
     }
 
     @Override
-    public void snapshotSent(long nanos) {
+    public void onBackupSent(long nanos) {
         metrics.backendSnapshotDuration.observe(Metrics.seconds(nanos));
     }
 
     @Override
-    public void defragmenting() {
+    public void onDefragmentStarted() {
         metrics.defragInFlight.inc();
     }
 
     @Override
-    public void defragmented(long nanos) {
+    public void onDefragmentFinished(long nanos) {
         metrics.defragInFlight.dec();
         metrics.defragDuration.observe(Metrics.seconds(nanos));
     }

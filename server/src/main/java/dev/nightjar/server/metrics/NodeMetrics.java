@@ -20,8 +20,8 @@ public final class NodeMetrics {
     private NodeMetrics() {}
 
     public static void bind(Metrics metrics, Node node, FeatureGates features) {
-        metrics.hasLeader.bind(() -> node.leaderKnown() ? 1 : 0);
-        metrics.isLeader.bind(() -> node.status().leading() ? 1 : 0);
+        metrics.hasLeader.bind(() -> node.hasLeader() ? 1 : 0);
+        metrics.isLeader.bind(() -> node.status().isLeader() ? 1 : 0);
         metrics.isLearner.bind(() -> node.isLearner() ? 1 : 0);
         metrics.stalled.bind(() -> {
             StorageFault fault = node.storageFault();
@@ -32,8 +32,8 @@ public final class NodeMetrics {
         metrics.proposalsCommitted.bind(() -> node.status().committedIndex());
         metrics.proposalsApplied.bind(() -> node.status().appliedIndex());
         metrics.proposalsPending.bind(node::pendingWrites);
-        metrics.slowReadIndexes.bind(node::lateReads);
-        metrics.readIndexesFailed.bind(node::repeatedReads);
+        metrics.slowReadIndexes.bind(node::readBarrierTimeouts);
+        metrics.readIndexesFailed.bind(node::readBarrierRetries);
         metrics.quotaBackendBytes.bind(node::quotaBytes);
         metrics.leasesExpired.bind(node::expiredLeases);
         metrics.leases.bind(() -> node.lessor().all().size());
@@ -47,20 +47,20 @@ public final class NodeMetrics {
         metrics.activePeers.bind(() -> peerLabels(node, member -> node.connectedSinceNanos(member) != 0));
         FeatureGates.stages()
                 .forEach((name, stage) ->
-                        metrics.features.labelValues(name, stage).set(features.isOn(name) ? 1 : 0));
+                        metrics.features.labelValues(name, stage).set(features.isEnabled(name) ? 1 : 0));
         bindStore(metrics, node.store());
         bindCounts(metrics, node.counts());
-        new WatchLagMetrics(() -> node.surveyWatches(0), WatchLagMetrics.COLLECT_TIMEOUT).bind(metrics);
+        new WatchLagMetrics(() -> node.watchStats(0), WatchLagMetrics.COLLECT_TIMEOUT).bind(metrics);
     }
 
     private static void bindStore(Metrics metrics, MvccStore store) {
         metrics.dbTotalSize.bind(store::sizeBytes);
         metrics.dbTotalSizeInUse.bind(store::sizeInUseBytes);
-        metrics.removedBytes.bind(store::removedBytes);
+        metrics.removedBytes.bind(store::deletedBytes);
         metrics.keysTotal.bind(store::keyCount);
         metrics.currentRevision.bind(store::publishedRevision);
         metrics.compactRevision.bind(store::compactedRevision);
-        metrics.compactedKeys.bind(() -> store.compaction().forgottenRecords());
+        metrics.compactedKeys.bind(() -> store.compaction().droppedRecords());
         metrics.openReads.bind(store::pinnedRevisions);
     }
 

@@ -26,7 +26,7 @@ public final class PeerMetrics implements PeerObserver {
     }
 
     @Override
-    public Traffic with(MemberId member) {
+    public Traffic forPeer(MemberId member) {
         return new PeerSeries(
                 member.equals(localId) || addresses.members().containsKey(member) ? member.toString() : UNKNOWN);
     }
@@ -48,32 +48,32 @@ public final class PeerMetrics implements PeerObserver {
         }
 
         @Override
-        public void sent(int bytes) {
+        public void onSent(int bytes) {
             sentBytes.inc(bytes);
         }
 
         @Override
-        public void received(int bytes) {
+        public void onReceived(int bytes) {
             receivedBytes.inc(bytes);
         }
 
         @Override
-        public void sendFailed() {
+        public void onSendFailure() {
             sendFailures.inc();
         }
 
         @Override
-        public void receiveFailed() {
+        public void onReceiveFailure() {
             metrics.peerReceiveFailures.labelValues(member).inc();
         }
 
         @Override
-        public void roundTrip(long nanos) {
+        public void onRoundTrip(long nanos) {
             roundTrip.observe(Metrics.seconds(nanos));
         }
 
         @Override
-        public void disconnected() {
+        public void onDisconnect() {
             metrics.peerDisconnects.labelValues(localId.toString(), member).inc();
         }
     }

@@ -79,7 +79,7 @@ public final class RequestMetrics implements RequestObserver {
     }
 
     @Override
-    public void written(String type, @Nullable ApiError error, long nanos) {
+    public void onWrite(String type, @Nullable ApiError error, long nanos) {
         Objects.requireNonNull(writes.get(type)).observe(error == null, nanos);
         if (error != null && error.code() == UNAVAILABLE) {
             metrics.proposalsFailed.inc();
@@ -87,31 +87,31 @@ public final class RequestMetrics implements RequestObserver {
     }
 
     @Override
-    public void ranged(boolean success, long nanos, byte[] request) {
+    public void onRange(boolean success, long nanos, byte[] request) {
         slowApplies.onRead("range", RangeRequest.parser(), request, nanos);
-        counts.range();
+        counts.recordRange();
         ranges.observe(success, nanos);
         rangeReads.observe(success, nanos);
     }
 
     @Override
-    public void txnRead(boolean success, long nanos, byte[] request) {
+    public void onReadOnlyTxn(boolean success, long nanos, byte[] request) {
         slowApplies.onRead("txn", TxnRequest.parser(), request, nanos);
         txnReads.observe(success, nanos);
     }
 
     @Override
-    public void leaseGranted(long ttlSeconds) {
+    public void onLeaseGranted(long ttlSeconds) {
         metrics.leaseTtl.observe((double) ttlSeconds);
     }
 
     @Override
-    public void leaseRenewed() {
+    public void onLeaseRenewed() {
         metrics.leasesRenewed.inc();
     }
 
     @Override
-    public void promoted(@Nullable ApiError error) {
+    public void onPromotion(@Nullable ApiError error) {
         if (error == null) {
             metrics.learnersPromoted.inc();
         } else {
@@ -120,7 +120,7 @@ public final class RequestMetrics implements RequestObserver {
     }
 
     @Override
-    public void watchRequestFailed() {
+    public void onWatchRequestFailed() {
         watchRequestsFailed.inc();
     }
 }

@@ -4,7 +4,7 @@
  */
 package dev.nightjar.server.metrics;
 
-import dev.nightjar.core.watch.stats.WatchSurvey;
+import dev.nightjar.core.watch.stats.WatchStats;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
@@ -25,12 +25,12 @@ final class WatchLagMetrics {
 
     private static final Logger LOG = LoggerFactory.getLogger(WatchLagMetrics.class);
 
-    private final Supplier<CompletableFuture<WatchSurvey>> collector;
+    private final Supplier<CompletableFuture<WatchStats>> collector;
     private final Duration timeout;
-    private volatile WatchSurvey last = WatchSurvey.NONE;
+    private volatile WatchStats last = WatchStats.EMPTY;
     private CompletableFuture<Void> inFlight = CompletableFuture.completedFuture(null); // guarded by this
 
-    WatchLagMetrics(Supplier<CompletableFuture<WatchSurvey>> collector, Duration timeout) {
+    WatchLagMetrics(Supplier<CompletableFuture<WatchStats>> collector, Duration timeout) {
         this.collector = collector;
         this.timeout = timeout;
     }

@@ -6,8 +6,8 @@ package dev.nightjar.server.metrics;
 
 import dev.nightjar.core.watch.WatchObserver;
 import dev.nightjar.core.watch.model.WatcherState;
-import dev.nightjar.core.watch.stats.WatchSurvey.StalledStream;
-import dev.nightjar.core.watch.stats.WatchSurvey.StreamView;
+import dev.nightjar.core.watch.stats.WatchStats.StalledStream;
+import dev.nightjar.core.watch.stats.WatchStats.StreamInfo;
 import io.prometheus.metrics.core.datapoints.CounterDataPoint;
 import java.time.Duration;
 import java.util.EnumMap;
@@ -72,7 +72,7 @@ public final class WatchMetrics implements WatchObserver {
     }
 
     @Override
-    public void watcherMoved(WatcherState from, WatcherState to) {
+    public void watcherStateChanged(WatcherState from, WatcherState to) {
         counter(from).decrement();
         counter(to).increment();
     }
@@ -83,7 +83,7 @@ public final class WatchMetrics implements WatchObserver {
     }
 
     @Override
-    public void scanned(int changes) {
+    public void catchUpPassCompleted(int changes) {
         scans.increment();
         scannedChanges.add(changes);
     }
@@ -92,7 +92,7 @@ public final class WatchMetrics implements WatchObserver {
     public void streamsStalled(int change, @Nullable StalledStream longest) {
         stalled.add(change);
         if (longest != null && tryAcquireWarning(longest.nowNanos())) {
-            StreamView stream = longest.stream();
+            StreamInfo stream = longest.stream();
             LOG.atWarn()
                     .addKeyValue("remote-addr", stream.client())
                     .addKeyValue("stream", stream.number())

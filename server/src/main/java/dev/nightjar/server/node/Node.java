@@ -22,7 +22,7 @@ import dev.nightjar.core.apply.MemberChange;
 import dev.nightjar.core.apply.OperationCounts;
 import dev.nightjar.core.apply.Registries;
 import dev.nightjar.core.apply.Result;
-import dev.nightjar.core.auth.LoginObserver;
+import dev.nightjar.core.auth.LoginListener;
 import dev.nightjar.core.cluster.AlarmRegistry;
 import dev.nightjar.core.cluster.MemberRegistry;
 import dev.nightjar.core.lease.Lessor;
@@ -32,7 +32,7 @@ import dev.nightjar.core.storage.CorruptStoreException;
 import dev.nightjar.core.watch.WatchObserver;
 import dev.nightjar.core.watch.WatchShard;
 import dev.nightjar.core.watch.WatchableStore;
-import dev.nightjar.core.watch.stats.WatchSurvey;
+import dev.nightjar.core.watch.stats.WatchStats;
 import dev.nightjar.server.node.Watchdog.StorageFault;
 import dev.nightjar.server.node.datadir.Corruption;
 import dev.nightjar.server.node.datadir.DataDirectory;
@@ -47,7 +47,7 @@ import dev.nightjar.server.node.maintenance.MaintenanceObserver;
 import dev.nightjar.server.node.maintenance.SnapshotTrigger;
 import dev.nightjar.server.node.maintenance.SpaceReclaimer;
 import dev.nightjar.server.node.maintenance.StoreMaintenance;
-import dev.nightjar.server.node.maintenance.StoreMaintenance.PhysicalCompaction;
+import dev.nightjar.server.node.maintenance.StoreMaintenance.CompactionWaiter;
 import dev.nightjar.server.node.maintenance.StoreQuota;
 import dev.nightjar.server.node.membership.MemberLifecycle;
 import dev.nightjar.server.node.membership.MembershipReconciler;
@@ -58,11 +58,11 @@ import dev.nightjar.server.node.proposal.PendingWrite;
 import dev.nightjar.server.node.proposal.Proposer;
 import dev.nightjar.server.node.proposal.ReadBarrier;
 import dev.nightjar.server.node.proposal.RenewalRouter;
-import dev.nightjar.server.node.proposal.RenewalRouter.Renewals;
-import dev.nightjar.server.peer.EngineTransport;
+import dev.nightjar.server.node.proposal.RenewalRouter.LeaseRenewer;
 import dev.nightjar.server.peer.Handshake;
 import dev.nightjar.server.peer.PeerNetwork;
 import dev.nightjar.server.peer.PeerQueries;
+import dev.nightjar.server.peer.RaftTransport;
 import io.netty.channel.EventLoop;
 import java.time.Duration;
 import java.util.List;
@@ -128,14 +128,14 @@ public final class Node implements AutoCloseable {
     private volatile boolean closing;
 
     /** The receivers of a node's metrics. */
-    public record NodeObservers(
+    public record Observers(
             LogObserver log,
             WatchObserver watch,
             MaintenanceObserver maintenance,
             ApplyObserver apply,
-            LoginObserver logins) {
-        public static final NodeObservers NONE = new NodeObservers(
-                LogObserver.NONE, WatchObserver.NONE, MaintenanceObserver.NONE, ApplyObserver.NONE, LoginObserver.NONE);
+            LoginListener logins) {
+        public static final Observers NONE = new Observers(
+                LogObserver.NONE, WatchObserver.NONE, MaintenanceObserver.NONE, ApplyObserver.NONE, LoginListener.NONE);
     }
 
     /**
@@ -150,7 +150,7 @@ public final class Node implements AutoCloseable {
             List<EventLoop> eventLoops,
             PeerNetwork network,
             MemberDisk disk,
-            NodeObservers observers)
+            Observers observers)
             throws UnusableFilesException {
         NodeThreads threads = new NodeThreads();
         NodeFiles files = null;
@@ -182,7 +182,7 @@ public final class Node implements AutoCloseable {
     }
 
     private static ConsensusConfig consensusConfig(
-            NodeSettings settings, DataDirectory directory, FileSystem disk, NodeObservers observers) {
+            NodeSettings settings, DataDirectory directory, FileSystem disk, Observers observers) {
         return new ConsensusConfig(
                 directory.identity().memberId(),
                 settings.voters(),
@@ -190,13 +190,12 @@ public final class Node implements AutoCloseable {
                 directory.snapshots(),
                 new ConsensusConfig.Timing(
                         settings.timing().election(), settings.timing().heartbeat()),
-                ConsensusConfig.Limits.ofHeap(Runtime.getRuntime().maxMemory()),
+                ConsensusConfig.Limits.forHeap(Runtime.getRuntime().maxMemory()),
                 settings.fsync(),
-                new ConsensusConfig.Instruments(System::nanoTime, observers.log(), disk));
+                new ConsensusConfig.Environment(System::nanoTime, observers.log(), disk));
     }
 
-    private Node(
-            NodeSettings settings, NodeFiles files, NodeThreads threads, PeerNetwork network, NodeObservers observers)
+    private Node(NodeSettings settings, NodeFiles files, NodeThreads threads, PeerNetwork network, Observers observers)
             throws UnusableFilesException {
         this.settings = settings;
         this.files = files;
@@ -232,7 +231,7 @@ public final class Node implements AutoCloseable {
         var stateMachine = new NodeStateMachine(store, applier, pending, events, threads.maintenance(), observer);
 
         // Raft. Entries are applied from here on.
-        consensus = files.startLog(members, stateMachine, new EngineTransport(network));
+        consensus = files.startLog(members, stateMachine, new RaftTransport(network));
         identityCheck = new IdentityCheck(self, files.peerIdentities(), members, events::leader, events::onError);
         queries = new PeerQueries(network);
         watchdog = new Watchdog(self, consensus, queries, files.reserve()::isFull, election);
@@ -297,7 +296,7 @@ public final class Node implements AutoCloseable {
         LOG.atError()
                 .addKeyValue("path", cause.file())
                 .addKeyValue("offset", cause.offset())
-                .addKeyValue("error", cause.what())
+                .addKeyValue("error", cause.description())
                 .addKeyValue("remedy", Corruption.REMEDY)
                 .log("found corrupt data; stopping this member");
         var _ = threads.ticker()
@@ -307,7 +306,7 @@ public final class Node implements AutoCloseable {
     // ---- Life cycle
 
     /** Replicates this member's name and client URLs once there is a leader; completes when it is ready to serve. */
-    public CompletableFuture<Void> publishSelf(List<String> clientUrls) {
+    public CompletableFuture<Void> publish(List<String> clientUrls) {
         Member attributes = settings.self().toBuilder()
                 .setID(identity().memberId().value())
                 .clearClientURLs()
@@ -326,12 +325,12 @@ public final class Node implements AutoCloseable {
     }
 
     /** Fails the calls that wait for a physical compaction, which would delay a shutdown. */
-    public void stopWaiting() {
+    public void failCompactionWaiters() {
         maintenance.failCompactionWaiters();
     }
 
     /** Transfers leadership before a shutdown, if possible. Blocks for at most the request timeout. */
-    public void handOver() {
+    public void tryTransferLeadership() {
         lifecycle.tryTransferLeadership(settings.requestTimeout());
     }
 
@@ -372,7 +371,7 @@ public final class Node implements AutoCloseable {
     }
 
     /** See {@link StoreQuota#rejectIfNoSpace}. */
-    public boolean rejectsForSpace(long costBytes, Executor eventLoop, Consumer<ApiError> onRejected) {
+    public boolean rejectIfNoSpace(long costBytes, Executor eventLoop, Consumer<ApiError> onRejected) {
         return quota.rejectIfNoSpace(costBytes, eventLoop, onRejected);
     }
 
@@ -387,12 +386,12 @@ public final class Node implements AutoCloseable {
     }
 
     /** See {@link RenewalRouter#newRenewer}. */
-    public Renewals openRenewals(Executor eventLoop) {
+    public LeaseRenewer newLeaseRenewer(Executor eventLoop) {
         return renewals.newRenewer(eventLoop);
     }
 
     /** See {@link StoreMaintenance#newCompactionWaiter}. */
-    public @Nullable PhysicalCompaction waitForCompaction(Executor eventLoop) {
+    public @Nullable CompactionWaiter newCompactionWaiter(Executor eventLoop) {
         return maintenance.newCompactionWaiter(eventLoop);
     }
 
@@ -424,7 +423,7 @@ public final class Node implements AutoCloseable {
     }
 
     /** Returns the watch shard that is confined to the given event loop. */
-    public WatchShard shardOf(EventLoop eventLoop) {
+    public WatchShard watchShard(EventLoop eventLoop) {
         return watchShards.get(eventLoop);
     }
 
@@ -448,22 +447,22 @@ public final class Node implements AutoCloseable {
     }
 
     /** Returns whether a leader is known and this member is not stalled behind it. */
-    public boolean leaderKnown() {
+    public boolean hasLeader() {
         return events.leader() != null && !watchdog.isLeftBehind();
     }
 
     /** Returns whether renewals can reach a leader. A stalled follower still relays them, as that needs no disk. */
     public boolean canRenewLeases() {
-        if (leaderKnown()) {
+        if (hasLeader()) {
             return true;
         }
         MemberId leader = status().leader();
         return leader != null && !leader.equals(identity().memberId());
     }
 
-    /** See {@link dev.nightjar.consensus.Membership#needs}. */
-    public boolean needs(MemberId member) {
-        return consensus.membership().needs(member);
+    /** See {@link dev.nightjar.consensus.Membership#isRequired}. */
+    public boolean isRequired(MemberId member) {
+        return consensus.membership().isRequired(member);
     }
 
     /** Changes the membership; completes once the change has taken effect, or with {@link Result.Failed}. */
@@ -500,7 +499,7 @@ public final class Node implements AutoCloseable {
         return settings.watchLimits().stream().watchersPerConnection();
     }
 
-    public ResponseBudget answers() {
+    public ResponseBudget responseBudget() {
         return responseBudget;
     }
 
@@ -514,9 +513,9 @@ public final class Node implements AutoCloseable {
         return watchdog.fault();
     }
 
-    /** See {@link WatchableStore#survey}. */
-    public CompletableFuture<WatchSurvey> surveyWatches(int maxWatchers) {
-        return threads.tasks().orTimeout(watches.survey(maxWatchers), WATCH_STATS_TIMEOUT);
+    /** See {@link WatchableStore#collectStats}. */
+    public CompletableFuture<WatchStats> watchStats(int maxWatchers) {
+        return threads.tasks().orTimeout(watches.collectStats(maxWatchers), WATCH_STATS_TIMEOUT);
     }
 
     public MaintenanceObserver observer() {
@@ -540,42 +539,42 @@ public final class Node implements AutoCloseable {
         return leaseExpirer.expiredCount();
     }
 
-    public long lateReads() {
+    public long readBarrierTimeouts() {
         return readBarrier.timeoutCount();
     }
 
-    public long repeatedReads() {
+    public long readBarrierRetries() {
         return readBarrier.retryCount();
     }
 
     // ---- Executors. See NodeThreads for their limits; a full queue throws RejectedExecutionException.
 
-    public ExecutorService readers() {
+    public ExecutorService readExecutor() {
         return threads.readers();
     }
 
-    public Executor hashes() {
+    public Executor hashExecutor() {
         return threads.hashes();
     }
 
-    public Executor passwords() {
+    public Executor passwordExecutor() {
         return threads.passwords();
     }
 
-    public Executor conversions() {
+    public Executor jsonExecutor() {
         return threads.json();
     }
 
-    public Executor scrapes() {
+    public Executor metricsExecutor() {
         return threads.scrapes();
     }
 
-    public ScheduledExecutorService maintenanceThread() {
+    public ScheduledExecutorService maintenanceExecutor() {
         return threads.maintenance();
     }
 
     /** Runs a task periodically on the maintenance thread, where it may read files. */
-    public void every(Duration delay, Runnable task) {
+    public void schedulePeriodic(Duration delay, Runnable task) {
         repeat(threads.maintenance(), Math.max(1, delay.toMillis()), task);
     }
 }

@@ -75,10 +75,10 @@ final class NodeEvents implements NodeStateMachine.Listener {
         if (leader != null && !leader.equals(previous)) {
             leaderChanges.incrementAndGet();
         }
-        if (!status.leading()) {
-            lessor.follow();
+        if (!status.isLeader()) {
+            lessor.demote();
         } else if (lessor.leaderTerm() != status.term()) {
-            lessor.lead(status.term(), System::nanoTime);
+            lessor.promote(status.term(), System::nanoTime);
         }
         // These are etcd's messages, which tools search for.
         if (leader == null && previous != null) {
@@ -113,7 +113,7 @@ final class NodeEvents implements NodeStateMachine.Listener {
     }
 
     boolean isLeader() {
-        return leadership.leading();
+        return leadership.isLeader();
     }
 
     long term() {

@@ -135,7 +135,7 @@ final class NodeStateMachine implements StateMachine {
         long startNanos = System.nanoTime();
         applier.commit(index, term);
         lastApplied = new Applied(index, term);
-        observer.committed(System.nanoTime() - startNanos);
+        observer.onCommit(System.nanoTime() - startNanos);
         proposals.dispatchResults();
         applier.wakeWatches();
         proposals.releaseClaimed();
@@ -151,7 +151,7 @@ final class NodeStateMachine implements StateMachine {
                     long startNanos = System.nanoTime();
                     try {
                         checkpoint.complete();
-                        observer.snapshotSaved(System.nanoTime() - startNanos);
+                        observer.onSnapshotSaved(System.nanoTime() - startNanos);
                     } catch (IOException e) {
                         throw new UncheckedIOException(e);
                     }
@@ -174,11 +174,11 @@ final class NodeStateMachine implements StateMachine {
             return;
         }
         long startNanos = System.nanoTime();
-        observer.installing();
+        observer.onSnapshotInstallStarted();
         try {
             applier.install(directory);
         } finally {
-            observer.installed(System.nanoTime() - startNanos);
+            observer.onSnapshotInstallFinished(System.nanoTime() - startNanos);
         }
         lastApplied = new Applied(store.appliedIndex(), store.appliedTerm());
         proposals.onSnapshotInstalled();
@@ -211,12 +211,12 @@ final class NodeStateMachine implements StateMachine {
     }
 
     @Override
-    public void leaderChanged(ConsensusStatus status) {
+    public void onLeaderChange(ConsensusStatus status) {
         listener.onLeaderChange(status);
     }
 
     @Override
-    public void failed(Throwable cause) {
+    public void onError(Throwable cause) {
         listener.onError(cause);
     }
 }

@@ -174,7 +174,7 @@ public final class Watchdog {
             if (request == null) {
                 peerRequests.put(
                         peer,
-                        queries.ask(peer, PeerQueries.Topic.HEALTH, ByteBuffer.allocate(0), electionTimeout)
+                        queries.send(peer, PeerQueries.Topic.HEALTH, ByteBuffer.allocate(0), electionTimeout)
                                 .handle(Health::decode));
             }
         }
@@ -195,7 +195,7 @@ public final class Watchdog {
     /** Withdraws in favor of the successor, or becomes eligible again if it is null. */
     private void updateEligibility(@Nullable MemberId successor) {
         boolean shouldTransfer =
-                successor != null && !withdrawn && consensus.status().leading();
+                successor != null && !withdrawn && consensus.status().isLeader();
         withdrawn = successor != null;
         consensus.setEligible(!withdrawn);
         if (successor != null && shouldTransfer) {

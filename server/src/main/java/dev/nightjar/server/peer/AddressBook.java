@@ -26,10 +26,10 @@ public interface AddressBook {
     List<ServerUrl> urls(MemberId member);
 
     /** Returns the peer URLs that the local member advertises. */
-    List<ServerUrl> own();
+    List<ServerUrl> localUrls();
 
     /** Records the URLs that a peer advertised when it connected. The registered ones may be missing or stale. */
-    void heard(MemberId member, List<ServerUrl> urls);
+    void recordAdvertisedUrls(MemberId member, List<ServerUrl> urls);
 
     /** Returns whether a member has been removed from the cluster. Removal is permanent. */
     boolean isRemoved(MemberId member);

@@ -5,7 +5,7 @@
 package dev.nightjar.server.peer;
 
 import dev.nightjar.consensus.MemberId;
-import dev.nightjar.server.logging.RareLines;
+import dev.nightjar.server.logging.LogRateLimiter;
 import dev.nightjar.server.peer.PeerNetwork.PeerHandler;
 import dev.nightjar.server.peer.PeerProtocol.RejectedException;
 import dev.nightjar.wire.RawCall;
@@ -50,8 +50,8 @@ final class ChannelService implements RawHandler {
     private final MemberId self;
     private final AddressBook addressBook;
     private final PeerObserver observer;
-    private final RareLines mismatchLog = new RareLines(System::nanoTime);
-    private final RareLines failureLog = new RareLines(System::nanoTime);
+    private final LogRateLimiter mismatchLog = new LogRateLimiter(System::nanoTime);
+    private final LogRateLimiter failureLog = new LogRateLimiter(System::nanoTime);
     private final Map<MemberId, InboundStream> streams = new ConcurrentHashMap<>();
     private volatile PeerHandler handler = rejectingHandler("this member is not serving requests yet");
 
@@ -87,7 +87,7 @@ final class ChannelService implements RawHandler {
             }
             CompletableFuture<Void> verified = verify(handshake, call, peer, PeerProtocol.readHello(headers));
             call.markAuthenticated();
-            addressBook.heard(peer, PeerProtocol.readUrls(headers));
+            addressBook.recordAdvertisedUrls(peer, PeerProtocol.readUrls(headers));
             var stream = new InboundStream(call, peer);
             InboundStream previous = streams.put(peer, stream);
             stream.acceptAfter(
@@ -97,7 +97,7 @@ final class ChannelService implements RawHandler {
             return stream;
         } catch (RejectedException e) {
             reject(call, e.getMessage());
-            return RawCall.Listener.DEAF;
+            return RawCall.Listener.NOOP;
         }
     }
 
@@ -115,7 +115,7 @@ final class ChannelService implements RawHandler {
 
     private void checkClusterId(PeerProtocol.Sender sender) throws RejectedException {
         if (sender.clusterId() != clusterId) {
-            if (mismatchLog.mayTell(sender.toString())) {
+            if (mismatchLog.tryAcquire(sender.toString())) {
                 LOG.atWarn()
                         .addKeyValue("local-member-id", self.toString())
                         .addKeyValue("local-member-cluster-id", Long.toHexString(clusterId))
@@ -142,7 +142,7 @@ final class ChannelService implements RawHandler {
     void rejectRemovedMembers() {
         streams.forEach((peer, stream) -> {
             if (addressBook.isRemoved(peer)) {
-                stream.call.loop().execute(() -> stream.abort(PeerProtocol.MEMBER_REMOVED));
+                stream.call.eventLoop().execute(() -> stream.abort(PeerProtocol.MEMBER_REMOVED));
             }
         });
     }
@@ -156,7 +156,7 @@ final class ChannelService implements RawHandler {
         try {
             return handler.handle(peer, request);
         } catch (RuntimeException e) {
-            if (failureLog.mayTell(peer + e.getClass().getName())) { // any client of the peer port can trigger this
+            if (failureLog.tryAcquire(peer + e.getClass().getName())) { // any client of the peer port can trigger this
                 LOG.error("failed to handle a request from member {}", peer, e);
             }
             return CompletableFuture.failedFuture(e);
@@ -189,14 +189,14 @@ final class ChannelService implements RawHandler {
         InboundStream(RawCall call, MemberId peer) {
             this.call = call;
             this.peer = peer;
-            this.traffic = observer.with(peer);
+            this.traffic = observer.forPeer(peer);
             this.remoteAddress = call.remoteAddress() instanceof InetSocketAddress inet ? inet.getAddress() : null;
         }
 
         /** Accepts the stream once the peer's previous stream is closed and the handshake is complete. */
         void acceptAfter(CompletableFuture<Void> previousClosed, CompletableFuture<Void> verified, ByteBuffer hello) {
             predecessorsClosed = previousClosed;
-            var _ = previousClosed.runAfterBoth(verified, () -> call.loop().execute(() -> accept(hello)));
+            var _ = previousClosed.runAfterBoth(verified, () -> call.eventLoop().execute(() -> accept(hello)));
         }
 
         private void accept(ByteBuffer hello) {
@@ -217,12 +217,12 @@ final class ChannelService implements RawHandler {
                     call.finish(REPLACED, new Metadata());
                 }
             };
-            return CompletableFuture.runAsync(close, call.loop()).thenCompose(_ -> predecessorsClosed);
+            return CompletableFuture.runAsync(close, call.eventLoop()).thenCompose(_ -> predecessorsClosed);
         }
 
         void abort(@Nullable String reason) {
             if (!closed) {
-                traffic.receiveFailed();
+                traffic.onReceiveFailure();
                 markClosed();
                 reject(call, reason);
             }
@@ -235,7 +235,7 @@ final class ChannelService implements RawHandler {
 
         @Override
         public void onMessage(ByteBuf message) {
-            traffic.received(message.readableBytes());
+            traffic.onReceived(message.readableBytes());
             if (addressBook.isRemoved(peer)) {
                 abort(PeerProtocol.MEMBER_REMOVED);
                 return;
@@ -251,7 +251,7 @@ final class ChannelService implements RawHandler {
             updateBackpressure();
             var _ = handle(peer, ByteBuffer.wrap(request))
                     .whenComplete((response, failure) ->
-                            call.loop().execute(() -> respond(id, request.length, response, failure)));
+                            call.eventLoop().execute(() -> respond(id, request.length, response, failure)));
         }
 
         private void respond(long id, int requestBytes, @Nullable ByteBuffer response, @Nullable Throwable failure) {
@@ -263,14 +263,14 @@ final class ChannelService implements RawHandler {
             ByteBuf frame = response == null
                     ? PeerProtocol.rejection(id, describe(failure))
                     : PeerProtocol.response(id, PeerProtocol.OK, response);
-            traffic.sent(frame.readableBytes());
+            traffic.onSent(frame.readableBytes());
             call.send(frame);
             updateBackpressure();
         }
 
         private void updateBackpressure() {
             if (!closed) {
-                call.read(pendingRequests < PeerLink.MAX_REQUESTS
+                call.setAutoRead(pendingRequests < PeerLink.MAX_REQUESTS
                         && pendingBytes < MAX_PENDING_BYTES
                         && call.isWritable());
             }
@@ -291,7 +291,7 @@ final class ChannelService implements RawHandler {
         public void onCancel(Status status) {
             markClosed();
             if (status.getCode() != Status.Code.CANCELLED) { // CANCELLED is an ordinary disconnect
-                traffic.receiveFailed();
+                traffic.onReceiveFailure();
             }
         }
     }

@@ -49,7 +49,7 @@ public final class PeerConnections implements PeerNetwork {
     private final Duration pingInterval;
     private final PeerDialer dialer;
     private final PeerObserver observer;
-    private final Map<PeerLane, ChannelService> services = new EnumMap<>(PeerLane.class);
+    private final Map<PeerChannel, ChannelService> services = new EnumMap<>(PeerChannel.class);
     private final Map<LinkKey, PeerLink> links = new ConcurrentHashMap<>();
     private final Future<?> reconcileTask;
     private volatile boolean closed;
@@ -68,7 +68,7 @@ public final class PeerConnections implements PeerNetwork {
         }
     };
 
-    private record LinkKey(MemberId member, PeerLane channel) {}
+    private record LinkKey(MemberId member, PeerChannel channel) {}
 
     /**
      * Creates the network and starts connecting to the members in {@code addressBook}.
@@ -97,7 +97,7 @@ public final class PeerConnections implements PeerNetwork {
                 loops,
                 lookupExecutor,
                 new StreamClient.Limits(PeerProtocol.MAX_MESSAGE_BYTES, deadPeerTimeout, pingInterval));
-        for (PeerLane channel : PeerLane.values()) {
+        for (PeerChannel channel : PeerChannel.values()) {
             services.put(channel, new ChannelService(clusterId, self, addressBook, observer));
         }
         dialer = new PeerDialer(
@@ -105,7 +105,7 @@ public final class PeerConnections implements PeerNetwork {
                 addressBook,
                 client,
                 tls,
-                service(PeerLane.CONTROL)::addressOf);
+                service(PeerChannel.CONTROL)::addressOf);
         reconcileTask = loops.all()
                 .getFirst()
                 .scheduleAtFixedRate(this::reconcile, 0, RECONCILE_INTERVAL_MILLIS, TimeUnit.MILLISECONDS);
@@ -116,7 +116,7 @@ public final class PeerConnections implements PeerNetwork {
      *
      * @param maxConnections the limit on inbound connections, from members and HTTP clients together
      */
-    public WireServer.Builder serveOn(WireServer.Builder port, int maxConnections) {
+    public WireServer.Builder register(WireServer.Builder port, int maxConnections) {
         WireLimits defaults = WireLimits.defaults();
         port.limits(new WireLimits(
                 PeerProtocol.MAX_MESSAGE_BYTES,
@@ -127,15 +127,15 @@ public final class PeerConnections implements PeerNetwork {
                 pingInterval,
                 pingInterval,
                 defaults.streamQueueBytes(),
-                defaults.unreadBytes()));
-        services.forEach((channel, service) -> port.raw(PeerProtocol.methodName(channel), service));
+                defaults.backlogBytes()));
+        services.forEach((channel, service) -> port.addMethod(PeerProtocol.methodName(channel), service));
         return port;
     }
 
     private void reconcile() {
         for (MemberId member : addressBook.members().keySet()) {
             if (!member.equals(self)) {
-                link(member, PeerLane.CONTROL).open();
+                link(member, PeerChannel.CONTROL).open();
             }
         }
         services.values().forEach(ChannelService::rejectRemovedMembers);
@@ -146,50 +146,51 @@ public final class PeerConnections implements PeerNetwork {
         });
     }
 
-    private PeerLink link(MemberId member, PeerLane channel) {
+    private PeerLink link(MemberId member, PeerChannel channel) {
         return links.computeIfAbsent(new LinkKey(member, channel), key -> {
             // Keep snapshot traffic off the event loop that serves the member's latency-sensitive channels.
             List<EventLoop> eventLoops = loops.all();
-            int index = member.hashCode() + (channel == PeerLane.FILES ? 1 : 0);
+            int index = member.hashCode() + (channel == PeerChannel.FILES ? 1 : 0);
             return new PeerLink(
                     dialer,
                     member,
                     channel,
                     eventLoops.get(Math.floorMod(index, eventLoops.size())),
-                    observer.with(member),
+                    observer.forPeer(member),
                     linkListener);
         });
     }
 
     @Override
-    public CompletableFuture<ByteBuffer> send(MemberId target, PeerLane channel, ByteBuffer request, Duration timeout) {
+    public CompletableFuture<ByteBuffer> send(
+            MemberId target, PeerChannel channel, ByteBuffer request, Duration timeout) {
         return closed
                 ? PeerLink.unreachable("the network is closed")
                 : link(target, channel).send(request, timeout);
     }
 
     @Override
-    public void serve(PeerLane channel, PeerHandler handler) {
+    public void serve(PeerChannel channel, PeerHandler handler) {
         service(channel).setHandler(handler);
     }
 
-    private ChannelService service(PeerLane channel) {
+    private ChannelService service(PeerChannel channel) {
         return Objects.requireNonNull(services.get(channel));
     }
 
     @Override
     public long connectedSinceNanos(MemberId member) {
-        PeerLink link = links.get(new LinkKey(member, PeerLane.CONTROL));
+        PeerLink link = links.get(new LinkKey(member, PeerChannel.CONTROL));
         return link == null ? 0 : link.openSinceNanos();
     }
 
     @Override
-    public void whenEnded(Consumer<MemberId> listener) {
+    public void setExitListener(Consumer<MemberId> listener) {
         exitListener = listener;
     }
 
     @Override
-    public boolean isExpelled() {
+    public boolean isLocalMemberRemoved() {
         return localMemberRemoved;
     }
 

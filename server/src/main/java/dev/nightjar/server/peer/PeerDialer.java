@@ -39,14 +39,14 @@ record PeerDialer(
      * @param attempt the number of consecutive failures, which rotates through the member's addresses
      * @throws NoRouteToHostException if the member has no known address
      */
-    ClientStream dial(MemberId target, PeerLane channel, int attempt, EventLoop loop, ClientStream.Listener listener)
+    ClientStream dial(MemberId target, PeerChannel channel, int attempt, EventLoop loop, ClientStream.Listener listener)
             throws NoRouteToHostException {
         List<ServerUrl> urls = addressBook.urls(target);
         if (urls.isEmpty()) {
             throw new NoRouteToHostException("no address of member " + target + " is known");
         }
         ServerUrl url = urls.get(attempt % urls.size());
-        SocketAddress address = url.scheme().local()
+        SocketAddress address = url.scheme().isUnixSocket()
                 ? new DomainSocketAddress(url.socketPath())
                 : InetSocketAddress.createUnresolved(url.host(), url.port());
         // DNS may lag behind a member that has moved. Its inbound address is tried only every other time, because
@@ -56,14 +56,14 @@ record PeerDialer(
         var endpoint = new StreamClient.Target(
                 address,
                 PeerProtocol.methodName(channel),
-                url.scheme().secure() ? tls.get() : null,
+                url.scheme().isSecure() ? tls.get() : null,
                 round / 2,
                 fallback);
         return client.open(
                 loop,
                 endpoint,
                 PeerProtocol.headers(
-                        self, target, addressBook.own(), handshake().hello()),
+                        self, target, addressBook.localUrls(), handshake().hello()),
                 listener);
     }
 

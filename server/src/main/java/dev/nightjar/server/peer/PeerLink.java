@@ -88,7 +88,7 @@ final class PeerLink implements ClientStream.Listener {
 
     private final PeerDialer dialer;
     private final MemberId target;
-    private final PeerLane channel;
+    private final PeerChannel channel;
     private final EventLoop loop;
     private final PeerObserver.Traffic traffic;
     private final PeerStatus status;
@@ -113,7 +113,7 @@ final class PeerLink implements ClientStream.Listener {
     PeerLink(
             PeerDialer dialer,
             MemberId target,
-            PeerLane channel,
+            PeerChannel channel,
             EventLoop loop,
             PeerObserver.Traffic traffic,
             Listener listener) {
@@ -138,7 +138,7 @@ final class PeerLink implements ClientStream.Listener {
         }
         if (pendingRequests.incrementAndGet() > MAX_REQUESTS || unsentBytes.get() > MAX_UNSENT_BYTES) {
             pendingRequests.decrementAndGet();
-            traffic.sendFailed();
+            traffic.onSendFailure();
             status.logOverload();
             return unreachable("too many requests to member " + target + " are pending");
         }
@@ -220,7 +220,7 @@ final class PeerLink implements ClientStream.Listener {
         ClientStream current = stream;
         if (current != null) {
             request.sent = true;
-            traffic.sent(request.bytes);
+            traffic.onSent(request.bytes);
             current.send(PeerProtocol.request(id, request.body));
         }
     }
@@ -232,14 +232,14 @@ final class PeerLink implements ClientStream.Listener {
 
     @Override
     public void onRoundTrip(long nanos) {
-        if (channel == PeerLane.CONTROL) { // on other channels, pings queue behind large messages
-            traffic.roundTrip(nanos);
+        if (channel == PeerChannel.CONTROL) { // on other channels, pings queue behind large messages
+            traffic.onRoundTrip(nanos);
         }
     }
 
     @Override
     public void onMessage(ByteBuf message) {
-        traffic.received(message.readableBytes());
+        traffic.onReceived(message.readableBytes());
         long id = message.readLong();
         byte responseStatus = message.readByte();
         if (state == State.OPENING) {
@@ -284,7 +284,7 @@ final class PeerLink implements ClientStream.Listener {
         }
         state = State.OPEN;
         consecutiveFailures = 0;
-        detectingExit = channel == PeerLane.CONTROL; // one channel is enough to detect an exit
+        detectingExit = channel == PeerChannel.CONTROL; // one channel is enough to detect an exit
         status.activate();
         // Iterate over a copy: a write may fail and close the link.
         List.copyOf(requests.entrySet()).forEach(entry -> write(entry.getKey(), entry.getValue()));
@@ -347,7 +347,7 @@ final class PeerLink implements ClientStream.Listener {
     /** Fails a request with {@code cause} if it was never written, and as {@link Reason#LOST} otherwise. */
     private void fail(Request request, PeerException cause) {
         release(request);
-        traffic.sendFailed();
+        traffic.onSendFailure();
         request.response.completeExceptionally(
                 request.sent ? new PeerException(Reason.LOST, "no response from member " + target, cause) : cause);
     }

@@ -18,13 +18,13 @@ public interface PeerNetwork extends AutoCloseable {
         return new PeerNetwork() {
             @Override
             public CompletableFuture<ByteBuffer> send(
-                    MemberId target, PeerLane channel, ByteBuffer request, Duration timeout) {
+                    MemberId target, PeerChannel channel, ByteBuffer request, Duration timeout) {
                 return CompletableFuture.failedFuture(new PeerException(
                         PeerException.Reason.UNREACHABLE, "no network: cannot reach " + target, null));
             }
 
             @Override
-            public void serve(PeerLane channel, PeerHandler handler) {}
+            public void serve(PeerChannel channel, PeerHandler handler) {}
 
             @Override
             public long connectedSinceNanos(MemberId member) {
@@ -42,10 +42,10 @@ public interface PeerNetwork extends AutoCloseable {
      * @param timeout how long to wait for the response
      * @return completes with the response, or exceptionally with a {@link PeerException}
      */
-    CompletableFuture<ByteBuffer> send(MemberId target, PeerLane channel, ByteBuffer request, Duration timeout);
+    CompletableFuture<ByteBuffer> send(MemberId target, PeerChannel channel, ByteBuffer request, Duration timeout);
 
     /** Sets the handler for a channel. Until then, its requests are rejected. */
-    void serve(PeerLane channel, PeerHandler handler);
+    void serve(PeerChannel channel, PeerHandler handler);
 
     /**
      * Returns the {@link System#nanoTime} at which the current connection to a member was established, or 0 if there is
@@ -57,10 +57,10 @@ public interface PeerNetwork extends AutoCloseable {
      * Sets the listener that is called when a peer's process has exited: it was connected, and its port now refuses
      * connections. The listener must not block.
      */
-    default void whenEnded(Consumer<MemberId> listener) {}
+    default void setExitListener(Consumer<MemberId> listener) {}
 
     /** Returns whether a peer has reported that the local member was removed from the cluster. */
-    default boolean isExpelled() {
+    default boolean isLocalMemberRemoved() {
         return false;
     }
 

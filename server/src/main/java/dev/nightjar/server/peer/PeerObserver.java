@@ -13,25 +13,25 @@ public interface PeerObserver {
     PeerObserver NONE = member -> new Traffic() {};
 
     /** Returns the observer for one peer. Callers may cache it. */
-    Traffic with(MemberId member);
+    Traffic forPeer(MemberId member);
 
     /** Observes the traffic to and from one peer. */
     interface Traffic {
         /** Called when a message is written to the connection. */
-        default void sent(int bytes) {}
+        default void onSent(int bytes) {}
 
-        default void received(int bytes) {}
+        default void onReceived(int bytes) {}
 
         /** Called when a request could not be sent or got no response. */
-        default void sendFailed() {}
+        default void onSendFailure() {}
 
         /** Called when an inbound message was rejected or malformed. */
-        default void receiveFailed() {}
+        default void onReceiveFailure() {}
 
         /** Called with the round-trip time of a ping. */
-        default void roundTrip(long nanos) {}
+        default void onRoundTrip(long nanos) {}
 
         /** Called when the control connection is lost. */
-        default void disconnected() {}
+        default void onDisconnect() {}
     }
 }

@@ -77,7 +77,7 @@ final class PeerProtocol {
     }
 
     /** Returns the gRPC method of a channel, such as {@code nightjar.Peer/Log}. */
-    static String methodName(PeerLane channel) {
+    static String methodName(PeerChannel channel) {
         return "nightjar.Peer/" + channel.name().charAt(0)
                 + channel.name().substring(1).toLowerCase(Locale.ROOT);
     }

@@ -48,7 +48,7 @@ public final class PeerQueries {
 
     public PeerQueries(PeerNetwork network) {
         this.network = network;
-        network.serve(PeerLane.QUERIES, this::dispatch);
+        network.serve(PeerChannel.QUERIES, this::dispatch);
     }
 
     /** Sets the handler for a topic. Until then, its queries are rejected. */
@@ -57,12 +57,12 @@ public final class PeerQueries {
     }
 
     /** Sends a query; see {@link PeerNetwork#send}. */
-    public CompletableFuture<ByteBuffer> ask(MemberId member, Topic topic, ByteBuffer query, Duration timeout) {
+    public CompletableFuture<ByteBuffer> send(MemberId member, Topic topic, ByteBuffer query, Duration timeout) {
         ByteBuffer request = ByteBuffer.allocate(1 + query.remaining())
                 .put((byte) topic.number)
                 .put(query)
                 .flip();
-        return network.send(member, PeerLane.QUERIES, request, timeout);
+        return network.send(member, PeerChannel.QUERIES, request, timeout);
     }
 
     private CompletableFuture<ByteBuffer> dispatch(MemberId from, ByteBuffer request) {

@@ -5,7 +5,7 @@
 package dev.nightjar.server.peer;
 
 import dev.nightjar.consensus.MemberId;
-import dev.nightjar.server.logging.RareLines;
+import dev.nightjar.server.logging.LogRateLimiter;
 import java.time.Duration;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -29,7 +29,7 @@ final class PeerStatus {
 
     private final MemberId peer;
     private final PeerObserver.Traffic traffic;
-    private final RareLines rateLimiter = new RareLines(System::nanoTime);
+    private final LogRateLimiter rateLimiter = new LogRateLimiter(System::nanoTime);
 
     /** Channels usually fail together, so only the control channel logs above debug level. */
     private final boolean isControlChannel;
@@ -38,10 +38,10 @@ final class PeerStatus {
     private String loggedState = "";
     private volatile long activeSinceNanos;
 
-    PeerStatus(MemberId peer, PeerLane channel, PeerObserver.Traffic traffic) {
+    PeerStatus(MemberId peer, PeerChannel channel, PeerObserver.Traffic traffic) {
         this.peer = peer;
         this.traffic = traffic;
-        isControlChannel = channel == PeerLane.CONTROL;
+        isControlChannel = channel == PeerChannel.CONTROL;
     }
 
     long activeSinceNanos() {
@@ -57,7 +57,7 @@ final class PeerStatus {
     /** Records that the connection broke or could not be established. */
     void deactivate(String error) {
         if (activeSinceNanos != 0 && isControlChannel) {
-            traffic.disconnected();
+            traffic.onDisconnect();
         }
         activeSinceNanos = 0;
         state = error;
@@ -68,7 +68,7 @@ final class PeerStatus {
      * Logs the current state if it differs from the last one logged. Called periodically to flush deferred transitions.
      */
     void logState() {
-        if (state.equals(loggedState) || !rateLimiter.mayTell(loggedState + " > " + state)) {
+        if (state.equals(loggedState) || !rateLimiter.tryAcquire(loggedState + " > " + state)) {
             return;
         }
         boolean wasActive = loggedState.equals(ACTIVE);
@@ -91,7 +91,7 @@ final class PeerStatus {
     /** Warns if the peer's wall clock, as just received in the handshake, differs too much from the local one. */
     void checkClockDrift(long remoteMillis) {
         Duration drift = Duration.ofMillis(remoteMillis - System.currentTimeMillis());
-        if (isControlChannel && drift.abs().compareTo(MAX_CLOCK_DRIFT) > 0 && rateLimiter.mayTell("clock")) {
+        if (isControlChannel && drift.abs().compareTo(MAX_CLOCK_DRIFT) > 0 && rateLimiter.tryAcquire("clock")) {
             LOG.atWarn()
                     .addKeyValue("remote-peer-id", peer.toString())
                     .addKeyValue("clock-drift", drift)
@@ -101,7 +101,7 @@ final class PeerStatus {
 
     /** Logs that a request was dropped because too many are pending. Thread-safe. */
     void logOverload() {
-        if (rateLimiter.mayTell("overloaded")) {
+        if (rateLimiter.tryAcquire("overloaded")) {
             LOG.atWarn()
                     .addKeyValue("remote-peer-id", peer.toString())
                     .log("dropped a message since the sending buffer is full (overloaded network)");

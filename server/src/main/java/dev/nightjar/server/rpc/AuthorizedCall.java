@@ -8,8 +8,8 @@ import dev.nightjar.core.ApiError;
 import dev.nightjar.core.auth.AuthView;
 import dev.nightjar.core.auth.Caller;
 import dev.nightjar.server.rpc.AccessPolicy.Freshness;
-import dev.nightjar.server.rpc.Authority.AuthBarrier.Wait;
-import dev.nightjar.server.rpc.Authority.CallCredentials;
+import dev.nightjar.server.rpc.Authenticator.AuthBarrier.Wait;
+import dev.nightjar.server.rpc.Authenticator.CallCredentials;
 import dev.nightjar.server.rpc.Authorization.Handler;
 import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.RawHandler;
@@ -43,7 +43,7 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
     private static final Logger LOG = LoggerFactory.getLogger(AuthorizedCall.class);
 
     private final RawCall transport;
-    private final Authority authority;
+    private final Authenticator authority;
     private final CallCredentials credentials;
     private final AccessPolicy policy;
     private final boolean bidirectional;
@@ -76,7 +76,7 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
     private AuthorizedCall(
             RawCall call,
             Http2Headers headers,
-            Authority authority,
+            Authenticator authority,
             AccessPolicy policy,
             boolean bidirectional,
             Handler handler) {
@@ -90,7 +90,7 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
     }
 
     /** Wraps the handler of a method with one request message. The handler starts once the request is authorized. */
-    static RawHandler singleRequest(Authority authority, AccessPolicy policy, Handler handler) {
+    static RawHandler singleRequest(Authenticator authority, AccessPolicy policy, Handler handler) {
         return (call, headers) -> {
             AuthorizedCall authorized = new AuthorizedCall(call, headers, authority, policy, false, handler);
             authorized.checkHeaders();
@@ -99,7 +99,7 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
     }
 
     /** Wraps the handler of a bidirectional stream. The handler starts at once and must {@link #check} each message. */
-    static RawHandler bidirectional(Authority authority, Handler handler) {
+    static RawHandler bidirectional(Authenticator authority, Handler handler) {
         return (call, headers) -> {
             AuthorizedCall authorized = new AuthorizedCall(call, headers, authority, AccessPolicy.USER, true, handler);
             if (!call.isAuthenticated()) {
@@ -245,14 +245,14 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
         barrier = Barrier.PENDING;
         if (limited) {
             int bytes = credentials.tokenLength() + (message == null ? 0 : message.readableBytes());
-            authority.barrier().awaitLimited(loop(), wait, bytes, this::onBarrier);
+            authority.barrier().awaitLimited(eventLoop(), wait, bytes, this::onBarrier);
         } else {
-            authority.barrier().await(loop(), wait, this::onBarrier);
+            authority.barrier().await(eventLoop(), wait, this::onBarrier);
         }
         if (barrier == Barrier.PENDING) {
             pendingMessage = message == null ? null : ByteBufUtil.getBytes(message);
             paused = true;
-            transport.read(false);
+            transport.setAutoRead(false);
         } else if (message == null) {
             checkHeaders();
         } else {
@@ -291,16 +291,16 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
             halfClosePending = false;
             onHalfClose();
         }
-        transport.read(handlerReads);
+        transport.setAutoRead(handlerReads);
     }
 
     @Override
-    public void read(boolean enabled) {
+    public void setAutoRead(boolean enabled) {
         handlerReads = enabled;
         if (paused) {
             resume();
         } else {
-            transport.read(enabled);
+            transport.setAutoRead(enabled);
         }
     }
 
@@ -329,7 +329,7 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
 
     @Override
     public void onCancel(Status status) {
-        ended(status);
+        onClose(status);
         if (listener != null) {
             listener.onCancel(status);
         }
@@ -341,7 +341,7 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
     }
 
     @Override
-    protected void ended(Status status) {
+    protected void onClose(Status status) {
         closed = true;
         pendingMessage = null;
     }

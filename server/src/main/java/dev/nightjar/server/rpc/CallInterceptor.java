@@ -65,7 +65,7 @@ public final class CallInterceptor {
             ApiError error = check(method, headers, stream);
             if (error != null) {
                 call.finish(Errors.status(error), new Metadata());
-                return RawCall.Listener.DEAF;
+                return RawCall.Listener.NOOP;
             }
             return stream && requiresLeader(headers)
                     ? startLeaderBound(method, call, headers, next)
@@ -111,7 +111,7 @@ public final class CallInterceptor {
             stream.listener = listener;
             streams.add(stream);
         }
-        return stream.listenThrough(listener);
+        return stream.wrapListener(listener);
     }
 
     /** Closes leader-bound streams if the leader stays lost. Call once per election timeout, from one thread. */
@@ -121,7 +121,7 @@ public final class CallInterceptor {
             if (checks >= MAX_NO_LEADER_CHECKS) {
                 streams.stream()
                         .filter(stream -> stream.method.equals(method))
-                        .forEach(stream -> stream.loop().execute(stream::onLeaderLost));
+                        .forEach(stream -> stream.eventLoop().execute(stream::onLeaderLost));
             }
         });
     }
@@ -129,7 +129,7 @@ public final class CallInterceptor {
     /** Confined to the call's event loop. */
     private final class LeaderBoundStream extends ForwardingCall {
         private final String method;
-        private RawCall.Listener listener = RawCall.Listener.DEAF;
+        private RawCall.Listener listener = RawCall.Listener.NOOP;
         private boolean closed;
 
         LeaderBoundStream(String method, RawCall call) {
@@ -147,7 +147,7 @@ public final class CallInterceptor {
         }
 
         @Override
-        protected void ended(Status status) {
+        protected void onClose(Status status) {
             closed = true;
             streams.remove(this);
         }

@@ -25,7 +25,7 @@ public final class CallTasks {
      */
     public static boolean tryOffload(RawCall call, Executor executor, Supplier<Runnable> work) {
         try {
-            executor.execute(() -> call.loop().execute(work.get()));
+            executor.execute(() -> call.eventLoop().execute(work.get()));
             return true;
         } catch (RejectedExecutionException e) {
             return false;
@@ -38,6 +38,7 @@ public final class CallTasks {
      */
     public static void retryLater(RawCall call, Runnable task) {
         // A scheduled future would swallow the task's exception; execute() logs it.
-        var _ = call.loop().schedule(() -> call.loop().execute(task), RETRY_DELAY_MILLIS, TimeUnit.MILLISECONDS);
+        var _ = call.eventLoop()
+                .schedule(() -> call.eventLoop().execute(task), RETRY_DELAY_MILLIS, TimeUnit.MILLISECONDS);
     }
 }

@@ -4,7 +4,7 @@
  */
 package dev.nightjar.server.rpc;
 
-import dev.nightjar.core.mvcc.LongRead;
+import dev.nightjar.core.mvcc.ChunkedRead;
 import dev.nightjar.wire.RawCall;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
@@ -45,7 +45,7 @@ public final class ChunkedResponse {
         }
 
         /** Fills the buffer with the next chunk and returns whether it is the last. The first has the gRPC prefix. */
-        public boolean writeChunk(ByteBuf out, LongRead body, boolean first) {
+        public boolean writeChunk(ByteBuf out, ChunkedRead body, boolean first) {
             if (first) {
                 out.writeByte(0).writeInt((int) messageBytes()).writeBytes(head);
             }
@@ -72,7 +72,7 @@ public final class ChunkedResponse {
     private final RawCall raw;
     private final Executor readers;
     private final Envelope envelope;
-    private final LongRead body;
+    private final ChunkedRead body;
     private final MinReadRate minReadRate;
     private State state = State.IDLE;
     private boolean started;
@@ -81,7 +81,7 @@ public final class ChunkedResponse {
 
     /** Takes ownership of {@code body}. */
     public ChunkedResponse(
-            UnaryCall call, Executor readers, Envelope envelope, LongRead body, MinReadRate minReadRate) {
+            UnaryCall call, Executor readers, Envelope envelope, ChunkedRead body, MinReadRate minReadRate) {
         this.call = call;
         this.raw = call.raw();
         this.readers = readers;
@@ -139,7 +139,7 @@ public final class ChunkedResponse {
             next = () -> onFailure(chunk, e);
         }
         try {
-            raw.loop().execute(next);
+            raw.eventLoop().execute(next);
         } catch (RejectedExecutionException e) { // the server has stopped
             chunk.release();
             body.close();
@@ -185,7 +185,7 @@ public final class ChunkedResponse {
     }
 
     private void scheduleRateCheck() {
-        var _ = raw.loop().schedule(this::checkReadRate, minReadRate.periodNanos(), TimeUnit.NANOSECONDS);
+        var _ = raw.eventLoop().schedule(this::checkReadRate, minReadRate.periodNanos(), TimeUnit.NANOSECONDS);
     }
 
     private void checkReadRate() {
@@ -193,7 +193,7 @@ public final class ChunkedResponse {
             return;
         }
         long consumedBytes = sentBytes - raw.queuedBytes();
-        if (body.holdsCompaction() && consumedBytes - lastConsumedBytes < minReadRate.bytes()) {
+        if (body.blocksCompaction() && consumedBytes - lastConsumedBytes < minReadRate.bytes()) {
             close();
             call.finish(TOO_SLOW);
             return;

@@ -25,10 +25,10 @@ public abstract class ForwardingCall implements RawCall {
     }
 
     /** Called when the call finishes or is canceled, possibly more than once. */
-    protected abstract void ended(Status status);
+    protected abstract void onClose(Status status);
 
-    /** Wraps a listener so that a cancellation also invokes {@link #ended}. */
-    public final Listener listenThrough(Listener listener) {
+    /** Wraps a listener so that a cancellation also invokes {@link #onClose}. */
+    public final Listener wrapListener(Listener listener) {
         return new Listener() {
             @Override
             public void onMessage(ByteBuf message) {
@@ -43,7 +43,7 @@ public abstract class ForwardingCall implements RawCall {
             @Override
             public void onCancel(Status status) {
                 listener.onCancel(status);
-                ended(status);
+                onClose(status);
             }
 
             @Override
@@ -56,13 +56,13 @@ public abstract class ForwardingCall implements RawCall {
     @Override
     public void finish(Status status, Metadata trailers) {
         call.finish(status, trailers);
-        ended(status);
+        onClose(status);
     }
 
     @Override
-    public void reply(ByteBuf framedMessage) {
-        call.reply(framedMessage);
-        ended(Status.OK);
+    public void sendAndFinish(ByteBuf framedMessage) {
+        call.sendAndFinish(framedMessage);
+        onClose(Status.OK);
     }
 
     @Override
@@ -76,8 +76,8 @@ public abstract class ForwardingCall implements RawCall {
     }
 
     @Override
-    public EventLoop loop() {
-        return call.loop();
+    public EventLoop eventLoop() {
+        return call.eventLoop();
     }
 
     @Override
@@ -91,8 +91,8 @@ public abstract class ForwardingCall implements RawCall {
     }
 
     @Override
-    public <T> T ofConnection(AttributeKey<T> key, Supplier<T> first) {
-        return call.ofConnection(key, first);
+    public <T> T connectionAttribute(AttributeKey<T> key, Supplier<T> first) {
+        return call.connectionAttribute(key, first);
     }
 
     @Override
@@ -106,8 +106,8 @@ public abstract class ForwardingCall implements RawCall {
     }
 
     @Override
-    public void whenRoom(long expectedBytes, Runnable make) {
-        call.whenRoom(expectedBytes, make);
+    public void reserveResponse(long expectedBytes, Runnable make) {
+        call.reserveResponse(expectedBytes, make);
     }
 
     @Override
@@ -141,8 +141,8 @@ public abstract class ForwardingCall implements RawCall {
     }
 
     @Override
-    public boolean compresses() {
-        return call.compresses();
+    public boolean isCompressionEnabled() {
+        return call.isCompressionEnabled();
     }
 
     @Override
@@ -156,7 +156,7 @@ public abstract class ForwardingCall implements RawCall {
     }
 
     @Override
-    public void read(boolean enabled) {
-        call.read(enabled);
+    public void setAutoRead(boolean enabled) {
+        call.setAutoRead(enabled);
     }
 }

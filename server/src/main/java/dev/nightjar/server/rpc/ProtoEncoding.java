@@ -6,7 +6,7 @@ package dev.nightjar.server.rpc;
 
 import com.google.protobuf.CodedOutputStream;
 import com.google.protobuf.MessageLite;
-import dev.nightjar.core.mvcc.LongRead;
+import dev.nightjar.core.mvcc.ChunkedRead;
 import dev.nightjar.wire.RawCall;
 import io.netty.buffer.ByteBuf;
 import java.io.IOException;
@@ -67,7 +67,7 @@ public final class ProtoEncoding {
     }
 
     /** Copies as much of a read as fits into the buffer without growing it. */
-    public static void copy(LongRead read, ByteBuf out) {
+    public static void copy(ChunkedRead read, ByteBuf out) {
         int start = out.writerIndex();
         ByteBuffer target = out.nioBuffer(start, out.writableBytes());
         int position = target.position();

@@ -18,21 +18,21 @@ public interface RequestObserver {
      * @param type the metric label
      * @param error null on success
      */
-    void written(String type, @Nullable ApiError error, long nanos);
+    void onWrite(String type, @Nullable ApiError error, long nanos);
 
     /** Called after a range request, with the encoded request. */
-    void ranged(boolean success, long nanos, byte[] request);
+    void onRange(boolean success, long nanos, byte[] request);
 
     /** Called after a read-only transaction, with the encoded request. */
-    void txnRead(boolean success, long nanos, byte[] request);
+    void onReadOnlyTxn(boolean success, long nanos, byte[] request);
 
-    void leaseGranted(long ttlSeconds);
+    void onLeaseGranted(long ttlSeconds);
 
-    void leaseRenewed();
+    void onLeaseRenewed();
 
     /** Called after an attempt to promote a learner; {@code error} is null on success. */
-    void promoted(@Nullable ApiError error);
+    void onPromotion(@Nullable ApiError error);
 
     /** Called when a watch stream ends because a request is malformed or too large. */
-    void watchRequestFailed();
+    void onWatchRequestFailed();
 }

@@ -73,7 +73,7 @@ public final class UnaryCall implements RawCall.Listener {
 
     /** Returns the call's event loop. Thread-safe. */
     public EventLoop loop() {
-        return call.loop();
+        return call.eventLoop();
     }
 
     @Override
@@ -191,7 +191,7 @@ public final class UnaryCall implements RawCall.Listener {
     /** Runs a step once all acknowledged writes are readable, if the caller is still authorized. */
     public void afterReadBarrier(Node node, Runnable step) {
         long barrierStartNanos = isTraced() ? System.nanoTime() : 0;
-        node.afterReadBarrier(call.loop(), error -> {
+        node.afterReadBarrier(call.eventLoop(), error -> {
             if (isTraced()) {
                 recordStep("read barrier", barrierStartNanos, System.nanoTime());
             }
@@ -219,7 +219,7 @@ public final class UnaryCall implements RawCall.Listener {
 
     /** Proposes a command in the caller's name. The result is delivered on the event loop. */
     public void propose(Node node, CommandType type, byte[] body, Consumer<Result> callback) {
-        node.submit(PendingWrite.of(type, body, call.loop(), callback).by(caller()));
+        node.submit(PendingWrite.of(type, body, call.eventLoop(), callback).withCaller(caller()));
     }
 
     /** Replaces the action that runs if the call is canceled or fails. It runs at once if the call is closed. */
@@ -270,7 +270,7 @@ public final class UnaryCall implements RawCall.Listener {
         if (authorizeResponse()) {
             logCall(framed, null);
             close();
-            call.reply(framed);
+            call.sendAndFinish(framed);
             abortHandler = null;
         } else {
             framed.release();

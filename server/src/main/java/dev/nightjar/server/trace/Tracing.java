@@ -92,7 +92,7 @@ public final class Tracing implements AutoCloseable {
                 return handler.start(call, headers);
             }
             CallWithSpan traced = new CallWithSpan(call, span, tracer);
-            return traced.listenThrough(handler.start(traced, headers));
+            return traced.wrapListener(handler.start(traced, headers));
         };
     }
 
@@ -138,7 +138,7 @@ public final class Tracing implements AutoCloseable {
 
         /** Idempotent. */
         @Override
-        protected void ended(Status status) {
+        protected void onClose(Status status) {
             if (span.isRecording()) {
                 var _ = span.setAttribute(
                         "rpc.response.status_code", status.getCode().name());

@@ -10,7 +10,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.server.config.ServerConfig;
-import dev.nightjar.server.http.PeerFrontend;
+import dev.nightjar.server.http.PeerHandler;
 import dev.nightjar.server.security.tls.Certificates;
 import dev.nightjar.server.security.tls.TlsEndpoint;
 import dev.nightjar.wire.HttpHandler;
@@ -45,7 +45,7 @@ final class JoinClusterTest {
                     .addClientURLs("http://h:1")
                     .build());
 
-    private static final HttpHandler NIGHTJAR = new PeerFrontend(() -> MEMBERS, "ac302df1356ac949", () -> "3.7.0");
+    private static final HttpHandler NIGHTJAR = new PeerHandler(() -> MEMBERS, "ac302df1356ac949", () -> "3.7.0");
 
     @TempDir
     Path directory;
@@ -64,7 +64,7 @@ final class JoinClusterTest {
                 LOCAL_URL,
                 "initial-cluster",
                 cluster));
-        return FirstStart.learn(ServerConfig.of(flags));
+        return Bootstrapper.resolve(ServerConfig.of(flags));
     }
 
     /** Joins through a peer that serves {@code handler} on an ephemeral port. */
@@ -75,7 +75,7 @@ final class JoinClusterTest {
     }
 
     private static HttpHandler nightjarAt(String[] url) {
-        return exchange -> new PeerFrontend(
+        return exchange -> new PeerHandler(
                         () -> List.of(
                                 MEMBERS.getFirst(),
                                 MEMBERS.getLast().toBuilder()

@@ -10,7 +10,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.server.config.ServerConfig;
-import dev.nightjar.server.http.PeerFrontend;
+import dev.nightjar.server.http.PeerHandler;
 import dev.nightjar.server.node.datadir.Identity;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -43,9 +43,9 @@ final class NewClusterTest {
     @Test
     void all_members_derive_the_same_cluster_and_are_voters() throws Exception {
         List<Bootstrap> all = new ArrayList<>();
-        all.add(FirstStart.learn(config("infra1", "http://127.0.0.1:1", THREE)));
-        all.add(FirstStart.learn(config("infra2", "http://localhost:1", THREE)));
-        all.add(FirstStart.learn(config("infra3", "http://127.0.0.2:1", THREE)));
+        all.add(Bootstrapper.resolve(config("infra1", "http://127.0.0.1:1", THREE)));
+        all.add(Bootstrapper.resolve(config("infra2", "http://localhost:1", THREE)));
+        all.add(Bootstrapper.resolve(config("infra3", "http://127.0.0.2:1", THREE)));
 
         assertThat(all)
                 .extracting(Bootstrap::members)
@@ -67,10 +67,10 @@ final class NewClusterTest {
 
     @Test
     void initial_cluster_must_match_the_local_member() {
-        assertThatThrownBy(() -> FirstStart.learn(config("x", "http://127.0.0.1:1", THREE)))
+        assertThatThrownBy(() -> Bootstrapper.resolve(config("x", "http://127.0.0.1:1", THREE)))
                 .isInstanceOf(BootstrapException.class)
                 .hasMessage("couldn't find local name \"x\" in the initial cluster configuration");
-        assertThatThrownBy(() -> FirstStart.learn(config("infra1", "http://127.0.0.1:2", THREE)))
+        assertThatThrownBy(() -> Bootstrapper.resolve(config("infra1", "http://127.0.0.1:2", THREE)))
                 .isInstanceOf(BootstrapException.class)
                 .hasMessage("--initial-cluster has infra1=http://127.0.0.1:1 but missing from"
                         + " --initial-advertise-peer-urls=http://127.0.0.1:2");
@@ -79,16 +79,16 @@ final class NewClusterTest {
     @Test
     void member_that_lost_its_data_is_not_bootstrapped_again() throws Exception {
         List<Member> known = new ArrayList<>();
-        try (FakePeer peer = new FakePeer(new PeerFrontend(() -> known, "1", () -> "3.7.0"), null)) {
+        try (FakePeer peer = new FakePeer(new PeerHandler(() -> known, "1", () -> "3.7.0"), null)) {
             ServerConfig config =
                     config("a", "http://127.0.0.1:1", "a=http://127.0.0.1:1,b=http://127.0.0.1:2,b=" + peer.url());
-            Bootstrap bootstrap = FirstStart.learn(config);
+            Bootstrap bootstrap = Bootstrapper.resolve(config);
             known.addAll(bootstrap.members());
-            assertThat(FirstStart.learn(config)).isEqualTo(bootstrap);
+            assertThat(Bootstrapper.resolve(config)).isEqualTo(bootstrap);
 
             known.replaceAll(
                     member -> member.toBuilder().addClientURLs("http://h:1").build());
-            assertThatThrownBy(() -> FirstStart.learn(config))
+            assertThatThrownBy(() -> Bootstrapper.resolve(config))
                     .hasMessageStartingWith(
                             "member " + bootstrap.identity().memberId() + " has already been bootstrapped");
         }
@@ -98,16 +98,16 @@ final class NewClusterTest {
     void interrupted_bootstrap_resumes_from_the_stored_identity() throws Exception {
         Path data = Files.createDirectory(directory.resolve("a"));
         ServerConfig singleMember = config("a", "http://127.0.0.1:1", "a=http://127.0.0.1:1");
-        Identity initialVoter = FirstStart.learn(singleMember).identity();
+        Identity initialVoter = Bootstrapper.resolve(singleMember).identity();
         ServerConfig changed = config("a", "http://127.0.0.1:1", THREE);
 
         writeIdentity(data, initialVoter);
-        assertThat(FirstStart.learn(changed))
+        assertThat(Bootstrapper.resolve(changed))
                 .isEqualTo(new Bootstrap(initialVoter, List.of(initialVoter.memberId()), List.of()));
 
         Identity joiner = new Identity(5, initialVoter.memberId());
         writeIdentity(data, joiner);
-        assertThat(FirstStart.learn(changed)).isEqualTo(new Bootstrap(joiner, List.of(), List.of()));
+        assertThat(Bootstrapper.resolve(changed)).isEqualTo(new Bootstrap(joiner, List.of(), List.of()));
     }
 
     private static void writeIdentity(Path data, Identity identity) throws IOException {

@@ -162,7 +162,7 @@ class CommandLineTest {
     }
 
     private static StartRequest failure(String error) {
-        return new StartRequest.Unusable(
+        return new StartRequest.Invalid(
                 List.of(new StartRequest.Notice(LogLevel.WARN, "failed to verify flags", Map.of("error", error))));
     }
 

@@ -58,10 +58,11 @@ class ConfigFileTest {
         assertThat(ServerUrl.join(config.client().advertiseUrls())).isEqualTo("http://localhost:2379");
         assertThat(config.log().outputs()).containsExactly("/tmp/log", "stdout");
         assertThat(config.client().tls().certFile()).isEqualTo("c.pem");
-        assertThat(config.client().tls().clients().certAuth()).isTrue();
-        assertThat(config.client().tls().clients().allowedHostnames()).containsExactly("a", "b");
-        assertThat(config.peer().tls().auto()).isTrue();
-        assertThat(config.peer().tls().terms().cipherSuites()).containsExactly("TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256");
+        assertThat(config.client().tls().verification().certAuth()).isTrue();
+        assertThat(config.client().tls().verification().allowedHostnames()).containsExactly("a", "b");
+        assertThat(config.peer().tls().autoTls()).isTrue();
+        assertThat(config.peer().tls().options().cipherSuites())
+                .containsExactly("TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256");
         assertThat(config.reusePort()).isTrue();
         assertThat(config.storage().compaction().retention())
                 .isEqualTo(Duration.ofHours(5).toNanos());
@@ -167,16 +168,16 @@ class ConfigFileTest {
             bomb.append("a%d: &a%d [*a%d, *a%d]\n".formatted(i, i, i - 1, i - 1));
         }
 
-        assertThat(read(bomb + "name: a")).isInstanceOf(StartRequest.Unusable.class);
+        assertThat(read(bomb + "name: a")).isInstanceOf(StartRequest.Invalid.class);
     }
 
     @Test
     void excessive_nesting_is_rejected() throws IOException {
-        assertThat(read("name: " + "[".repeat(100_000))).isInstanceOf(StartRequest.Unusable.class);
+        assertThat(read("name: " + "[".repeat(100_000))).isInstanceOf(StartRequest.Invalid.class);
     }
 
     private static StartRequest failure(String error) {
-        return new StartRequest.Unusable(
+        return new StartRequest.Invalid(
                 List.of(new StartRequest.Notice(LogLevel.WARN, "failed to verify flags", Map.of("error", error))));
     }
 

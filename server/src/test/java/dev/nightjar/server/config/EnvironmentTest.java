@@ -34,7 +34,7 @@ class EnvironmentTest {
     @Test
     void setting_both_flag_and_variable_is_fatal() {
         assertThat(CommandLine.read(List.of("--name=a"), Map.of("ETCD_NAME", "a")))
-                .isEqualTo(new StartRequest.Unusable(List.of(new StartRequest.Notice(
+                .isEqualTo(new StartRequest.Invalid(List.of(new StartRequest.Notice(
                         LogLevel.FATAL,
                         "conflicting environment variable is shadowed by corresponding command-line flag (either unset"
                                 + " environment variable or disable flag))",
@@ -73,7 +73,7 @@ class EnvironmentTest {
     @Test
     void invalid_variable_value_is_a_validation_error() {
         assertThat(CommandLine.read(List.of("--data-dir=d"), Map.of("ETCD_LISTEN_CLIENT_URLS", "foo")))
-                .isEqualTo(new StartRequest.Unusable(List.of(new StartRequest.Notice(
+                .isEqualTo(new StartRequest.Invalid(List.of(new StartRequest.Notice(
                         LogLevel.WARN,
                         "failed to verify flags",
                         Map.of(

@@ -18,9 +18,9 @@ class FeatureGatesTest {
         FeatureGates gates = FeatureGates.parse("");
 
         assertThat(gates.text()).isEmpty();
-        assertThat(gates.isOn("InitialCorruptCheck")).isFalse();
-        assertThat(gates.isOn("FastLeaseKeepAlive")).isTrue();
-        assertThat(gates.isOn("CompactHashCheck")).isTrue();
+        assertThat(gates.isEnabled("InitialCorruptCheck")).isFalse();
+        assertThat(gates.isEnabled("FastLeaseKeepAlive")).isTrue();
+        assertThat(gates.isEnabled("CompactHashCheck")).isTrue();
     }
 
     @Test

@@ -22,7 +22,7 @@ final class TlsConfigReaderTest {
         for (int i = 0; i < flags.length; i += 2) {
             map.put(flags[i], flags[i + 1]);
         }
-        return ServerConfig.of(map).client().tls().terms();
+        return ServerConfig.of(map).client().tls().options();
     }
 
     @Test
@@ -30,8 +30,8 @@ final class TlsConfigReaderTest {
         ServerConfig config = ServerConfig.of(Map.of());
         assertThat(config.client().tls().isConfigured()).isFalse();
         assertThat(config.peer().tls().isConfigured()).isFalse();
-        assertThat(config.client().tls().clients().certificatesDemanded()).isFalse();
-        assertThat(config.client().tls().terms())
+        assertThat(config.client().tls().verification().isCertificateRequired()).isFalse();
+        assertThat(config.client().tls().options())
                 .isEqualTo(new TlsConfig.Options(List.of("TLSv1.2", "TLSv1.3"), List.of(), 1));
     }
 

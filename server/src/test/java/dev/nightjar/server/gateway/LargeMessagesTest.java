@@ -85,7 +85,8 @@ class LargeMessagesTest {
         public void onMessage(ByteBuf message) {
             requests.add(message.readableBytes());
             byte[] bytes = response.toByteArray();
-            call.reply(Unpooled.buffer().writeByte(0).writeInt(bytes.length).writeBytes(bytes));
+            call.sendAndFinish(
+                    Unpooled.buffer().writeByte(0).writeInt(bytes.length).writeBytes(bytes));
         }
 
         @Override

@@ -56,7 +56,7 @@ final class FakeExchange implements HttpExchange {
     }
 
     @Override
-    public boolean wantsWebSocket() {
+    public boolean isWebSocketUpgrade() {
         return requestHeaders.containsKey("upgrade");
     }
 
@@ -90,7 +90,7 @@ final class FakeExchange implements HttpExchange {
     }
 
     @Override
-    public void eachHeader(BiConsumer<String, String> header) {
+    public void forEachHeader(BiConsumer<String, String> header) {
         requestHeaders.forEach(header);
     }
 
@@ -105,7 +105,7 @@ final class FakeExchange implements HttpExchange {
     }
 
     @Override
-    public void answerHeader(String name, String value) {
+    public void setResponseHeader(String name, String value) {
         headers.put(name, value);
     }
 

@@ -13,7 +13,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class PeerHandlerTest {
-    private final PeerFrontend handler = new PeerFrontend(
+    private final PeerHandler handler = new PeerHandler(
             () -> List.of(
                     Member.newBuilder()
                             .setID(-1)

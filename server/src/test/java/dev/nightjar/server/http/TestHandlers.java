@@ -4,7 +4,7 @@
  */
 package dev.nightjar.server.http;
 
-import dev.nightjar.core.watch.stats.WatchSurvey;
+import dev.nightjar.core.watch.stats.WatchStats;
 import dev.nightjar.server.metrics.Metrics;
 import dev.nightjar.wire.HttpHandler;
 import java.util.List;
@@ -26,7 +26,7 @@ final class TestHandlers {
             FakeHealth health,
             Metrics metrics,
             Executor executor,
-            @Nullable IntFunction<CompletableFuture<WatchSurvey>> watchStats) {
+            @Nullable IntFunction<CompletableFuture<WatchStats>> watchStats) {
         MonitoringHandler monitoring = new MonitoringHandler(health, metrics, executor);
         WatchersHandler watchers = watchStats == null ? null : new WatchersHandler(watchStats, executor);
         DebugHandler debug = new DebugHandler(() -> Map.of("answer", 42), watchers, executor);

@@ -6,7 +6,7 @@ package dev.nightjar.server.http;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.core.watch.stats.WatchSurvey;
+import dev.nightjar.core.watch.stats.WatchStats;
 import dev.nightjar.server.metrics.Metrics;
 import dev.nightjar.wire.HttpHandler;
 import java.util.ArrayList;
@@ -19,10 +19,10 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 class WatchersHandlerTest {
     private final List<Integer> requestedLimits = new ArrayList<>();
-    private final List<CompletableFuture<WatchSurvey>> collections = new ArrayList<>();
+    private final List<CompletableFuture<WatchStats>> collections = new ArrayList<>();
     private final HttpHandler handler = TestHandlers.of(new FakeHealth(), new Metrics(), Runnable::run, this::watchers);
 
-    private CompletableFuture<WatchSurvey> watchers(int limit) {
+    private CompletableFuture<WatchStats> watchers(int limit) {
         requestedLimits.add(limit);
         collections.add(new CompletableFuture<>());
         return collections.getLast();
@@ -38,7 +38,7 @@ class WatchersHandlerTest {
     void response_is_sent_when_the_stats_arrive() {
         FakeExchange exchange = get("/debug/watchers");
         assertThat(exchange.hasResponded()).isFalse();
-        collections.getFirst().complete(WatchSurvey.NONE);
+        collections.getFirst().complete(WatchStats.EMPTY);
 
         assertThat(exchange.status()).isEqualTo(200);
         assertThat(exchange.contentType()).isEqualTo("application/json");

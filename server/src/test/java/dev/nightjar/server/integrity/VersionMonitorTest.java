@@ -27,15 +27,15 @@ class VersionMonitorTest {
     @TempDir
     Path directory;
 
-    private final Map<MemberId, VersionKeeper> monitors = new TreeMap<>();
+    private final Map<MemberId, VersionMonitor> monitors = new TreeMap<>();
 
     private void runVersion(ThreeNodeCluster cluster, MemberId member, String version) {
-        monitors.put(member, new VersionKeeper(cluster.node(member), version));
+        monitors.put(member, new VersionMonitor(cluster.node(member), version));
     }
 
     /** Runs one check on every member and waits for the leader's queries to finish. */
     private void checkAll() {
-        for (VersionKeeper monitor : monitors.values()) {
+        for (VersionMonitor monitor : monitors.values()) {
             boolean _ = monitor.check().handle((_, failure) -> failure == null).join();
         }
     }
@@ -72,7 +72,7 @@ class VersionMonitorTest {
             ThreeNodeCluster.ALL.forEach(member -> runVersion(cluster, member, "3.8.1"));
             runVersion(cluster, last, "3.7.3");
             checkAll();
-            assertThat(version(cluster, last).full()).isEqualTo("3.7.0");
+            assertThat(version(cluster, last).withPatch()).isEqualTo("3.7.0");
             runVersion(cluster, last, "3.9.0");
             awaitVersion(cluster, "3.8");
 
@@ -81,12 +81,12 @@ class VersionMonitorTest {
             ThreeNodeCluster.ALL.forEach(member -> runVersion(cluster, member, "3.7.4"));
             runVersion(cluster, last, "3.8.0");
             checkAll();
-            assertThat(version(cluster, last).isLowered()).isTrue();
+            assertThat(version(cluster, last).isDowngrading()).isTrue();
             runVersion(cluster, last, "3.7.3");
             ThreeNodeCluster.await(() -> {
                 checkAll();
                 return ThreeNodeCluster.ALL.stream()
-                        .noneMatch(member -> version(cluster, member).isLowered());
+                        .noneMatch(member -> version(cluster, member).isDowngrading());
             });
             assertThat(version(cluster, last).current()).isEqualTo("3.7");
         }

@@ -59,8 +59,8 @@ final class PeerAddressBookTest {
             assertThat(addresses.members()).isEqualTo(both);
             assertThat(addresses.isRemoved(TWO)).isFalse();
 
-            addresses.heard(ONE, ServerUrl.parseList("http://c:1,http://e:1"));
-            addresses.heard(new MemberId(3), ServerUrl.parseList("http://f:1"));
+            addresses.recordAdvertisedUrls(ONE, ServerUrl.parseList("http://c:1,http://e:1"));
+            addresses.recordAdvertisedUrls(new MemberId(3), ServerUrl.parseList("http://f:1"));
             assertThat(addresses.urls(ONE)).isEqualTo(ServerUrl.parseList("http://c:1,http://e:1"));
             assertThat(addresses.urls(new MemberId(3))).isEqualTo(ServerUrl.parseList("http://f:1"));
             assertThat(addresses.members()).isEqualTo(both);

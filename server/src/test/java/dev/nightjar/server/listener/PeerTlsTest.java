@@ -9,8 +9,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.server.config.ServerConfig;
+import dev.nightjar.server.peer.PeerChannel;
 import dev.nightjar.server.peer.PeerException;
-import dev.nightjar.server.peer.PeerLane;
 import dev.nightjar.server.peer.TestPeers;
 import dev.nightjar.server.peer.TestPeers.Peer;
 import dev.nightjar.server.security.tls.Certificates;
@@ -71,22 +71,22 @@ class PeerTlsTest {
                 TestPeers.CLUSTER,
                 new MemberId(members),
                 port,
-                TlsEndpoint.openForCalls(config.peer().links()));
-        peer.network().serve(PeerLane.LOG, (from, request) -> CompletableFuture.completedFuture(request));
+                TlsEndpoint.openForPeerRpc(config.peer().outbound()));
+        peer.network().serve(PeerChannel.LOG, (from, request) -> CompletableFuture.completedFuture(request));
         return peer;
     }
 
     private static void assertReachable(Peer from, long to) throws Exception {
         ByteBuffer request = ByteBuffer.allocate(100_000);
         assertThat(from.network()
-                        .send(new MemberId(to), PeerLane.LOG, request, TIMEOUT)
+                        .send(new MemberId(to), PeerChannel.LOG, request, TIMEOUT)
                         .get(60, TimeUnit.SECONDS))
                 .isEqualTo(request);
     }
 
     private static void assertUnreachable(Peer from, long to, String reason) {
         assertThatThrownBy(() -> from.network()
-                        .send(new MemberId(to), PeerLane.LOG, ByteBuffer.allocate(1), TIMEOUT)
+                        .send(new MemberId(to), PeerChannel.LOG, ByteBuffer.allocate(1), TIMEOUT)
                         .get(60, TimeUnit.SECONDS))
                 .cause()
                 .hasMessageContaining(reason)
@@ -154,40 +154,41 @@ class PeerTlsTest {
         Peer one = start(domain);
         assertUnreachable(start(tlsFlags(Certificates.server(authority), authority)), 1, "");
 
-        ServerConfig.Links links = ServerConfig.of(tlsFlags(Certificates.server(authority), authority))
+        ServerConfig.PeerClient links = ServerConfig.of(tlsFlags(Certificates.server(authority), authority))
                 .peer()
-                .links();
+                .outbound();
         Peer three = peers.start(
                 TestPeers.CLUSTER,
                 new MemberId(3),
                 null,
-                TlsEndpoint.openForCalls(new ServerConfig.Links(links.tls(), "cluster.invalid", links.readTimeout())));
+                TlsEndpoint.openForPeerRpc(
+                        new ServerConfig.PeerClient(links.tls(), "cluster.invalid", links.readTimeout())));
         assertReachable(three, 1);
-        assertThat(one.network().isExpelled()).isFalse();
+        assertThat(one.network().isLocalMemberRemoved()).isFalse();
     }
 
     @Test
     void srv_domain_is_the_server_name_unless_a_ca_is_configured() throws Exception {
         Map<String, String> flags = new HashMap<>(Map.of("discovery-srv", "example.org"));
-        assertThat(ServerConfig.of(flags).peer().links().serverName()).isEqualTo("example.org");
+        assertThat(ServerConfig.of(flags).peer().outbound().serverName()).isEqualTo("example.org");
         flags.put("peer-trusted-ca-file", "ca.pem");
-        assertThat(ServerConfig.of(flags).peer().links().serverName()).isEmpty();
+        assertThat(ServerConfig.of(flags).peer().outbound().serverName()).isEmpty();
     }
 
     @Test
     void revoked_certificate_blocks_new_connections_until_it_is_replaced() throws Exception {
         X509Bundle authority = Certificates.authority("ca");
         X509Bundle old = Certificates.server(authority);
-        Path revoked = Certificates.write(directory.resolve("crl"), Certificates.revoking(authority.getCertificate()));
+        Path revoked = Certificates.write(directory.resolve("crl"), Certificates.crl(authority.getCertificate()));
         Map<String, String> withCrl = tlsFlags(Certificates.server(authority), authority);
         withCrl.put("peer-crl-file", revoked.toString());
         var _ = start(withCrl);
         Map<String, String> flags = tlsFlags(old, authority);
         Peer two = start(flags);
         assertReachable(two, 1);
-        Certificates.write(revoked, Certificates.revoking(old.getCertificate()));
+        Certificates.write(revoked, Certificates.crl(old.getCertificate()));
         assertThatThrownBy(() -> two.network()
-                        .send(new MemberId(1), PeerLane.WRITES, ByteBuffer.allocate(1), TIMEOUT)
+                        .send(new MemberId(1), PeerChannel.WRITES, ByteBuffer.allocate(1), TIMEOUT)
                         .get(60, TimeUnit.SECONDS))
                 .hasMessageContaining("bad certificate");
         assertReachable(two, 1); // the existing connection stays open
@@ -203,7 +204,7 @@ class PeerTlsTest {
     private static boolean isRejectedByHandler(Peer from) throws Exception {
         try {
             var _ = from.network()
-                    .send(new MemberId(1), PeerLane.WRITES, ByteBuffer.allocate(1), TIMEOUT)
+                    .send(new MemberId(1), PeerChannel.WRITES, ByteBuffer.allocate(1), TIMEOUT)
                     .get(60, TimeUnit.SECONDS);
             return false;
         } catch (ExecutionException e) {

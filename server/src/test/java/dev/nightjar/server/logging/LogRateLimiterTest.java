@@ -10,26 +10,26 @@ import org.junit.jupiter.api.Test;
 
 class LogRateLimiterTest {
     private long now = -5;
-    private final RareLines limiter = new RareLines(() -> now);
+    private final LogRateLimiter limiter = new LogRateLimiter(() -> now);
 
     @Test
     void each_key_is_allowed_once_a_minute() {
-        assertThat(limiter.mayTell("a")).isTrue();
-        now += RareLines.INTERVAL_NANOS - 1;
-        assertThat(limiter.mayTell("a")).isFalse();
-        assertThat(limiter.mayTell("b")).isTrue();
+        assertThat(limiter.tryAcquire("a")).isTrue();
+        now += LogRateLimiter.INTERVAL_NANOS - 1;
+        assertThat(limiter.tryAcquire("a")).isFalse();
+        assertThat(limiter.tryAcquire("b")).isTrue();
         now += 1;
-        assertThat(limiter.mayTell("a")).isTrue();
-        assertThat(limiter.mayTell("b")).isFalse();
+        assertThat(limiter.tryAcquire("a")).isTrue();
+        assertThat(limiter.tryAcquire("b")).isFalse();
     }
 
     @Test
     void number_of_distinct_keys_is_limited() {
-        for (int i = 0; i < RareLines.MAX_KEYS; i++) {
-            assertThat(limiter.mayTell("key " + i)).isTrue();
+        for (int i = 0; i < LogRateLimiter.MAX_KEYS; i++) {
+            assertThat(limiter.tryAcquire("key " + i)).isTrue();
         }
-        assertThat(limiter.mayTell("one more")).isFalse();
-        now += RareLines.INTERVAL_NANOS;
-        assertThat(limiter.mayTell("one more")).isTrue();
+        assertThat(limiter.tryAcquire("one more")).isFalse();
+        now += LogRateLimiter.INTERVAL_NANOS;
+        assertThat(limiter.tryAcquire("one more")).isTrue();
     }
 }

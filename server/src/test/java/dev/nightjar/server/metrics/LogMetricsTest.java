@@ -6,23 +6,23 @@ package dev.nightjar.server.metrics;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.server.LogLines;
+import dev.nightjar.server.LogCapture;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 final class LogMetricsTest {
     @RegisterExtension
-    final LogLines lines = LogLines.of(LogMetrics.class);
+    final LogCapture lines = LogCapture.of(LogMetrics.class);
 
     @Test
     void slow_fsync_is_logged() {
         LogMetrics metrics = new LogMetrics(new Metrics());
 
-        metrics.synced(TimeUnit.SECONDS.toNanos(1));
+        metrics.onSync(TimeUnit.SECONDS.toNanos(1));
         assertThat(lines.messages()).isEmpty();
 
-        metrics.synced(TimeUnit.SECONDS.toNanos(1) + 1);
+        metrics.onSync(TimeUnit.SECONDS.toNanos(1) + 1);
         assertThat(lines.messages()).containsExactly("slow fdatasync");
     }
 }

@@ -6,7 +6,7 @@ package dev.nightjar.server.metrics;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.core.watch.stats.WatchSurvey;
+import dev.nightjar.core.watch.stats.WatchStats;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -16,9 +16,9 @@ import org.junit.jupiter.api.Test;
 
 class WatchLagMetricsTest {
     private final Metrics metrics = new Metrics();
-    private final List<CompletableFuture<WatchSurvey>> collections = new ArrayList<>();
+    private final List<CompletableFuture<WatchStats>> collections = new ArrayList<>();
 
-    private CompletableFuture<WatchSurvey> collect() {
+    private CompletableFuture<WatchStats> collect() {
         collections.add(new CompletableFuture<>());
         return collections.getLast();
     }
@@ -30,7 +30,7 @@ class WatchLagMetricsTest {
         assertThat(metrics.text()).contains("nightjar_watch_queued_bytes 0\n");
         assertThat(collections).as("scrapes share the pending collection").hasSize(1);
 
-        collections.getFirst().complete(WatchSurvey.NONE);
+        collections.getFirst().complete(WatchStats.EMPTY);
         assertThat(metrics.text()).contains("nightjar_watch_queued_bytes 0\n");
         assertThat(collections).hasSize(2);
     }

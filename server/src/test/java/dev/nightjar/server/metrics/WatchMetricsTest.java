@@ -7,26 +7,26 @@ package dev.nightjar.server.metrics;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.core.watch.model.WatcherState;
-import dev.nightjar.core.watch.stats.WatchSurvey.StalledStream;
-import dev.nightjar.core.watch.stats.WatchSurvey.StreamView;
-import dev.nightjar.server.LogLines;
+import dev.nightjar.core.watch.stats.WatchStats.StalledStream;
+import dev.nightjar.core.watch.stats.WatchStats.StreamInfo;
+import dev.nightjar.server.LogCapture;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 class WatchMetricsTest {
     @RegisterExtension
-    final LogLines lines = LogLines.of(WatchMetrics.class);
+    final LogCapture lines = LogCapture.of(WatchMetrics.class);
 
     private final Metrics metrics = new Metrics();
     private final WatchMetrics watches = new WatchMetrics(metrics);
 
     @Test
     void watchers_are_counted_by_state() {
-        watches.watcherMoved(WatcherState.CLOSED, WatcherState.SYNCED);
-        watches.watcherMoved(WatcherState.CLOSED, WatcherState.UNSYNCED);
-        watches.watcherMoved(WatcherState.CLOSED, WatcherState.UNSYNCED);
-        watches.watcherMoved(WatcherState.UNSYNCED, WatcherState.VICTIM);
+        watches.watcherStateChanged(WatcherState.CLOSED, WatcherState.SYNCED);
+        watches.watcherStateChanged(WatcherState.CLOSED, WatcherState.UNSYNCED);
+        watches.watcherStateChanged(WatcherState.CLOSED, WatcherState.UNSYNCED);
+        watches.watcherStateChanged(WatcherState.UNSYNCED, WatcherState.VICTIM);
         assertThat(metrics.text())
                 .contains(
                         "nightjar_watch_watchers{state=\"synced\"} 1\n",
@@ -36,8 +36,8 @@ class WatchMetricsTest {
 
     @Test
     void scans_and_failures_are_counted() {
-        watches.scanned(1000);
-        watches.scanned(24);
+        watches.catchUpPassCompleted(1000);
+        watches.catchUpPassCompleted(24);
         watches.streamFailed(new IllegalStateException("cannot read"));
         assertThat(metrics.text())
                 .contains(
@@ -47,7 +47,7 @@ class WatchMetricsTest {
     }
 
     private static StalledStream stalled(long atSeconds) {
-        StreamView stream = new StreamView(3, "10.0.0.7:4711", 20, 17, 65_536, false);
+        StreamInfo stream = new StreamInfo(3, "10.0.0.7:4711", 20, 17, 65_536, false);
         long now = TimeUnit.SECONDS.toNanos(atSeconds);
         return new StalledStream(stream, 1200, now - TimeUnit.SECONDS.toNanos(35), now);
     }

@@ -5,8 +5,8 @@
 package dev.nightjar.server.node;
 
 import dev.nightjar.consensus.MemberId;
+import dev.nightjar.server.peer.PeerChannel;
 import dev.nightjar.server.peer.PeerException;
-import dev.nightjar.server.peer.PeerLane;
 import dev.nightjar.server.peer.PeerNetwork;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -71,7 +71,7 @@ public final class LoopbackNetwork {
     private final class Port implements PeerNetwork {
         private final MemberId self;
         private final long openedNanos = System.nanoTime();
-        private final Map<PeerLane, PeerHandler> handlers = new EnumMap<>(PeerLane.class);
+        private final Map<PeerChannel, PeerHandler> handlers = new EnumMap<>(PeerChannel.class);
 
         Port(MemberId self) {
             this.self = self;
@@ -79,7 +79,7 @@ public final class LoopbackNetwork {
 
         @Override
         public CompletableFuture<ByteBuffer> send(
-                MemberId target, PeerLane channel, ByteBuffer request, Duration timeout) {
+                MemberId target, PeerChannel channel, ByteBuffer request, Duration timeout) {
             CompletableFuture<ByteBuffer> response = new CompletableFuture<>();
             deliver(self, target, () -> {
                 Port port = ports.get(target);
@@ -110,14 +110,14 @@ public final class LoopbackNetwork {
             return new PeerException(reason, "no response", null);
         }
 
-        private synchronized PeerHandler handler(PeerLane channel) {
+        private synchronized PeerHandler handler(PeerChannel channel) {
             return handlers.getOrDefault(
                     channel,
                     (from, request) -> CompletableFuture.failedFuture(new IllegalStateException("no handler")));
         }
 
         @Override
-        public synchronized void serve(PeerLane channel, PeerHandler handler) {
+        public synchronized void serve(PeerChannel channel, PeerHandler handler) {
             handlers.put(channel, handler);
         }
 

@@ -18,7 +18,7 @@ import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.Applier;
 import dev.nightjar.core.apply.Registries;
 import dev.nightjar.core.apply.Result;
-import dev.nightjar.core.auth.LoginObserver;
+import dev.nightjar.core.auth.LoginListener;
 import dev.nightjar.core.lease.LeaseTable;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.ResponseBudget;
@@ -76,7 +76,7 @@ final class NodeStateMachineTest {
                 new Applier(
                         store,
                         watches,
-                        new Registries(store, new LeaseTable(), LoginObserver.NONE),
+                        new Registries(store, new LeaseTable(), LoginListener.NONE),
                         budget,
                         Applier.ApplyObserver.NONE),
                 proposals,
@@ -316,7 +316,7 @@ final class NodeStateMachineTest {
         maintenance = deferred::add;
         CompletableFuture<Void> saved = machine.saveSnapshot(snapshot);
         machine.apply(new Committed(replayed(5, put("b", 1))));
-        store.cut(); // as when a segment is full
+        store.rollSegment(); // as when a segment is full
 
         deferred.forEach(Runnable::run);
 

@@ -11,8 +11,8 @@ import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.watch.model.WatchLimits;
-import dev.nightjar.server.OwnThreads;
-import dev.nightjar.server.node.Node.NodeObservers;
+import dev.nightjar.server.ServerThreads;
+import dev.nightjar.server.node.Node.Observers;
 import dev.nightjar.server.node.datadir.Identity;
 import dev.nightjar.server.node.datadir.MemberDisk;
 import dev.nightjar.server.node.datadir.UnusableFilesException;
@@ -86,15 +86,15 @@ final class NodeTest {
                 eventLoops,
                 PeerNetwork.none(),
                 MemberDisk.REAL,
-                NodeObservers.NONE);
-        node.publishSelf(List.of()).get();
+                Observers.NONE);
+        node.publish(List.of()).get();
         return node;
     }
 
     @Test
     void published_member_appears_in_the_registry() throws Exception {
         try (Node node = start(1 << 30)) {
-            assertThat(node.leaderKnown()).isTrue();
+            assertThat(node.hasLeader()).isTrue();
             assertThat(node.leaderChanges()).isEqualTo(1);
             assertThat(node.members().all())
                     .containsExactly(
@@ -226,9 +226,9 @@ final class NodeTest {
         assertThatThrownBy(() -> start(1 << 30, 10_000, new FailingEventLoops()))
                 .isInstanceOf(AssertionError.class)
                 .hasMessage("no such loop, on purpose");
-        OwnThreads.awaitEndBesideLoops();
+        ServerThreads.awaitExitExceptEventLoops();
         try (Node node = start(1 << 30)) {
-            assertThat(node.leaderKnown()).isTrue();
+            assertThat(node.hasLeader()).isTrue();
         }
     }
 
@@ -245,8 +245,8 @@ final class NodeTest {
     void exceeded_quota_rejects_the_write_and_raises_the_alarm() throws Exception {
         try (Node node = start(1)) {
             CompletableFuture<ApiError> error = new CompletableFuture<>();
-            assertThat(node.rejectsForSpace(0, Runnable::run, error::complete)).isFalse();
-            assertThat(node.rejectsForSpace(1, Runnable::run, error::complete)).isTrue();
+            assertThat(node.rejectIfNoSpace(0, Runnable::run, error::complete)).isFalse();
+            assertThat(node.rejectIfNoSpace(1, Runnable::run, error::complete)).isTrue();
             assertThat(error.get()).isEqualTo(ApiError.NO_SPACE);
             assertThat(node.alarms().all().iterator().next().getMemberID()).isEqualTo(SELF.value());
         }

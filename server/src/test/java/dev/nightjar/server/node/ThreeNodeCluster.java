@@ -10,7 +10,7 @@ import dev.nightjar.core.ApiError;
 import dev.nightjar.core.mvcc.KvView;
 import dev.nightjar.core.mvcc.RangeQuery;
 import dev.nightjar.core.watch.model.WatchLimits;
-import dev.nightjar.server.node.Node.NodeObservers;
+import dev.nightjar.server.node.Node.Observers;
 import dev.nightjar.server.node.datadir.Identity;
 import dev.nightjar.server.node.datadir.MemberDisk;
 import dev.nightjar.server.node.datadir.UnusableFilesException;
@@ -47,7 +47,7 @@ public final class ThreeNodeCluster implements AutoCloseable {
             start(member);
         }
         for (MemberId member : ALL) {
-            node(member).publishSelf(List.of()).join();
+            node(member).publish(List.of()).join();
         }
     }
 
@@ -68,7 +68,7 @@ public final class ThreeNodeCluster implements AutoCloseable {
                 List.of(loop(member)),
                 network.connect(member),
                 MemberDisk.REAL,
-                NodeObservers.NONE);
+                Observers.NONE);
         running.put(member, node);
     }
 
@@ -102,7 +102,7 @@ public final class ThreeNodeCluster implements AutoCloseable {
         while (true) {
             for (Map.Entry<MemberId, Node> entry : running.entrySet()) {
                 if (!entry.getKey().equals(excluded)
-                        && entry.getValue().status().leading()) {
+                        && entry.getValue().status().isLeader()) {
                     return entry.getKey();
                 }
             }

@@ -99,7 +99,7 @@ final class ThreeNodeClusterTest {
             ThreeNodeCluster.ALL.stream()
                     .filter(member -> !member.equals(alone))
                     .forEach(cluster::stop);
-            ThreeNodeCluster.await(() -> !cluster.node(alone).leaderKnown());
+            ThreeNodeCluster.await(() -> !cluster.node(alone).hasLeader());
             CompletableFuture<Result> waiting = put(cluster, alone, "after");
             CompletableFuture<String> defragmented = new CompletableFuture<>();
             cluster.node(alone).defragment(failure -> defragmented.complete(String.valueOf(failure)));

@@ -7,7 +7,7 @@ package dev.nightjar.server.peer;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.consensus.MemberId;
-import dev.nightjar.server.LogLines;
+import dev.nightjar.server.LogCapture;
 import dev.nightjar.server.config.ServerUrl;
 import dev.nightjar.server.peer.PeerException.Reason;
 import dev.nightjar.server.peer.TestPeers.Peer;
@@ -44,10 +44,10 @@ class PeerConnectionsTest {
     private static final Duration LONG = Duration.ofMinutes(2);
 
     @RegisterExtension
-    final LogLines log = LogLines.of(PeerStatus.class);
+    final LogCapture log = LogCapture.of(PeerStatus.class);
 
     @RegisterExtension
-    final LogLines serviceLog = LogLines.of(ChannelService.class);
+    final LogCapture serviceLog = LogCapture.of(ChannelService.class);
 
     private final TestPeers peers = new TestPeers();
 
@@ -65,7 +65,7 @@ class PeerConnectionsTest {
     }
 
     private static CompletableFuture<ByteBuffer> send(Peer from, MemberId to, ByteBuffer request) {
-        return from.network().send(to, PeerLane.LOG, request, LONG);
+        return from.network().send(to, PeerChannel.LOG, request, LONG);
     }
 
     private static PeerException failureOf(CompletableFuture<ByteBuffer> response) throws Exception {
@@ -102,7 +102,7 @@ class PeerConnectionsTest {
         List<Integer> seen = new ArrayList<>();
         List<CompletableFuture<ByteBuffer>> open = new ArrayList<>();
         int count = 1000;
-        two.network().serve(PeerLane.LOG, (from, request) -> {
+        two.network().serve(PeerChannel.LOG, (from, request) -> {
             assertThat(from).isEqualTo(ONE);
             seen.add(request.getInt());
             open.add(new CompletableFuture<>());
@@ -129,7 +129,7 @@ class PeerConnectionsTest {
         assertThat(failureOf(send(one, TWO, number(1))).reason()).isEqualTo(Reason.UNREACHABLE);
         for (int run = 0; run < 2; run++) {
             Peer two = peers.start(2);
-            two.network().serve(PeerLane.LOG, PeerConnectionsTest::echo);
+            two.network().serve(PeerChannel.LOG, PeerConnectionsTest::echo);
             assertThat(sendWithRetry(one, TWO, number(run))).isEqualTo(number(run));
             awaitConnection(one, TWO, true);
             two.close();
@@ -152,7 +152,7 @@ class PeerConnectionsTest {
     void peer_exit_is_detected_immediately() throws Exception {
         Peer one = peers.start(1);
         List<MemberId> exited = new CopyOnWriteArrayList<>();
-        one.network().whenEnded(exited::add);
+        one.network().setExitListener(exited::add);
         assertThat(failureOf(send(one, TWO, number(1))).reason())
                 .as("a member that never connected")
                 .isEqualTo(Reason.UNREACHABLE);
@@ -171,7 +171,7 @@ class PeerConnectionsTest {
         Peer one = peers.start(1);
         Peer two = peers.start(2);
         var arrived = new CompletableFuture<ByteBuffer>();
-        two.network().serve(PeerLane.LOG, (from, request) -> {
+        two.network().serve(PeerChannel.LOG, (from, request) -> {
             arrived.complete(request);
             return new CompletableFuture<>();
         });
@@ -202,7 +202,7 @@ class PeerConnectionsTest {
                     _ -> Optional.empty());
             loop.execute(() -> {
                 try {
-                    stream.complete(dialer.dial(TWO, PeerLane.LOG, 0, loop, this));
+                    stream.complete(dialer.dial(TWO, PeerChannel.LOG, 0, loop, this));
                 } catch (IOException e) {
                     stream.completeExceptionally(e);
                 }
@@ -238,7 +238,7 @@ class PeerConnectionsTest {
     @Test
     void reconnect_closes_the_previous_stream_before_the_new_one_is_accepted() throws Exception {
         Peer two = peers.start(2);
-        two.network().serve(PeerLane.LOG, PeerConnectionsTest::echo);
+        two.network().serve(PeerChannel.LOG, PeerConnectionsTest::echo);
         var previous = new RawStream(peers);
         previous.handshakeResponse.get(60, TimeUnit.SECONDS);
         for (int i = 0; i < 3; i++) {
@@ -264,7 +264,7 @@ class PeerConnectionsTest {
         Peer one = peers.start(1);
         Peer two = peers.start(2);
         BlockingQueue<Integer> seen = new LinkedBlockingQueue<>();
-        two.network().serve(PeerLane.LOG, (from, request) -> {
+        two.network().serve(PeerChannel.LOG, (from, request) -> {
             seen.add(request.remaining());
             return echo(from, request);
         });
@@ -283,13 +283,13 @@ class PeerConnectionsTest {
     void malformed_request_closes_only_its_own_stream() throws Exception {
         Peer one = peers.start(1);
         Peer two = peers.start(2);
-        two.network().serve(PeerLane.LOG, PeerConnectionsTest::echo);
-        two.network().serve(PeerLane.WRITES, PeerConnectionsTest::echo);
+        two.network().serve(PeerChannel.LOG, PeerConnectionsTest::echo);
+        two.network().serve(PeerChannel.WRITES, PeerConnectionsTest::echo);
         var stream = new RawStream(peers);
         stream.handshakeResponse.get(60, TimeUnit.SECONDS);
         stream.send(new byte[] {0, 0, 0, 0, 3, 1, 2, 3});
         assertThat(stream.closed.get(60, TimeUnit.SECONDS)).isEqualTo("malformed request of 3 bytes");
-        assertThat(one.network().send(TWO, PeerLane.WRITES, number(3), LONG).get(60, TimeUnit.SECONDS))
+        assertThat(one.network().send(TWO, PeerChannel.WRITES, number(3), LONG).get(60, TimeUnit.SECONDS))
                 .isEqualTo(number(3));
     }
 
@@ -302,35 +302,35 @@ class PeerConnectionsTest {
         }
 
         @Override
-        public Traffic with(MemberId member) {
+        public Traffic forPeer(MemberId member) {
             return new Traffic() {
                 private void add(String kind, long number) {
                     all.merge(kind + " " + member, number, Long::sum);
                 }
 
                 @Override
-                public void sent(int bytes) {
+                public void onSent(int bytes) {
                     add("sent", bytes);
                 }
 
                 @Override
-                public void received(int bytes) {
+                public void onReceived(int bytes) {
                     add("received", bytes);
                 }
 
                 @Override
-                public void sendFailed() {
+                public void onSendFailure() {
                     add("unsent", 1);
                 }
 
                 @Override
-                public void roundTrip(long nanos) {
+                public void onRoundTrip(long nanos) {
                     add("round trips", 1);
                     assertThat(nanos).isBetween(1L, TimeUnit.MINUTES.toNanos(1));
                 }
 
                 @Override
-                public void disconnected() {
+                public void onDisconnect() {
                     add("lost", 1);
                 }
             };
@@ -343,7 +343,7 @@ class PeerConnectionsTest {
         try (var observed = new TestPeers(Duration.ofMillis(500), counts)) {
             Peer one = observed.start(1);
             Peer two = observed.start(2);
-            two.network().serve(PeerLane.LOG, PeerConnectionsTest::echo);
+            two.network().serve(PeerChannel.LOG, PeerConnectionsTest::echo);
             assertThat(sendWithRetry(one, TWO, ByteBuffer.allocate(5000)).remaining())
                     .isEqualTo(5000);
             assertThat(counts.of("sent 2")).isBetween(5000L, 6000L);
@@ -367,7 +367,7 @@ class PeerConnectionsTest {
     @Test
     void foreign_and_removed_members_are_rejected_with_the_reason() throws Exception {
         Peer two = peers.start(2);
-        two.network().serve(PeerLane.LOG, PeerConnectionsTest::echo);
+        two.network().serve(PeerChannel.LOG, PeerConnectionsTest::echo);
         Peer foreign = peers.start(0xbad, new MemberId(3), null, null);
         PeerException rejection = failureOf(send(foreign, TWO, number(1)));
         assertThat(rejection).hasMessage("cluster ID mismatch");
@@ -386,8 +386,8 @@ class PeerConnectionsTest {
     void pending_requests_and_bytes_are_bounded_for_an_unresponsive_peer() throws Exception {
         Peer one = peers.start(1);
         Peer two = peers.start(2);
-        two.network().serve(PeerLane.LOG, (from, request) -> new CompletableFuture<>());
-        two.network().serve(PeerLane.WRITES, (from, request) -> new CompletableFuture<>());
+        two.network().serve(PeerChannel.LOG, (from, request) -> new CompletableFuture<>());
+        two.network().serve(PeerChannel.WRITES, (from, request) -> new CompletableFuture<>());
         for (int i = 0; i < PeerLink.MAX_REQUESTS; i++) {
             assertThat(send(one, TWO, number(i))).isNotDone();
         }
@@ -395,7 +395,7 @@ class PeerConnectionsTest {
 
         ByteBuffer large = ByteBuffer.allocate(32 << 20);
         int accepted = 0;
-        while (!one.network().send(TWO, PeerLane.WRITES, large, LONG).isDone()) {
+        while (!one.network().send(TWO, PeerChannel.WRITES, large, LONG).isDone()) {
             accepted++;
         }
         // The sender's queue is full, and the receiver may have read up to its own limit.
@@ -407,13 +407,13 @@ class PeerConnectionsTest {
         Peer one = peers.start(1);
         Peer two = peers.start(2);
         BlockingQueue<CompletableFuture<ByteBuffer>> open = new LinkedBlockingQueue<>();
-        two.network().serve(PeerLane.LOG, (from, request) -> {
+        two.network().serve(PeerChannel.LOG, (from, request) -> {
             open.add(new CompletableFuture<>());
             return request.getInt(0) == 0 ? open.element() : echo(from, request);
         });
         assertThat(send(one, TWO, number(1)).get(60, TimeUnit.SECONDS)).isEqualTo(number(1));
         open.clear();
-        var late = one.network().send(TWO, PeerLane.LOG, number(0), Duration.ofMillis(50));
+        var late = one.network().send(TWO, PeerChannel.LOG, number(0), Duration.ofMillis(50));
         assertThat(failureOf(late).reason()).isEqualTo(Reason.LOST);
         open.take().complete(number(9));
         assertThat(send(one, TWO, number(2)).get(60, TimeUnit.SECONDS)).isEqualTo(number(2));
@@ -423,13 +423,13 @@ class PeerConnectionsTest {
     void heartbeats_do_not_wait_for_snapshot_chunks() throws Exception {
         Peer one = peers.start(1);
         Peer two = peers.start(2);
-        two.network().serve(PeerLane.LOG, PeerConnectionsTest::echo);
+        two.network().serve(PeerChannel.LOG, PeerConnectionsTest::echo);
         ByteBuffer chunk = ByteBuffer.allocate(1 << 20);
-        two.network().serve(PeerLane.FILES, (from, request) -> CompletableFuture.completedFuture(chunk));
+        two.network().serve(PeerChannel.FILES, (from, request) -> CompletableFuture.completedFuture(chunk));
         assertThat(send(one, TWO, number(0)).get(60, TimeUnit.SECONDS)).isEqualTo(number(0));
         List<CompletableFuture<ByteBuffer>> files = new ArrayList<>();
         for (int i = 0; i < 100; i++) {
-            files.add(one.network().send(TWO, PeerLane.FILES, number(i), LONG));
+            files.add(one.network().send(TWO, PeerChannel.FILES, number(i), LONG));
         }
         var all = CompletableFuture.allOf(files.toArray(CompletableFuture[]::new));
         int heartbeats = 0;

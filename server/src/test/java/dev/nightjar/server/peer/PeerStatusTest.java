@@ -7,7 +7,7 @@ package dev.nightjar.server.peer;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.consensus.MemberId;
-import dev.nightjar.server.LogLines;
+import dev.nightjar.server.LogCapture;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
@@ -15,9 +15,9 @@ class PeerStatusTest {
     private static final MemberId PEER = new MemberId(5);
 
     @RegisterExtension
-    final LogLines log = LogLines.of(PeerStatus.class);
+    final LogCapture log = LogCapture.of(PeerStatus.class);
 
-    private final PeerStatus status = new PeerStatus(PEER, PeerLane.CONTROL, PeerObserver.NONE.with(PEER));
+    private final PeerStatus status = new PeerStatus(PEER, PeerChannel.CONTROL, PeerObserver.NONE.forPeer(PEER));
 
     @Test
     void flapping_connection_does_not_flood_the_log() {

@@ -67,10 +67,10 @@ class RaftTransportTest {
         public void loadSnapshot(Path snapshot, long lastIncludedIndex) {}
 
         @Override
-        public void leaderChanged(ConsensusStatus status) {}
+        public void onLeaderChange(ConsensusStatus status) {}
 
         @Override
-        public void failed(Throwable cause) {}
+        public void onError(Throwable cause) {}
     }
 
     private void start(TestPeers peers, MemberId id) throws Exception {
@@ -79,14 +79,14 @@ class RaftTransportTest {
         var config = ConsensusConfig.of(id, ALL, home.resolve("wal"), home.resolve("snap"), System::nanoTime)
                 .withTiming(new ConsensusConfig.Timing(Duration.ofSeconds(2), Duration.ofMillis(100)));
         var applied = new Applied();
-        Consensus consensus = JraftConsensus.start(config, applied, new EngineTransport(peer.network()));
+        Consensus consensus = JraftConsensus.start(config, applied, new RaftTransport(peer.network()));
         running.put(id, new Member(peer, consensus, applied));
     }
 
     private MemberId leader() {
         while (true) {
             for (Map.Entry<MemberId, Member> member : running.entrySet()) {
-                if (member.getValue().consensus().status().leading()) {
+                if (member.getValue().consensus().status().isLeader()) {
                     return member.getKey();
                 }
             }

@@ -78,7 +78,7 @@ public final class TestPeers implements AddressBook, AutoCloseable {
         if (port != null) {
             builder.tls(port);
         }
-        WireServer server = network.serveOn(builder, MAX_CONNECTIONS)
+        WireServer server = network.register(builder, MAX_CONNECTIONS)
                 .listen(
                         new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
                         port == null ? Encryption.NONE : Encryption.REQUIRED)
@@ -101,12 +101,12 @@ public final class TestPeers implements AddressBook, AutoCloseable {
     }
 
     @Override
-    public List<ServerUrl> own() {
+    public List<ServerUrl> localUrls() {
         return List.of();
     }
 
     @Override
-    public void heard(MemberId member, List<ServerUrl> advertised) {}
+    public void recordAdvertisedUrls(MemberId member, List<ServerUrl> advertised) {}
 
     @Override
     public boolean isRemoved(MemberId member) {

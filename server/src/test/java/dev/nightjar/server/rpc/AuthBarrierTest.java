@@ -7,7 +7,7 @@ package dev.nightjar.server.rpc;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.core.ApiError;
-import dev.nightjar.server.rpc.Authority.AuthBarrier;
+import dev.nightjar.server.rpc.Authenticator.AuthBarrier;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;

@@ -100,7 +100,7 @@ public class FakeCall implements RawCall {
     public void markAuthenticated() {}
 
     @Override
-    public EventLoop loop() {
+    public EventLoop eventLoop() {
         return Objects.requireNonNull(loop, "this call has no event loop");
     }
 
@@ -110,7 +110,7 @@ public class FakeCall implements RawCall {
     }
 
     @Override
-    public <T> T ofConnection(AttributeKey<T> key, Supplier<T> first) {
+    public <T> T connectionAttribute(AttributeKey<T> key, Supplier<T> first) {
         return first.get();
     }
 
@@ -130,7 +130,7 @@ public class FakeCall implements RawCall {
     }
 
     @Override
-    public void whenRoom(long expectedBytes, Runnable make) {
+    public void reserveResponse(long expectedBytes, Runnable make) {
         make.run();
     }
 
@@ -170,7 +170,7 @@ public class FakeCall implements RawCall {
     }
 
     @Override
-    public boolean compresses() {
+    public boolean isCompressionEnabled() {
         return false;
     }
 
@@ -192,5 +192,5 @@ public class FakeCall implements RawCall {
     }
 
     @Override
-    public void read(boolean enabled) {}
+    public void setAutoRead(boolean enabled) {}
 }

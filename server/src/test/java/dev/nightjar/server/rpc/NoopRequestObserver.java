@@ -10,23 +10,23 @@ import org.jspecify.annotations.Nullable;
 /** Ignores all events. */
 public final class NoopRequestObserver implements RequestObserver {
     @Override
-    public void written(String type, @Nullable ApiError error, long nanos) {}
+    public void onWrite(String type, @Nullable ApiError error, long nanos) {}
 
     @Override
-    public void ranged(boolean success, long nanos, byte[] request) {}
+    public void onRange(boolean success, long nanos, byte[] request) {}
 
     @Override
-    public void txnRead(boolean success, long nanos, byte[] request) {}
+    public void onReadOnlyTxn(boolean success, long nanos, byte[] request) {}
 
     @Override
-    public void leaseGranted(long ttlSeconds) {}
+    public void onLeaseGranted(long ttlSeconds) {}
 
     @Override
-    public void leaseRenewed() {}
+    public void onLeaseRenewed() {}
 
     @Override
-    public void promoted(@Nullable ApiError error) {}
+    public void onPromotion(@Nullable ApiError error) {}
 
     @Override
-    public void watchRequestFailed() {}
+    public void onWatchRequestFailed() {}
 }

@@ -21,7 +21,7 @@ final class RequestSizeLimitTest {
         "0d8812d7cd4d463e, 128, 16",
     })
     void envelope_size_depends_on_member_id_and_request_size(String memberId, int requestBytes, int envelopeBytes) {
-        assertThat(SizeLimit.envelopeBytes(Long.parseUnsignedLong(memberId, 16), requestBytes))
+        assertThat(RequestSizeLimit.envelopeBytes(Long.parseUnsignedLong(memberId, 16), requestBytes))
                 .isEqualTo(envelopeBytes);
     }
 }

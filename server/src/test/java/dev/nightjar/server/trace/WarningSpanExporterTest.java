@@ -6,7 +6,7 @@ package dev.nightjar.server.trace;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.server.LogLines;
+import dev.nightjar.server.LogCapture;
 import io.opentelemetry.sdk.common.CompletableResultCode;
 import io.opentelemetry.sdk.trace.data.SpanData;
 import io.opentelemetry.sdk.trace.export.SpanExporter;
@@ -18,7 +18,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 final class WarningSpanExporterTest {
     @RegisterExtension
-    final LogLines lines = LogLines.of(WarningSpanExporter.class);
+    final LogCapture lines = LogCapture.of(WarningSpanExporter.class);
 
     private long now;
 

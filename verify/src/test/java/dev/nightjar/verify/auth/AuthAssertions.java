@@ -41,7 +41,7 @@ final class AuthAssertions {
 
     /** Asserts that the watch is rejected. Checks the entire cancel reason, because clients match it exactly. */
     static void assertCannotWatch(WatchCall call, WatchCreateRequest.Builder request, String code, String description) {
-        WatchResponse response = call.created(request);
+        WatchResponse response = call.createAndAwait(request);
         assertThat(response.getCanceled()).isTrue();
         assertThat(response.getWatchId()).isEqualTo(-1);
         assertThat(response.getCancelReason()).isEqualTo("rpc error: code = " + code + " desc = " + description);

@@ -14,8 +14,8 @@ import dev.nightjar.api.etcdserverpb.AuthStatusResponse;
 import dev.nightjar.api.etcdserverpb.AuthUserListRequest;
 import dev.nightjar.verify.driver.Accounts;
 import dev.nightjar.verify.driver.ApiClient;
+import dev.nightjar.verify.driver.ClusterSize;
 import dev.nightjar.verify.driver.FreshServer;
-import dev.nightjar.verify.driver.Members;
 import dev.nightjar.verify.driver.OnEveryServer;
 import dev.nightjar.verify.driver.ServerHttp;
 import dev.nightjar.verify.driver.ServerKind;
@@ -23,7 +23,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Users, roles and permissions survive a restart, both by log replay and from a Raft snapshot. */
-@OnEveryServer(Members.ONE_AND_THREE)
+@OnEveryServer(ClusterSize.ONE_AND_THREE)
 class AuthRestartTest {
     private static final int SNAPSHOT_WRITES = 100;
 
@@ -79,7 +79,8 @@ class AuthRestartTest {
                         .contains("\netcd_debugging_auth_revision " + status.getAuthRevision() + "\n");
                 // Force a snapshot, so that the next restart recovers from it instead of the log.
                 ApiClient root = Accounts.logIn(api, Accounts.ROOT);
-                long last = root.hurry(3 * SNAPSHOT_WRITES, i -> ApiClient.putRequest("k" + i, ApiClient.ZERO));
+                long last =
+                        root.putConcurrently(3 * SNAPSHOT_WRITES, i -> ApiClient.putRequest("k" + i, ApiClient.ZERO));
                 root.compact(last);
             }
         }

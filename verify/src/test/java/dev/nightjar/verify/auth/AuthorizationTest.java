@@ -45,7 +45,7 @@ import dev.nightjar.api.v3lockpb.LockGrpc;
 import dev.nightjar.api.v3lockpb.LockRequest;
 import dev.nightjar.api.v3lockpb.LockResponse;
 import dev.nightjar.api.v3lockpb.UnlockRequest;
-import dev.nightjar.server.StartFailure;
+import dev.nightjar.server.StartupException;
 import dev.nightjar.testkit.ClusterSettings;
 import dev.nightjar.testkit.LocalCluster;
 import dev.nightjar.testkit.LocalMember;
@@ -111,17 +111,17 @@ class AuthorizationTest {
     @TempDir
     Path directory;
 
-    private ApiClient start(String flag, String value) throws StartFailure {
+    private ApiClient start(String flag, String value) throws StartupException {
         cluster = LocalCluster.start(
                 ClusterSettings.of(1).with("bcrypt-cost", "4").with(flag, value));
         return connect();
     }
 
-    private ApiClient start() throws StartFailure {
+    private ApiClient start() throws StartupException {
         return start("auth-token", "simple");
     }
 
-    private ApiClient startWithJwt() throws StartFailure, IOException {
+    private ApiClient startWithJwt() throws StartupException, IOException {
         Path secret = Files.writeString(directory.resolve("secret"), "a secret of more than thirty-two bytes");
         return start("auth-token", "jwt,sign-method=HS256,priv-key=" + secret);
     }
@@ -190,7 +190,7 @@ class AuthorizationTest {
     }
 
     @Test
-    void user_deleted_between_headers_and_message_is_rejected() throws StartFailure {
+    void user_deleted_between_headers_and_message_is_rejected() throws StartupException {
         ApiClient anonymous = start();
         Accounts.addUser(anonymous, "admin", Accounts.ROOT);
         ApiClient root = Accounts.enable(anonymous);
@@ -203,7 +203,7 @@ class AuthorizationTest {
     }
 
     @Test
-    void auth_enabled_between_headers_and_message_is_enforced() throws StartFailure {
+    void auth_enabled_between_headers_and_message_is_enforced() throws StartupException {
         ApiClient anonymous = start();
         Map<String, OpenCall> calls = openAll(anonymous);
         ApiClient root = Accounts.enable(anonymous);
@@ -215,7 +215,7 @@ class AuthorizationTest {
     }
 
     @Test
-    void anonymous_request_is_rejected_before_parsing() throws StartFailure, IOException, InterruptedException {
+    void anonymous_request_is_rejected_before_parsing() throws StartupException, IOException, InterruptedException {
         ApiClient anonymous = start();
         var _ = Accounts.enable(anonymous);
         byte[] malformed = {0x0a, 0x7f};
@@ -234,7 +234,7 @@ class AuthorizationTest {
     }
 
     @Test
-    void rejected_request_is_not_proposed() throws StartFailure {
+    void rejected_request_is_not_proposed() throws StartupException {
         ApiClient anonymous = start();
         Accounts.addRole(anonymous, "reader", Permission.Type.READ, "k", "l");
         Accounts.addUser(anonymous, "u", "reader");
@@ -279,7 +279,7 @@ class AuthorizationTest {
     }
 
     @Test
-    void unauthorized_write_does_not_raise_the_quota_alarm() throws StartFailure {
+    void unauthorized_write_does_not_raise_the_quota_alarm() throws StartupException {
         ApiClient anonymous = start("quota-backend-bytes", "1000000");
         Accounts.addUser(anonymous, "u");
         ApiClient root = Accounts.enable(anonymous);
@@ -297,7 +297,7 @@ class AuthorizationTest {
     }
 
     @Test
-    void deleting_a_user_fails_its_pending_lock_and_observe_calls() throws StartFailure {
+    void deleting_a_user_fails_its_pending_lock_and_observe_calls() throws StartupException {
         ApiClient anonymous = start();
         Accounts.addRole(anonymous, "r", Permission.Type.READWRITE, "own/", "own0");
         Accounts.addUser(anonymous, "u", "r");
@@ -319,7 +319,7 @@ class AuthorizationTest {
     }
 
     @Test
-    void read_queued_by_backpressure_is_authorized_again() throws StartFailure {
+    void read_queued_by_backpressure_is_authorized_again() throws StartupException {
         ApiClient anonymous = start();
         long filledRevision =
                 anonymous.fill(2000, i -> ApiClient.putRequest("k" + i, ByteString.copyFrom(new byte[400])));
@@ -373,7 +373,7 @@ class AuthorizationTest {
     }
 
     @Test
-    void jwt_is_revoked_for_all_methods_by_password_user_or_role_change() throws StartFailure, IOException {
+    void jwt_is_revoked_for_all_methods_by_password_user_or_role_change() throws StartupException, IOException {
         ApiClient anonymous = startWithJwt();
         Accounts.addRole(anonymous, "r", Permission.Type.READ, "k", "");
         Accounts.addUser(anonymous, "admin", Accounts.ROOT, "r");
@@ -414,7 +414,7 @@ class AuthorizationTest {
     }
 
     @Test
-    void restart_preserves_jwt_validity_and_revocation() throws StartFailure, IOException {
+    void restart_preserves_jwt_validity_and_revocation() throws StartupException, IOException {
         ApiClient anonymous = startWithJwt();
         var _ = Accounts.enable(anonymous);
         String revoked = Accounts.token(anonymous, Accounts.ROOT);

@@ -9,16 +9,16 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.nightjar.ctl.Ctl;
 import dev.nightjar.ctl.command.Console;
 import dev.nightjar.server.config.ServerConfig;
-import dev.nightjar.server.security.tls.OutgoingTls;
+import dev.nightjar.server.security.tls.DiscoveryTls;
 import dev.nightjar.server.security.tls.TlsEndpoint;
 import dev.nightjar.verify.auth.ChainTable.Row;
 import dev.nightjar.verify.driver.CertificateFiles;
-import dev.nightjar.verify.driver.Peers;
+import dev.nightjar.verify.driver.EtcdBinaries;
 import dev.nightjar.verify.driver.Ports;
 import dev.nightjar.verify.driver.ServerKind;
 import dev.nightjar.verify.driver.ServerUnderTest;
 import dev.nightjar.wire.EventLoops;
-import dev.nightjar.wire.client.PageClient;
+import dev.nightjar.wire.client.SimpleHttpClient;
 import io.grpc.ChannelCredentials;
 import io.grpc.Grpc;
 import io.grpc.ManagedChannel;
@@ -97,7 +97,7 @@ class CertificateChainTest {
             flags.add(prefix + "trusted-ca-file=" + trusted);
             flags.add(prefix + "client-cert-auth");
         }
-        try (ServerUnderTest server = kind.on(directory, flags)) {
+        try (ServerUnderTest server = kind.newServer(directory, flags)) {
             server.start();
             assertVerdicts(CLIENT_CHAINS, row -> isServed(row, server.clientPort(), "TLSv1.3"));
             assertVerdicts(CLIENT_CHAINS, row -> isServed(row, peerPort, "TLSv1.2"));
@@ -119,9 +119,9 @@ class CertificateChainTest {
             Files.writeString(trusted, Files.readString(trusted) + ed25519);
         }
         ServerConfig config = ServerConfig.of(Map.of("peer-trusted-ca-file", trusted.toString()));
-        SslContext tls = TlsEndpoint.openForPages(config.peer().links()).context();
+        SslContext tls = TlsEndpoint.openForPeerHttp(config.peer().outbound()).context();
         try (EventLoops loops = EventLoops.create(1)) {
-            PageClient client = new PageClient(loops, Runnable::run, 1024);
+            SimpleHttpClient client = new SimpleHttpClient(loops, Runnable::run, 1024);
             assertClientVerdicts(SERVER_CHAINS, port -> {
                 var response = client.get(InetSocketAddress.createUnresolved("127.0.0.1", port), tls, "/version");
                 return () -> response.cancel(false);
@@ -131,7 +131,7 @@ class CertificateChainTest {
 
     @Test
     void discovery_client_verifies_server_chains() throws Exception {
-        ChannelCredentials credentials = OutgoingTls.open(
+        ChannelCredentials credentials = DiscoveryTls.open(
                         "", "", trustFile(SERVER_CHAINS).toString(), false)
                 .credentials();
         assertClientVerdicts(SERVER_CHAINS, port -> connect("127.0.0.1", port, credentials));
@@ -149,7 +149,7 @@ class CertificateChainTest {
                 new Row("listed", true, List.of(root), List.of(listed)),
                 new Row("common name only", false, List.of(), List.of(commonNameOnly)));
         ChannelCredentials credentials =
-                OutgoingTls.open("", "", trustFile(rows).toString(), false).credentials();
+                DiscoveryTls.open("", "", trustFile(rows).toString(), false).credentials();
         assertClientVerdicts(rows, port -> connect("localhost", port, credentials));
     }
 
@@ -182,7 +182,7 @@ class CertificateChainTest {
 
     private static AutoCloseable startEtcdctl(List<String> arguments) throws IOException {
         List<String> command = new ArrayList<>(arguments);
-        command.addFirst(Peers.etcdctl().toString());
+        command.addFirst(EtcdBinaries.etcdctl().toString());
         Process process = new ProcessBuilder(command).start();
         return () -> process.destroyForcibly().waitFor();
     }

@@ -13,9 +13,9 @@ import dev.nightjar.api.etcdserverpb.RangeRequest;
 import dev.nightjar.verify.driver.Accounts;
 import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.CertificateFiles;
-import dev.nightjar.verify.driver.Entrance;
 import dev.nightjar.verify.driver.FreshServer;
 import dev.nightjar.verify.driver.OnEveryServer;
+import dev.nightjar.verify.driver.SecurityMode;
 import dev.nightjar.verify.driver.ServerKind;
 import dev.nightjar.verify.driver.ServerUnderTest;
 import dev.nightjar.verify.driver.WatchCall;
@@ -42,7 +42,7 @@ class ClientCertificateTest {
     final FreshServer fresh;
 
     ClientCertificateTest(ServerKind kind) {
-        fresh = new FreshServer(kind, Entrance.CERTIFICATE, "--bcrypt-cost=4");
+        fresh = new FreshServer(kind, SecurityMode.CERTIFICATE, "--bcrypt-cost=4");
     }
 
     private static SslContext tls(CertificateFiles trusted, @Nullable CertificateFiles presented) throws SSLException {
@@ -93,7 +93,8 @@ class ClientCertificateTest {
                     client.withToken("no"), "a", "UNAUTHENTICATED: " + AuthAssertions.INVALID_TOKEN);
             assertGatewayRequestIsAnonymous(client);
             try (WatchCall call = WatchCall.open(client)) {
-                assertThat(call.created(WatchCall.key("a")).getCanceled()).isFalse();
+                assertThat(call.createAndAwait(WatchCall.key("a")).getCanceled())
+                        .isFalse();
                 AuthAssertions.assertCannotWatch(call, WatchCall.key("b"), "PermissionDenied", AuthAssertions.DENIED);
             }
         }
@@ -114,7 +115,7 @@ class ClientCertificateTest {
     @Test
     void plaintext_server_rejects_tls_clients() throws Exception {
         Path directory = FreshServer.newDirectory();
-        try (ServerUnderTest plain = fresh.kind().on(directory, List.of())) {
+        try (ServerUnderTest plain = fresh.kind().newServer(directory, List.of())) {
             plain.start();
             assertConnectionRejected(new ApiClient(plain.endpoint(), tls(fresh.certificates(), null)));
             try (ApiClient client = new ApiClient(plain.endpoint())) {

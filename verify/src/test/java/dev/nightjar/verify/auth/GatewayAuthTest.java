@@ -9,9 +9,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.gson.JsonParser;
 import dev.nightjar.verify.driver.Accounts;
 import dev.nightjar.verify.driver.CertificateFiles;
-import dev.nightjar.verify.driver.Entrance;
 import dev.nightjar.verify.driver.FreshServer;
 import dev.nightjar.verify.driver.OnEveryServer;
+import dev.nightjar.verify.driver.SecurityMode;
 import dev.nightjar.verify.driver.ServerKind;
 import java.io.InputStream;
 import java.net.URI;
@@ -35,7 +35,7 @@ class GatewayAuthTest {
     final FreshServer fresh;
 
     GatewayAuthTest(ServerKind kind) {
-        fresh = new FreshServer(kind, Entrance.TLS, "--bcrypt-cost=4");
+        fresh = new FreshServer(kind, SecurityMode.TLS, "--bcrypt-cost=4");
     }
 
     private static SSLContext contextTrusting(CertificateFiles files) throws Exception {

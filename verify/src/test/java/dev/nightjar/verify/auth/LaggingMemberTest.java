@@ -16,13 +16,13 @@ import dev.nightjar.api.etcdserverpb.AuthUserGrantRoleRequest;
 import dev.nightjar.api.etcdserverpb.PutRequest;
 import dev.nightjar.api.etcdserverpb.PutResponse;
 import dev.nightjar.api.etcdserverpb.RangeRequest;
-import dev.nightjar.server.StartFailure;
+import dev.nightjar.server.StartupException;
 import dev.nightjar.testkit.ClusterSettings;
 import dev.nightjar.testkit.LocalCluster;
 import dev.nightjar.verify.driver.Accounts;
 import dev.nightjar.verify.driver.ApiClient;
-import dev.nightjar.verify.driver.JsonCalls;
-import dev.nightjar.verify.driver.RenewalCall;
+import dev.nightjar.verify.driver.JsonGatewayInterceptor;
+import dev.nightjar.verify.driver.KeepAliveCall;
 import dev.nightjar.verify.driver.WatchCall;
 import java.io.IOException;
 import java.net.URI;
@@ -49,7 +49,7 @@ class LaggingMemberTest {
     private final ApiClient follower;
     private final boolean simpleTokens;
 
-    LaggingMemberTest(String tokenType, @TempDir Path directory) throws IOException, StartFailure {
+    LaggingMemberTest(String tokenType, @TempDir Path directory) throws IOException, StartupException {
         simpleTokens = tokenType.equals("simple");
         Path secret = Files.writeString(directory.resolve("secret"), "a secret of more than thirty-two bytes");
         cluster = LocalCluster.start(ClusterSettings.of(3)
@@ -99,7 +99,7 @@ class LaggingMemberTest {
         assertThat(follower.withToken(newToken(root, "stream")).kv().rangeStream(serializableRange))
                 .toIterable()
                 .hasSize(1);
-        ApiClient json = follower.with(new JsonCalls(address(followerIndex)));
+        ApiClient json = follower.withInterceptor(new JsonGatewayInterceptor(address(followerIndex)));
         var _ = json.withToken(newToken(root, "json")).put("k", "2");
         try (WatchCall watch = WatchCall.open(follower.withToken(newToken(root, "watch")))) {
             for (int id = 1; id <= 3; id++) {
@@ -111,11 +111,11 @@ class LaggingMemberTest {
             }
         }
         long lease = root.grant(100);
-        try (RenewalCall renewals = RenewalCall.open(follower.withToken(newToken(root, "renew")))) {
+        try (KeepAliveCall renewals = KeepAliveCall.open(follower.withToken(newToken(root, "renew")))) {
             renewals.send(lease);
             renewals.halfClose();
             assertThat(renewals.next().getTTL()).isEqualTo(100);
-            assertThat(renewals.end().isOk()).isTrue();
+            assertThat(renewals.awaitEnd().isOk()).isTrue();
         }
         ApiClient forged = follower.withToken("aaaaaaaaaaaaaaaa." + Long.MAX_VALUE);
         AuthAssertions.assertCannotRead(forged, "k", "UNAUTHENTICATED: " + AuthAssertions.INVALID_TOKEN);
@@ -141,7 +141,7 @@ class LaggingMemberTest {
                 var _ = user.put(key, "1");
             } else {
                 try (WatchCall watch = WatchCall.open(user)) {
-                    assertThat(watch.created(WatchCall.key(key)).getCancelReason())
+                    assertThat(watch.createAndAwait(WatchCall.key(key)).getCancelReason())
                             .isEmpty();
                 }
             }

@@ -35,7 +35,7 @@ final class OpenCall extends ClientCall.Listener<byte[]> {
                 .setType(MethodDescriptor.MethodType.BIDI_STREAMING)
                 .setFullMethodName(method)
                 .build();
-        CallOptions options = CallOptions.DEFAULT.withDeadlineAfter(ApiClient.ANSWER_SECONDS, TimeUnit.SECONDS);
+        CallOptions options = CallOptions.DEFAULT.withDeadlineAfter(ApiClient.TIMEOUT_SECONDS, TimeUnit.SECONDS);
         OpenCall open = new OpenCall(client.channel().newCall(streaming, options));
         open.call.start(open, new Metadata());
         open.call.request(Integer.MAX_VALUE);

@@ -12,8 +12,8 @@ import dev.nightjar.api.etcdserverpb.AuthUserChangePasswordRequest;
 import dev.nightjar.api.etcdserverpb.AuthenticateRequest;
 import dev.nightjar.verify.driver.Accounts;
 import dev.nightjar.verify.driver.ApiClient;
+import dev.nightjar.verify.driver.ClusterSize;
 import dev.nightjar.verify.driver.FreshServer;
-import dev.nightjar.verify.driver.Members;
 import dev.nightjar.verify.driver.OnEveryServer;
 import dev.nightjar.verify.driver.ServerKind;
 import java.io.IOException;
@@ -26,7 +26,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** The server logs auth operations, but never writes a plaintext password. */
-@OnEveryServer(Members.ONE)
+@OnEveryServer(ClusterSize.ONE)
 class PasswordSecrecyTest {
     private static final List<String> SECRETS = List.of("first-secret", "second-secret", "wrong-secret");
 

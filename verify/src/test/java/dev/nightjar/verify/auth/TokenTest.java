@@ -16,8 +16,8 @@ import dev.nightjar.api.etcdserverpb.AuthenticateRequest;
 import dev.nightjar.api.etcdserverpb.AuthenticateResponse;
 import dev.nightjar.verify.driver.Accounts;
 import dev.nightjar.verify.driver.ApiClient;
+import dev.nightjar.verify.driver.ClusterSize;
 import dev.nightjar.verify.driver.FreshServer;
-import dev.nightjar.verify.driver.Members;
 import dev.nightjar.verify.driver.OnEveryServer;
 import dev.nightjar.verify.driver.ServerKind;
 import dev.nightjar.verify.driver.WatchCall;
@@ -28,7 +28,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** How changes to a user affect its simple tokens and the watches created with them. */
-@OnEveryServer(Members.ONE_AND_THREE)
+@OnEveryServer(ClusterSize.ONE_AND_THREE)
 class TokenTest {
     private static final String UNAUTHENTICATED = "UNAUTHENTICATED: " + AuthAssertions.INVALID_TOKEN;
 
@@ -112,7 +112,7 @@ class TokenTest {
     void watch_survives_deleting_its_user_and_disabling_auth() {
         ApiClient root = enableAuth();
         try (WatchCall call = WatchCall.open(Accounts.logIn(fresh.api(), "u"))) {
-            var _ = call.created(WatchCall.key("a"));
+            var _ = call.createAndAwait(WatchCall.key("a"));
             deleteUser(root, "u");
             AuthAssertions.assertCannotWatch(call, WatchCall.key("a"), "Unauthenticated", AuthAssertions.INVALID_TOKEN);
             long deleted = root.put("a", "1");
@@ -121,7 +121,7 @@ class TokenTest {
             long disabled = fresh.api().put("a", "2");
             assertThat(call.next().getEvents(0).getKv().getModRevision()).isEqualTo(disabled);
             // With authentication disabled, the invalid token is ignored.
-            var _ = call.created(WatchCall.key("b"));
+            var _ = call.createAndAwait(WatchCall.key("b"));
             fresh.server().kill();
             fresh.server().start();
             assertResumes(deleted);
@@ -131,7 +131,7 @@ class TokenTest {
     private void assertResumes(long revision) {
         try (ApiClient api = new ApiClient(fresh.server().endpoint());
                 WatchCall call = WatchCall.open(api)) {
-            var _ = call.created(WatchCall.key("a").setStartRevision(revision));
+            var _ = call.createAndAwait(WatchCall.key("a").setStartRevision(revision));
             assertThat(call.events(2).getFirst().getEvents(0).getKv().getModRevision())
                     .isEqualTo(revision);
         }
@@ -143,13 +143,13 @@ class TokenTest {
         try (WatchCall call = WatchCall.open(Accounts.logIn(fresh.api(), "u"))) {
             AuthAssertions.assertCannotWatch(call, WatchCall.key("b"), "PermissionDenied", AuthAssertions.DENIED);
             AuthAssertions.assertCannotWatch(call, WatchCall.prefix("a"), "PermissionDenied", AuthAssertions.DENIED);
-            AuthAssertions.assertCannotWatch(call, WatchCall.everything(), "PermissionDenied", AuthAssertions.DENIED);
+            AuthAssertions.assertCannotWatch(call, WatchCall.allKeys(), "PermissionDenied", AuthAssertions.DENIED);
             AuthAssertions.assertCannotWatch(
                     call, WatchCall.key("a").setRangeEnd(ApiClient.ZERO), "PermissionDenied", AuthAssertions.DENIED);
             AuthAssertions.assertCannotWatch(call, WatchCall.key(""), "PermissionDenied", AuthAssertions.DENIED);
             AuthAssertions.assertCannotWatch(
                     call, WatchCall.key("").setRangeEnd(ApiClient.ZERO), "PermissionDenied", AuthAssertions.DENIED);
-            assertThat(call.created(WatchCall.key("a")).getCanceled()).isFalse();
+            assertThat(call.createAndAwait(WatchCall.key("a")).getCanceled()).isFalse();
             long revision = root.put("a", "1");
             assertThat(call.next().getEvents(0).getKv().getModRevision()).isEqualTo(revision);
         }

@@ -35,7 +35,7 @@ class TokenTtlTest {
         ApiClient root = Accounts.enable(fresh.api());
         ApiClient idle = Accounts.logIn(fresh.api(), "u");
         try (WatchCall call = WatchCall.open(idle)) {
-            assertThat(call.created(WatchCall.key("a")).getCanceled()).isFalse();
+            assertThat(call.createAndAwait(WatchCall.key("a")).getCanceled()).isFalse();
             // A lease measures time on the server's clock. Polling it keeps root's token alive.
             long lease = root.grant(2 * TTL_SECONDS);
             Await.until("the lease has expired", Duration.ofMinutes(1), () -> root.timeToLive(lease) == -1);

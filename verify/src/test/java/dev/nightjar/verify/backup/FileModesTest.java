@@ -65,7 +65,7 @@ class FileModesTest {
 
     @Test
     void files_of_an_earlier_version_are_restricted_at_startup() throws IOException {
-        try (ServerUnderTest server = ServerKind.NIGHTJAR.on(directory, List.of("--wal-dir=raft-log"))) {
+        try (ServerUnderTest server = ServerKind.NIGHTJAR.newServer(directory, List.of("--wal-dir=raft-log"))) {
             server.start();
             var _ = server.terminate();
             Files.createFile(server.dataDirectory().resolve("notes"));

@@ -17,8 +17,8 @@ import dev.nightjar.api.etcdserverpb.TxnRequest;
 import dev.nightjar.api.etcdserverpb.WatchResponse;
 import dev.nightjar.verify.driver.Accounts;
 import dev.nightjar.verify.driver.ApiClient;
+import dev.nightjar.verify.driver.EtcdBinaries;
 import dev.nightjar.verify.driver.FreshServer;
-import dev.nightjar.verify.driver.Peers;
 import dev.nightjar.verify.driver.ServerKind;
 import dev.nightjar.verify.driver.ServerUnderTest;
 import dev.nightjar.verify.driver.WatchCall;
@@ -58,7 +58,7 @@ class RoundTripTest {
 
     /** Creates a server without starting it. */
     private ServerUnderTest newServer(ServerKind kind, String name) {
-        ServerUnderTest newServer = kind.on(directory.resolve(name), List.of());
+        ServerUnderTest newServer = kind.newServer(directory.resolve(name), List.of());
         servers.add(newServer);
         return newServer;
     }
@@ -121,7 +121,7 @@ class RoundTripTest {
         write(root, PUTS, root.grant(7200));
         List<String> before = StoreDump.of(root, compacted);
         var _ = Snapshots.run(
-                Peers.etcdctl(),
+                EtcdBinaries.etcdctl(),
                 "--endpoints=" + first.endpoint(),
                 "--user=root:root",
                 "snapshot",
@@ -142,7 +142,7 @@ class RoundTripTest {
         write(root, 3 * PUTS, 0);
         before = StoreDump.of(root, compacted);
         var _ = Snapshots.run(
-                Peers.etcdctl(),
+                EtcdBinaries.etcdctl(),
                 "--endpoints=" + second.endpoint(),
                 "--user=root:root",
                 "snapshot",
@@ -156,11 +156,11 @@ class RoundTripTest {
     private void assertEtcdRestores(List<String> before, long compacted) {
         for (String format : List.of("simple", "json", "table")) {
             assertThat(Snapshots.runNightjar("status", file("b.db"), "-w", format))
-                    .isEqualTo(Snapshots.run(Peers.etcdutl(), "snapshot", "status", file("b.db"), "-w", format));
+                    .isEqualTo(Snapshots.run(EtcdBinaries.etcdutl(), "snapshot", "status", file("b.db"), "-w", format));
         }
         ServerUnderTest third = newServer(ServerKind.ETCD, "third");
         var _ = Snapshots.run(
-                Peers.etcdutl(), "snapshot", "restore", file("b.db"), "--data-dir=" + third.dataDirectory());
+                EtcdBinaries.etcdutl(), "snapshot", "restore", file("b.db"), "--data-dir=" + third.dataDirectory());
         ApiClient anonymous = start(third);
         ApiClient root = Accounts.logIn(anonymous, Accounts.ROOT);
         StoreDump.assertEqual(StoreDump.of(root, compacted), before);
@@ -187,7 +187,7 @@ class RoundTripTest {
         ServerUnderTest etcd = newServer(ServerKind.ETCD, "etcd");
         ServerUnderTest nightjar = newServer(ServerKind.NIGHTJAR, "nightjar");
         var _ = Snapshots.run(
-                Peers.etcdutl(),
+                EtcdBinaries.etcdutl(),
                 "snapshot",
                 "restore",
                 database,
@@ -202,7 +202,7 @@ class RoundTripTest {
             ApiClient client = start(restored);
             assertThat(client.revision()).isEqualTo(originalRevision + 1000);
             try (WatchCall watch = WatchCall.open(client)) {
-                watch.create(WatchCall.everything().setStartRevision(originalRevision));
+                watch.create(WatchCall.allKeys().setStartRevision(originalRevision));
                 WatchResponse canceled = watch.until(WatchResponse::getCanceled).getLast();
                 assertThat(canceled.getCompactRevision()).isEqualTo(originalRevision + 1000);
             }

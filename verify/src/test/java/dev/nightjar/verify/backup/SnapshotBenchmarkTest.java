@@ -85,7 +85,8 @@ class SnapshotBenchmarkTest {
                 elapsed,
                 idleP99Millis,
                 busyP99Millis);
-        try (ServerUnderTest restored = ServerKind.NIGHTJAR.on(file.resolveSibling("restored"), List.of("-Xmx256m"))) {
+        try (ServerUnderTest restored =
+                ServerKind.NIGHTJAR.newServer(file.resolveSibling("restored"), List.of("-Xmx256m"))) {
             startNanos = System.nanoTime();
             assertThat(NightjarProcess.run(
                                     Duration.ofMinutes(10),

@@ -80,7 +80,7 @@ class SnapshotUnderLoadTest {
         }
         for (int i = 0; i < SNAPSHOTS; i++) {
             Path file = Snapshots.save(fresh.api(), directory.resolveSibling("snapshot" + i));
-            try (ServerUnderTest restored = ServerKind.NIGHTJAR.on(directory.resolve("" + i), List.of())) {
+            try (ServerUnderTest restored = ServerKind.NIGHTJAR.newServer(directory.resolve("" + i), List.of())) {
                 var _ = Snapshots.runNightjar("restore", file.toString(), "--data-dir=" + restored.dataDirectory());
                 restored.start();
                 try (ApiClient api = new ApiClient(restored.endpoint())) {

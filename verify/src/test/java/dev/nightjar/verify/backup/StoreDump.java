@@ -69,7 +69,7 @@ final class StoreDump {
     private static List<String> events(ApiClient api, long from, long to) {
         List<String> events = new ArrayList<>();
         try (WatchCall watch = WatchCall.open(api)) {
-            watch.created(WatchCall.everything().setStartRevision(from).setPrevKv(true));
+            watch.createAndAwait(WatchCall.allKeys().setStartRevision(from).setPrevKv(true));
             var _ = watch.until(response -> {
                 for (Event event : response.getEventsList()) {
                     events.add(event.toString());

@@ -48,7 +48,7 @@ public final class History {
     }
 
     /** Records a successful compaction, after which the server may discard events below {@code revision}. */
-    public void compacted(long revision) {
+    public void recordCompaction(long revision) {
         compactedRevision = Math.max(compactedRevision, revision);
     }
 
@@ -141,7 +141,7 @@ public final class History {
      * Discards the events of all revisions but the current one. Live keys are retained, so further transactions can be
      * applied.
      */
-    public void forget() {
+    public void trim() {
         revisions.headMap(revision()).clear();
         byKey.clear();
     }

@@ -53,7 +53,7 @@ class HistoryTest {
     void trimming_discards_old_events_and_retains_live_keys() {
         history.apply(2, Operation.put("a", "x"));
         history.apply(3, Operation.put("b", "x"));
-        history.forget();
+        history.trim();
         history.apply(4, Operation.put("a", "y"));
         assertThat(history.at(2)).isEmpty();
         assertThat(history.at(4).getFirst().getPrevKv().getValue().toStringUtf8())

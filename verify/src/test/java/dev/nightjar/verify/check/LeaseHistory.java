@@ -58,25 +58,25 @@ public final class LeaseHistory {
     }
 
     /** Records an acknowledged grant or renewal. */
-    public synchronized void renewed(long id, long sentNanos, long ttlSeconds) {
+    public synchronized void recordRenewal(long id, long sentNanos, long ttlSeconds) {
         Lease lease = lease(id);
         lease.renewedUntil =
                 Math.max(lease.renewedUntil, sentNanos - originNanos + TimeUnit.SECONDS.toNanos(ttlSeconds));
     }
 
     /** Records that the owner is about to revoke a lease. */
-    public synchronized void revoking(long id, long nanos) {
+    public synchronized void recordRevocation(long id, long nanos) {
         lease(id).revokedAt = nanos - originNanos;
     }
 
     /** Records a response or event that shows that a lease no longer exists. */
-    public synchronized void ended(long id, long observedNanos) {
+    public synchronized void recordEnd(long id, long observedNanos) {
         Lease lease = lease(id);
         lease.endedAt = Math.min(lease.endedAt, observedNanos - originNanos);
     }
 
     /** Records the response to a Lock call that was made with this lease. */
-    public synchronized void locked(long id, long observedNanos) {
+    public synchronized void recordLock(long id, long observedNanos) {
         lease(id).lockedAt = observedNanos - originNanos;
     }
 

@@ -96,7 +96,7 @@ public final class Linearizability {
     }
 
     /** Returns whether the calls, given in any order, are linearizable on an initially empty register. */
-    public static boolean holds(List<RegisterCall> history) {
+    public static boolean isLinearizable(List<RegisterCall> history) {
         return new Linearizability(history).search();
     }
 

@@ -24,7 +24,7 @@ class LinearizabilityTest {
     }
 
     private LinearizabilityTest withoutResponse(long begin, Action action) {
-        calls.add(RegisterCall.unanswered(begin, action));
+        calls.add(RegisterCall.withoutResponse(begin, action));
         return this;
     }
 
@@ -41,7 +41,7 @@ class LinearizabilityTest {
     }
 
     private boolean isLinearizable() {
-        return Linearizability.holds(calls);
+        return Linearizability.isLinearizable(calls);
     }
 
     @Test
@@ -154,11 +154,11 @@ class LinearizabilityTest {
             calls.add(new RegisterCall(instant - random.nextInt(50), instant + random.nextInt(50), action));
         }
         assertThat(isLinearizable())
-                .as(Seeds.replay(LinearizabilityTest.class, seed))
+                .as(Seeds.replayCommand(LinearizabilityTest.class, seed))
                 .isTrue();
         call(30_000, 30_001, write("last")).call(30_002, 30_003, read(Objects.requireNonNull(value)));
         assertThat(isLinearizable())
-                .as(Seeds.replay(LinearizabilityTest.class, seed))
+                .as(Seeds.replayCommand(LinearizabilityTest.class, seed))
                 .isFalse();
     }
 }

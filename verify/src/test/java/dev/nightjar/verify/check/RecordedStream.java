@@ -10,12 +10,12 @@ import java.util.ArrayList;
 import java.util.List;
 
 /** The recorded requests and responses of one watch stream, in order. Thread-safe. */
-final class RecordedStream implements Tape.MessageListener {
-    private final Tape recorder;
+final class RecordedStream implements TrafficRecorder.MessageListener {
+    private final TrafficRecorder recorder;
     private final List<Object> messages = new ArrayList<>();
     private boolean truncated;
 
-    RecordedStream(Tape recorder) {
+    RecordedStream(TrafficRecorder recorder) {
         this.recorder = recorder;
     }
 
@@ -42,9 +42,9 @@ final class RecordedStream implements Tape.MessageListener {
         for (Object message : messages) {
             if (message instanceof WatchRequest request) {
                 if (request.hasCreateRequest()) {
-                    log.asked(request.getCreateRequest());
+                    log.onCreateRequest(request.getCreateRequest());
                 } else if (request.hasCancelRequest()) {
-                    log.cancelAsked(request.getCancelRequest().getWatchId());
+                    log.onCancelRequest(request.getCancelRequest().getWatchId());
                 }
             } else if (message instanceof WatchResponse response) {
                 if (lastRevision(response) > revision) {

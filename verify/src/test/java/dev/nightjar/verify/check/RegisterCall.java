@@ -33,7 +33,7 @@ public record RegisterCall(long beginNanos, long endNanos, Action action) {
     }
 
     /** Returns a call that received no response. */
-    public static RegisterCall unanswered(long beginNanos, Action action) {
+    public static RegisterCall withoutResponse(long beginNanos, Action action) {
         return new RegisterCall(beginNanos, NEVER, action);
     }
 

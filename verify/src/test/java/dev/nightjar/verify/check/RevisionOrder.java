@@ -14,22 +14,22 @@ import java.util.List;
  */
 public final class RevisionOrder {
     /** A call that received a response. {@code writes} is true if the call created {@code revision}. */
-    public record Answer(long beginNanos, long endNanos, boolean writes, long revision) {}
+    public record CompletedCall(long beginNanos, long endNanos, boolean writes, long revision) {}
 
     private RevisionOrder() {}
 
     /** Describes each call that violates the order. */
-    public static List<String> violations(List<Answer> calls) {
-        List<Answer> byBegin = calls.stream()
-                .sorted(Comparator.comparingLong(Answer::beginNanos))
+    public static List<String> violations(List<CompletedCall> calls) {
+        List<CompletedCall> byBegin = calls.stream()
+                .sorted(Comparator.comparingLong(CompletedCall::beginNanos))
                 .toList();
-        List<Answer> byEnd = calls.stream()
-                .sorted(Comparator.comparingLong(Answer::endNanos))
+        List<CompletedCall> byEnd = calls.stream()
+                .sorted(Comparator.comparingLong(CompletedCall::endNanos))
                 .toList();
         List<String> violations = new ArrayList<>();
         long maxRevision = 0;
         int completed = 0;
-        for (Answer call : byBegin) {
+        for (CompletedCall call : byBegin) {
             while (completed < byEnd.size() && byEnd.get(completed).endNanos() < call.beginNanos()) {
                 maxRevision = Math.max(maxRevision, byEnd.get(completed).revision());
                 completed++;

@@ -6,21 +6,21 @@ package dev.nightjar.verify.check;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.verify.check.RevisionOrder.Answer;
+import dev.nightjar.verify.check.RevisionOrder.CompletedCall;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class RevisionOrderTest {
-    private static List<String> violations(Answer... calls) {
+    private static List<String> violations(CompletedCall... calls) {
         return RevisionOrder.violations(List.of(calls));
     }
 
-    private static Answer read(long begin, long end, long revision) {
-        return new Answer(begin, end, false, revision);
+    private static CompletedCall read(long begin, long end, long revision) {
+        return new CompletedCall(begin, end, false, revision);
     }
 
-    private static Answer write(long begin, long end, long revision) {
-        return new Answer(begin, end, true, revision);
+    private static CompletedCall write(long begin, long end, long revision) {
+        return new CompletedCall(begin, end, true, revision);
     }
 
     @Test

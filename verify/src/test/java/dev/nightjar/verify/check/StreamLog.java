@@ -33,12 +33,12 @@ public final class StreamLog {
     private @Nullable WatchResponse fragments;
 
     /** Records a create request. */
-    public void asked(WatchCreateRequest request) {
+    public void onCreateRequest(WatchCreateRequest request) {
         pendingCreates.add(request);
     }
 
     /** Records a cancel request, which may race with a cancellation by the server. */
-    public void cancelAsked(long id) {
+    public void onCancelRequest(long id) {
         pendingCancels.add(id);
     }
 

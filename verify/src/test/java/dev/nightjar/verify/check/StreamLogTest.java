@@ -19,9 +19,9 @@ class StreamLogTest {
 
     @Test
     void create_responses_are_matched_to_requests_in_order() {
-        stream.asked(request("a"));
-        stream.asked(request("b"));
-        stream.asked(request("c"));
+        stream.onCreateRequest(request("a"));
+        stream.onCreateRequest(request("b"));
+        stream.onCreateRequest(request("c"));
         stream.accept(response(0).setCreated(true).build());
         stream.accept(response(-1).setCreated(true).setCanceled(true).build());
         stream.accept(response(1).setCreated(true).build());
@@ -88,7 +88,7 @@ class StreamLogTest {
     void cancel_response_that_races_with_a_compaction_is_not_a_second_cancellation() {
         createWatches(0);
         stream.accept(response(0).setCanceled(true).setCompactRevision(5).build());
-        stream.cancelAsked(0);
+        stream.onCancelRequest(0);
         stream.accept(response(0).setCanceled(true).build());
         assertThat(stream.watches().getFirst().deliveries())
                 .containsExactly(new Delivery.Created(7), new Delivery.Canceled(5));
@@ -98,7 +98,7 @@ class StreamLogTest {
 
     private void createWatches(long... ids) {
         for (long id : ids) {
-            stream.asked(request("k" + id));
+            stream.onCreateRequest(request("k" + id));
             stream.accept(response(id).setCreated(true).build());
         }
     }

@@ -28,16 +28,16 @@ class TrafficRecorderServerTest {
 
     @Test
     void all_clients_of_a_server_are_recorded() {
-        Tape recorder = Tape.begin(fresh.server().endpoint());
+        TrafficRecorder recorder = TrafficRecorder.start(fresh.server().endpoint());
         try (Relay relay = new Relay(fresh.server());
                 ApiClient watchClient = new ApiClient(relay.endpoint());
                 ApiClient writeClient = new ApiClient(fresh.server().endpoint());
                 WatchCall call = WatchCall.open(watchClient)) {
-            var _ = call.created(WatchCall.key("k"));
+            var _ = call.createAndAwait(WatchCall.key("k"));
             writeClient.put("k", "v");
             assertThat(call.next().getEventsCount()).isEqualTo(1);
         }
-        recorder.end();
-        assertThat(recorder.check(WatchChecks.ALL)).isEqualTo(new Tape.Summary(1, 2));
+        recorder.stop();
+        assertThat(recorder.check(WatchChecks.ALL)).isEqualTo(new TrafficRecorder.Summary(1, 2));
     }
 }

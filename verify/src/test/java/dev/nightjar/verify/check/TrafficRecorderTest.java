@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Test;
 class TrafficRecorderTest {
     private static final ByteString KEY = ByteString.copyFromUtf8("k");
 
-    private final Tape recorder = Tape.begin("nowhere");
+    private final TrafficRecorder recorder = TrafficRecorder.start("nowhere");
     private final RecordedStream stream = recorder.newStream();
 
     private void put(long revision) {

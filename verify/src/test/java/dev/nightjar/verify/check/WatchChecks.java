@@ -44,7 +44,7 @@ public enum WatchChecks {
     }
 
     /** Fails if any of the streams or their watches has a violation. */
-    public void assertKept(Collection<StreamLog> streams, History history) {
+    public void assertNoViolations(Collection<StreamLog> streams, History history) {
         List<String> found = new ArrayList<>();
         for (StreamLog stream : streams) {
             found.addAll(stream.violations());

@@ -48,7 +48,7 @@ class WatchRuleTest {
 
     @Test
     void cancellation_passes_if_undelivered_revisions_were_compacted() {
-        history.compacted(5);
+        history.recordCompaction(5);
         assertThat(violatedRules(created(1), batch(2, 3), canceled(5))).isEmpty();
     }
 
@@ -69,7 +69,7 @@ class WatchRuleTest {
 
     @Test
     void lifecycle_detects_a_second_cancellation() {
-        history.compacted(5);
+        history.recordCompaction(5);
         assertThat(violatedRules(created(1), canceled(5), canceled(5))).containsExactly("Lifecycle");
     }
 
@@ -80,7 +80,7 @@ class WatchRuleTest {
 
     @Test
     void lifecycle_detects_cancellation_by_a_compaction_of_delivered_revisions() {
-        history.compacted(4);
+        history.recordCompaction(4);
         assertThat(violatedRules(created(1), batch(2, 3), canceled(4))).containsExactly("Lifecycle");
     }
 
@@ -221,7 +221,7 @@ class WatchRuleTest {
     @Test
     void previous_value_may_be_missing_at_the_compacted_revision() {
         request.setPrevKv(true);
-        history.compacted(4);
+        history.recordCompaction(4);
         assertThat(violatedRules(created(3), batch(4, 5))).isEmpty();
     }
 

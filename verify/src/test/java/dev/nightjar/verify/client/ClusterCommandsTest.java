@@ -8,11 +8,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.verify.driver.Await;
 import dev.nightjar.verify.driver.Cluster;
+import dev.nightjar.verify.driver.ClusterSize;
 import dev.nightjar.verify.driver.Commands;
+import dev.nightjar.verify.driver.EtcdBinaries;
 import dev.nightjar.verify.driver.FreshServer;
-import dev.nightjar.verify.driver.Members;
 import dev.nightjar.verify.driver.OnEveryServer;
-import dev.nightjar.verify.driver.Peers;
 import dev.nightjar.verify.driver.ProcessOutput;
 import dev.nightjar.verify.driver.ServerKind;
 import java.io.IOException;
@@ -31,7 +31,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Runs operator commands against three members and checks that etcdctl and Nightjar's ctl print the same output. */
-@OnEveryServer(Members.ONE)
+@OnEveryServer(ClusterSize.ONE)
 @Tag("go")
 @Timeout(value = 15, unit = TimeUnit.MINUTES)
 class ClusterCommandsTest {
@@ -86,7 +86,7 @@ class ClusterCommandsTest {
     @Test
     void cluster_wide_commands_print_the_same_output() {
         cluster.api(0).put("key", "value");
-        cluster.awaitAgreement();
+        cluster.awaitConvergence();
         assertThat(awaitSameOutput("member", "list"))
                 .isEqualTo("ID, started, NAME, http://HOST, http://HOST, false\n".repeat(3));
         for (String format : List.of("simple", "json", "fields", "table")) {
@@ -167,7 +167,8 @@ class ClusterCommandsTest {
             assertThat(cluster.leader()).isEqualTo(next);
         }
         String[] hosts = endpoints.split(",", -1);
-        Process holder = new ProcessBuilder(Peers.etcdctl().toString(), "--endpoints=" + hosts[0], "lock", "name")
+        Process holder = new ProcessBuilder(
+                        EtcdBinaries.etcdctl().toString(), "--endpoints=" + hosts[0], "lock", "name")
                 .redirectErrorStream(true)
                 .start();
         try {

@@ -7,7 +7,7 @@ package dev.nightjar.verify.client;
 import dev.nightjar.ctl.Ctl;
 import dev.nightjar.ctl.command.Console;
 import dev.nightjar.verify.driver.Commands;
-import dev.nightjar.verify.driver.Peers;
+import dev.nightjar.verify.driver.EtcdBinaries;
 import dev.nightjar.verify.driver.ToolCache;
 import java.io.ByteArrayOutputStream;
 import java.io.InputStream;
@@ -25,9 +25,10 @@ enum ClusterTool {
     ETCDCTL {
         @Override
         Commands.Result tryRun(String endpoints, String... arguments) {
-            List<String> command = new ArrayList<>(List.of(Peers.etcdctl().toString(), "--endpoints=" + endpoints));
+            List<String> command =
+                    new ArrayList<>(List.of(EtcdBinaries.etcdctl().toString(), "--endpoints=" + endpoints));
             command.addAll(List.of(arguments));
-            return Commands.attempt(ToolCache.module(), TIMEOUT, command, Map.of());
+            return Commands.tryRun(ToolCache.module(), TIMEOUT, command, Map.of());
         }
     },
     /** Nightjar's ctl, run in this JVM. */

@@ -8,10 +8,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.verify.driver.CertificateFiles;
 import dev.nightjar.verify.driver.Commands;
-import dev.nightjar.verify.driver.Entrance;
+import dev.nightjar.verify.driver.EtcdBinaries;
 import dev.nightjar.verify.driver.FreshServer;
-import dev.nightjar.verify.driver.Peers;
 import dev.nightjar.verify.driver.ProcessOutput;
+import dev.nightjar.verify.driver.SecurityMode;
 import dev.nightjar.verify.driver.ToolCache;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -77,7 +77,7 @@ final class Etcdctl {
     }
 
     Commands.Result tryRun(String... arguments) {
-        return Commands.attempt(ToolCache.module(), TIMEOUT, command(arguments), Map.of());
+        return Commands.tryRun(ToolCache.module(), TIMEOUT, command(arguments), Map.of());
     }
 
     /** Like {@link #run}, with standard input redirected from a file. */
@@ -89,15 +89,15 @@ final class Etcdctl {
 
     private List<String> command(String... arguments) {
         List<String> command = new ArrayList<>();
-        command.add(Peers.etcdctl().toString());
+        command.add(EtcdBinaries.etcdctl().toString());
         String endpoint = fresh.server().endpoint();
-        if (fresh.entrance() == Entrance.PLAIN) {
+        if (fresh.securityMode() == SecurityMode.PLAIN) {
             command.add("--endpoints=" + endpoint);
         } else {
             command.add("--endpoints=https://" + endpoint);
             command.add("--cacert=" + fresh.certificates().authority());
         }
-        if (!fresh.entrance().hasPasswords()) {
+        if (!fresh.securityMode().usesPasswords()) {
             CertificateFiles files = fresh.certificates();
             command.add("--cert=" + files.certificate(user));
             command.add("--key=" + files.key(user));

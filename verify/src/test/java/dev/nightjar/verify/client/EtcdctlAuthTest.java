@@ -7,9 +7,9 @@ package dev.nightjar.verify.client;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.verify.driver.Await;
-import dev.nightjar.verify.driver.ByEveryEntrance;
-import dev.nightjar.verify.driver.Entrance;
 import dev.nightjar.verify.driver.FreshServer;
+import dev.nightjar.verify.driver.OnEverySecurityMode;
+import dev.nightjar.verify.driver.SecurityMode;
 import dev.nightjar.verify.driver.ServerKind;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -25,7 +25,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 /** etcdctl's user, role, lease, lock and election commands with authentication enabled. */
-@ByEveryEntrance
+@OnEverySecurityMode
 @Tag("go")
 @Timeout(value = 15, unit = TimeUnit.MINUTES)
 class EtcdctlAuthTest {
@@ -41,7 +41,7 @@ class EtcdctlAuthTest {
     private final Etcdctl root;
     private final Etcdctl user;
 
-    EtcdctlAuthTest(ServerKind kind, Entrance securityMode) {
+    EtcdctlAuthTest(ServerKind kind, SecurityMode securityMode) {
         fresh = new FreshServer(kind, securityMode, "--bcrypt-cost=4");
         anonymous = Etcdctl.anonymous(fresh);
         root = anonymous.as("root");
@@ -63,7 +63,7 @@ class EtcdctlAuthTest {
         assertThat(root.run("role", "grant-permission", "role", "readwrite", "own/", "--prefix"))
                 .isEqualTo(updated);
         assertThat(root.run("role", "grant-permission", "role", "read", "seen")).isEqualTo(updated);
-        String[] add = fresh.entrance().hasPasswords()
+        String[] add = fresh.securityMode().usesPasswords()
                 ? new String[] {"user", "add", "user", "--new-user-password=user"}
                 : new String[] {"user", "add", "user", "--no-password"};
         assertThat(root.run(add)).isEqualTo("User user created\n");
@@ -95,7 +95,7 @@ class EtcdctlAuthTest {
         assertThat(user.runExpectingFailure("user", "list")).contains(DENIED);
         assertThat(user.run("user", "get", "user")).isEqualTo("User: user\nRoles: role\n");
         assertThat(anonymous.runExpectingFailure("get", "own/a"))
-                .contains(fresh.entrance().hasPasswords() ? "Error: etcdserver: user name is empty" : DENIED);
+                .contains(fresh.securityMode().usesPasswords() ? "Error: etcdserver: user name is empty" : DENIED);
     }
 
     private void assertUsersAndRolesAreListed() {
@@ -120,7 +120,7 @@ class EtcdctlAuthTest {
         Path password = Files.writeString(directory.resolve("password"), "new\n");
         assertThat(root.runWithInput(password, "user", "passwd", "user", "--interactive=false"))
                 .isEqualTo("Password updated\n");
-        if (fresh.entrance().hasPasswords()) {
+        if (fresh.securityMode().usesPasswords()) {
             assertThat(user.runExpectingFailure("get", "seen"))
                     .contains("Error: etcdserver: authentication failed, invalid user ID or password");
             assertThat(anonymous.as("user", "new").run("get", "seen")).isEmpty();

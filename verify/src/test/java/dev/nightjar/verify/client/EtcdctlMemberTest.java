@@ -9,8 +9,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.gson.JsonArray;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
+import dev.nightjar.verify.driver.ClusterSize;
 import dev.nightjar.verify.driver.FreshServer;
-import dev.nightjar.verify.driver.Members;
 import dev.nightjar.verify.driver.OnEveryServer;
 import dev.nightjar.verify.driver.ServerKind;
 import java.util.concurrent.TimeUnit;
@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** etcdctl's endpoint and member commands against a single member. {@link ClusterCommandsTest} covers three members. */
-@OnEveryServer(Members.ONE)
+@OnEveryServer(ClusterSize.ONE)
 @Tag("go")
 @Timeout(value = 15, unit = TimeUnit.MINUTES)
 class EtcdctlMemberTest {

@@ -5,9 +5,9 @@
 package dev.nightjar.verify.client;
 
 import dev.nightjar.verify.driver.Cluster;
+import dev.nightjar.verify.driver.ClusterSize;
 import dev.nightjar.verify.driver.Commands;
 import dev.nightjar.verify.driver.FreshServer;
-import dev.nightjar.verify.driver.Members;
 import dev.nightjar.verify.driver.OnEveryServer;
 import dev.nightjar.verify.driver.ProcessOutput;
 import dev.nightjar.verify.driver.ServerKind;
@@ -27,7 +27,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** clientv3, configured with all endpoints, keeps working while members stop and start. */
-@OnEveryServer(Members.ONE)
+@OnEveryServer(ClusterSize.ONE)
 @Tag("go")
 @Timeout(value = 15, unit = TimeUnit.MINUTES)
 class GoClientClusterTest {

@@ -4,11 +4,11 @@
  */
 package dev.nightjar.verify.client;
 
-import dev.nightjar.verify.driver.ByEveryEntrance;
 import dev.nightjar.verify.driver.CertificateFiles;
 import dev.nightjar.verify.driver.Commands;
-import dev.nightjar.verify.driver.Entrance;
 import dev.nightjar.verify.driver.FreshServer;
+import dev.nightjar.verify.driver.OnEverySecurityMode;
+import dev.nightjar.verify.driver.SecurityMode;
 import dev.nightjar.verify.driver.ServerKind;
 import dev.nightjar.verify.driver.ToolCache;
 import java.nio.file.Path;
@@ -23,27 +23,27 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Runs clientv3, the official Go client that Kubernetes uses. */
-@ByEveryEntrance
+@OnEverySecurityMode
 @Tag("go")
 @Timeout(value = 15, unit = TimeUnit.MINUTES)
 class GoClientTest {
     @RegisterExtension
     final FreshServer fresh;
 
-    GoClientTest(ServerKind kind, Entrance securityMode) {
+    GoClientTest(ServerKind kind, SecurityMode securityMode) {
         fresh = new FreshServer(kind, securityMode, "--bcrypt-cost=4");
     }
 
     private List<String> arguments() {
         String endpoint = fresh.server().endpoint();
-        if (fresh.entrance() == Entrance.PLAIN) {
+        if (fresh.securityMode() == SecurityMode.PLAIN) {
             return List.of(endpoint);
         }
         CertificateFiles files = fresh.certificates();
         for (String name : List.of("root", "user", "nobody")) {
             var _ = files.certificate(name);
         }
-        return List.of(endpoint, fresh.entrance().name(), files.folder().toString());
+        return List.of(endpoint, fresh.securityMode().name(), files.directory().toString());
     }
 
     @Test
@@ -68,7 +68,7 @@ class GoClientTest {
                 .resolve("client");
         List<String> command = new ArrayList<>(List.of(program.toString()));
         command.addAll(arguments());
-        Commands.Result result = Commands.attempt(
+        Commands.Result result = Commands.tryRun(
                 source,
                 Duration.ofMinutes(2),
                 command,

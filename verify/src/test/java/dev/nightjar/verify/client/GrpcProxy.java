@@ -5,7 +5,7 @@
 package dev.nightjar.verify.client;
 
 import dev.nightjar.verify.driver.Commands;
-import dev.nightjar.verify.driver.Peers;
+import dev.nightjar.verify.driver.EtcdBinaries;
 import dev.nightjar.verify.driver.Ports;
 import dev.nightjar.verify.driver.ProcessOutput;
 import dev.nightjar.verify.driver.ServerUnderTest;
@@ -21,7 +21,7 @@ public final class GrpcProxy implements AutoCloseable {
     /** Starts the proxy with its files in {@code directory} and waits until it is listening. */
     public GrpcProxy(ServerUnderTest server, Path directory) throws IOException {
         process = new ProcessBuilder(
-                        Peers.etcd().toString(),
+                        EtcdBinaries.etcd().toString(),
                         "grpc-proxy",
                         "start",
                         "--endpoints=" + server.endpoint(),

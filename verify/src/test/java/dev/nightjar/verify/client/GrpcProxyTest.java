@@ -47,13 +47,13 @@ class GrpcProxyTest {
             throws IOException {
         assumeTrue(events <= 1000 || fresh.kind().isNightjar(), "etcd loses events beyond 1,000 revisions");
         ByteString value = ByteString.copyFrom(new byte[valueBytes]);
-        fresh.api().hurry(events, i -> ApiClient.putRequest("k/" + i, value));
+        fresh.api().putConcurrently(events, i -> ApiClient.putRequest("k/" + i, value));
         try (GrpcProxy proxy = new GrpcProxy(fresh.server(), directory);
                 ApiClient api = new ApiClient(proxy.endpoint());
                 WatchCall existing = WatchCall.open(api);
                 WatchCall joining = WatchCall.open(api)) {
-            existing.created(WatchCall.prefix("k/"));
-            joining.created(WatchCall.prefix("k/").setStartRevision(1));
+            existing.createAndAwait(WatchCall.prefix("k/"));
+            joining.createAndAwait(WatchCall.prefix("k/").setStartRevision(1));
             List<Long> first = revisions(List.of(joining.next()));
             long last = fresh.api().put("k/last", "");
 

@@ -8,9 +8,9 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.nightjar.verify.driver.ByEveryEntrance;
-import dev.nightjar.verify.driver.Entrance;
 import dev.nightjar.verify.driver.FreshServer;
+import dev.nightjar.verify.driver.OnEverySecurityMode;
+import dev.nightjar.verify.driver.SecurityMode;
 import dev.nightjar.verify.driver.ServerKind;
 import io.etcd.jetcd.Auth;
 import io.etcd.jetcd.ByteSequence;
@@ -33,7 +33,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Users, leases, locks and elections with jetcd and authentication enabled. */
-@ByEveryEntrance
+@OnEverySecurityMode
 class JetcdAuthTest {
     private static final long TIMEOUT_SECONDS = 60;
 
@@ -42,7 +42,7 @@ class JetcdAuthTest {
 
     private @Nullable Client client;
 
-    JetcdAuthTest(ServerKind kind, Entrance securityMode) {
+    JetcdAuthTest(ServerKind kind, SecurityMode securityMode) {
         fresh = new FreshServer(kind, securityMode, "--bcrypt-cost=4");
     }
 
@@ -64,13 +64,13 @@ class JetcdAuthTest {
 
     private Client connect(String user, String password) {
         ClientBuilder builder = Client.builder();
-        if (fresh.entrance() == Entrance.PLAIN) {
+        if (fresh.securityMode() == SecurityMode.PLAIN) {
             builder.endpoints("http://" + fresh.server().endpoint());
         } else {
             builder.endpoints("https://" + fresh.server().endpoint())
                     .sslContext(fresh.certificates().client(user));
         }
-        if (fresh.entrance().hasPasswords() && !password.isEmpty()) {
+        if (fresh.securityMode().usesPasswords() && !password.isEmpty()) {
             builder.user(bytes(user)).password(bytes(password));
         }
         return builder.build();

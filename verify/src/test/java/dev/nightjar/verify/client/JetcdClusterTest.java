@@ -9,8 +9,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.verify.driver.Await;
 import dev.nightjar.verify.driver.Cluster;
+import dev.nightjar.verify.driver.ClusterSize;
 import dev.nightjar.verify.driver.FreshServer;
-import dev.nightjar.verify.driver.Members;
 import dev.nightjar.verify.driver.OnEveryServer;
 import dev.nightjar.verify.driver.ServerKind;
 import io.etcd.jetcd.ByteSequence;
@@ -38,7 +38,7 @@ import org.junit.jupiter.api.Timeout;
  * jetcd, configured with all endpoints, keeps working across leader changes. It reports each broken stream as an error
  * and then reconnects.
  */
-@OnEveryServer(Members.ONE)
+@OnEveryServer(ClusterSize.ONE)
 @Timeout(300)
 class JetcdClusterTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);

@@ -44,7 +44,7 @@ class NodeClientTest {
                         PACKAGE_FILES.stream().map(source::resolve).toList(),
                         target -> install(source, target))
                 .resolve("node_modules");
-        Commands.Result result = Commands.attempt(
+        Commands.Result result = Commands.tryRun(
                 source,
                 Duration.ofMinutes(2),
                 List.of("node", "main.cjs", fresh.server().endpoint()),

@@ -51,7 +51,7 @@ class PythonClientTest {
                                 target.toString(),
                                 "--requirement",
                                 lock.toString())));
-        return Commands.attempt(
+        return Commands.tryRun(
                 source,
                 Duration.ofMinutes(2),
                 List.of("python3", script, fresh.server().endpoint()),

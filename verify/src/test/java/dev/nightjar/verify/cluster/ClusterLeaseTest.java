@@ -19,10 +19,10 @@ import dev.nightjar.api.etcdserverpb.StatusResponse;
 import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.Await;
 import dev.nightjar.verify.driver.Cluster;
+import dev.nightjar.verify.driver.ClusterSize;
 import dev.nightjar.verify.driver.FreshServer;
-import dev.nightjar.verify.driver.Members;
+import dev.nightjar.verify.driver.KeepAliveCall;
 import dev.nightjar.verify.driver.OnEveryServer;
-import dev.nightjar.verify.driver.RenewalCall;
 import dev.nightjar.verify.driver.ServerKind;
 import dev.nightjar.verify.driver.WatchCall;
 import io.grpc.Metadata;
@@ -39,7 +39,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Lease requests work on every member, although only the leader tracks expiry. */
-@OnEveryServer(Members.ONE)
+@OnEveryServer(ClusterSize.ONE)
 @Timeout(300)
 final class ClusterLeaseTest {
     private static final int MEMBERS = 3;
@@ -91,7 +91,7 @@ final class ClusterLeaseTest {
                 assertThat(response.getKeysList()).containsExactly(ByteString.copyFromUtf8(key));
                 assertThat(response.getGrantedTTL()).isEqualTo(60);
                 assertThat(response.getTTL()).isBetween(40L, 60L);
-                try (RenewalCall renewals = RenewalCall.open(api)) {
+                try (KeepAliveCall renewals = KeepAliveCall.open(api)) {
                     assertThat(renewals.renew(lease)).isEqualTo(60);
                 }
                 Await.until("the lease is listed", TIMEOUT, () -> isListed(api, lease));
@@ -101,7 +101,7 @@ final class ClusterLeaseTest {
                     .leaseRevoke(LeaseRevokeRequest.newBuilder().setID(lease).build());
             for (int member = 0; member < MEMBERS; member++) {
                 assertThat(cluster.api(member).timeToLive(lease)).isEqualTo(-1);
-                try (RenewalCall renewals = RenewalCall.open(cluster.api(member))) {
+                try (KeepAliveCall renewals = KeepAliveCall.open(cluster.api(member))) {
                     assertThat(renewals.renew(lease)).isZero();
                 }
             }
@@ -140,11 +140,11 @@ final class ClusterLeaseTest {
         others.forEach(ApiClient::revision);
         long lease = cluster.api(paused).grant(ttl.toSeconds());
         long grantedNanos = System.nanoTime();
-        cluster.server(paused).halt();
+        cluster.server(paused).pause();
         Await.until("a new leader is elected", TIMEOUT, () -> others.stream().anyMatch(ClusterLeaseTest::isLeader));
         ApiClient successor = isLeader(others.getFirst()) ? others.getFirst() : others.getLast();
         long sentNanos = System.nanoTime();
-        try (RenewalCall renewals = RenewalCall.open(successor)) {
+        try (KeepAliveCall renewals = KeepAliveCall.open(successor)) {
             assertThat(renewals.renew(lease)).isEqualTo(ttl.toSeconds());
         }
         Await.until(
@@ -176,20 +176,20 @@ final class ClusterLeaseTest {
         requireLeader.put(Metadata.Key.of("hasleader", Metadata.ASCII_STRING_MARSHALLER), "true");
         try (WatchCall leaderWatch = WatchCall.open(api, requireLeader);
                 WatchCall plainWatch = WatchCall.open(api);
-                RenewalCall renewals = RenewalCall.open(api)) {
-            var _ = leaderWatch.created(WatchCall.key("key"));
-            var _ = plainWatch.created(WatchCall.key("key"));
+                KeepAliveCall renewals = KeepAliveCall.open(api)) {
+            var _ = leaderWatch.createAndAwait(WatchCall.key("key"));
+            var _ = plainWatch.createAndAwait(WatchCall.key("key"));
             cluster.server((leader + 2) % MEMBERS).kill();
             cluster.server(leader).kill();
             renewals.send(lease);
             ListenableFuture<LeaseTimeToLiveResponse> timeToLive =
                     api.asyncLease().leaseTimeToLive(timeToLiveRequest(lease));
-            assertNoLeader(leaderWatch.end());
+            assertNoLeader(leaderWatch.awaitEnd());
             try (WatchCall lateWatch = WatchCall.open(api, requireLeader)) {
-                assertNoLeader(lateWatch.end());
+                assertNoLeader(lateWatch.awaitEnd());
             }
             assertThat(isListed(api, lease)).isTrue();
-            assertNoLeader(renewals.end());
+            assertNoLeader(renewals.awaitEnd());
             assertThat(timeToLive)
                     .failsWithin(TIMEOUT)
                     .withThrowableOfType(ExecutionException.class)

@@ -10,13 +10,13 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.server.bootstrap.Bootstrap;
 import dev.nightjar.server.bootstrap.BootstrapException;
-import dev.nightjar.server.bootstrap.FirstStart;
+import dev.nightjar.server.bootstrap.Bootstrapper;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.verify.driver.Accounts;
 import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.CertificateFiles;
+import dev.nightjar.verify.driver.ClusterSize;
 import dev.nightjar.verify.driver.FreshServer;
-import dev.nightjar.verify.driver.Members;
 import dev.nightjar.verify.driver.OnEveryServer;
 import dev.nightjar.verify.driver.ServerKind;
 import dev.nightjar.verify.driver.ServerUnderTest;
@@ -35,7 +35,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Bootstrap of a new cluster through a v3 discovery service. */
-@OnEveryServer(Members.ONE)
+@OnEveryServer(ClusterSize.ONE)
 @Timeout(300)
 final class DiscoveryTest {
     private final ServerKind kind;
@@ -46,7 +46,7 @@ final class DiscoveryTest {
     DiscoveryTest(ServerKind kind) throws IOException {
         this.kind = kind;
         directory = FreshServer.newDirectory();
-        service = kind.on(directory, List.of());
+        service = kind.newServer(directory, List.of());
         api = new ApiClient(service.endpoint());
     }
 
@@ -77,7 +77,7 @@ final class DiscoveryTest {
         for (int i = 0; i < extraFlags.length; i += 2) {
             flags.put(extraFlags[i], extraFlags[i + 1]);
         }
-        return FirstStart.learn(ServerConfig.of(flags));
+        return Bootstrapper.resolve(ServerConfig.of(flags));
     }
 
     @Test
@@ -132,7 +132,7 @@ final class DiscoveryTest {
         String key = files.key("client").toString();
         String caFile = files.authority().toString();
         List<String> flags = List.of("--cert-file=" + certificate, "--key-file=" + key, "--trusted-ca-file=" + caFile);
-        try (ServerUnderTest secure = kind.on(directory.resolve("secure"), flags)) {
+        try (ServerUnderTest secure = kind.newServer(directory.resolve("secure"), flags)) {
             secure.start();
             try (ApiClient client = new ApiClient(secure.endpoint(), files.client("client"))) {
                 client.put("/_etcd/registry/t/_config/size", "1");

@@ -10,8 +10,8 @@ import com.google.protobuf.ByteString;
 import dev.nightjar.api.etcdserverpb.StatusRequest;
 import dev.nightjar.api.etcdserverpb.StatusResponse;
 import dev.nightjar.verify.driver.ApiClient;
+import dev.nightjar.verify.driver.KeepAliveCall;
 import dev.nightjar.verify.driver.Ports;
-import dev.nightjar.verify.driver.RenewalCall;
 import dev.nightjar.verify.driver.ServerKind;
 import dev.nightjar.verify.driver.ServerUnderTest;
 import io.grpc.StatusRuntimeException;
@@ -97,7 +97,7 @@ class DistanceBenchmarkTest {
         long lease = follower.grant(60);
         CompletableFuture<Void> burst = CompletableFuture.runAsync(
                 () -> measure("500 writers of 40 KB at the leader", SECONDS, 500, puts(leader, 40_000)));
-        try (RenewalCall call = RenewalCall.open(follower)) {
+        try (KeepAliveCall call = KeepAliveCall.open(follower)) {
             measure(
                     "concurrent renewals at a follower",
                     SECONDS,
@@ -113,7 +113,7 @@ class DistanceBenchmarkTest {
         String initialCluster =
                 IntStream.range(0, 3).mapToObj(i -> "m" + i + "=" + urls.get(i)).collect(Collectors.joining(","));
         for (int i = 0; i < 3; i++) {
-            ServerUnderTest server = kind.on(
+            ServerUnderTest server = kind.newServer(
                     directory.resolve("m" + i),
                     List.of(
                             "--name=m" + i,
@@ -126,7 +126,7 @@ class DistanceBenchmarkTest {
             clients.add(new ApiClient(server.endpoint()));
             server.launch();
         }
-        servers.forEach(server -> server.output().await(ServerUnderTest.READY, ServerUnderTest.START_LIMIT));
+        servers.forEach(server -> server.output().await(ServerUnderTest.READY, ServerUnderTest.START_TIMEOUT));
     }
 
     private String advertisedUrl(int port) {

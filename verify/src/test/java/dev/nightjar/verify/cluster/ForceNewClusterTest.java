@@ -9,8 +9,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.nightjar.api.etcdserverpb.MemberAddRequest;
 import dev.nightjar.api.etcdserverpb.MemberListRequest;
 import dev.nightjar.verify.driver.ApiClient;
+import dev.nightjar.verify.driver.ClusterSize;
 import dev.nightjar.verify.driver.FreshServer;
-import dev.nightjar.verify.driver.Members;
 import dev.nightjar.verify.driver.OnEveryServer;
 import dev.nightjar.verify.driver.ServerKind;
 import dev.nightjar.verify.driver.ServerUnderTest;
@@ -22,7 +22,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** {@code --force-new-cluster} recovers a member whose only peer was added but never started. */
-@OnEveryServer(Members.ONE)
+@OnEveryServer(ClusterSize.ONE)
 @Timeout(300)
 final class ForceNewClusterTest {
     private final Path directory;
@@ -31,8 +31,8 @@ final class ForceNewClusterTest {
 
     ForceNewClusterTest(ServerKind kind) throws IOException {
         directory = FreshServer.newDirectory();
-        original = kind.on(directory.resolve("before"), List.of());
-        forced = kind.on(directory.resolve("after"), List.of("--force-new-cluster"));
+        original = kind.newServer(directory.resolve("before"), List.of());
+        forced = kind.newServer(directory.resolve("after"), List.of("--force-new-cluster"));
         forced.collideWith(original, ServerUnderTest.Collision.DATA_DIRECTORY);
     }
 

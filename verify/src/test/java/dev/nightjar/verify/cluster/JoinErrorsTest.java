@@ -9,12 +9,12 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.api.etcdserverpb.MemberAddRequest;
 import dev.nightjar.server.bootstrap.BootstrapException;
-import dev.nightjar.server.bootstrap.FirstStart;
+import dev.nightjar.server.bootstrap.Bootstrapper;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.Commands;
+import dev.nightjar.verify.driver.EtcdBinaries;
 import dev.nightjar.verify.driver.FreshServer;
-import dev.nightjar.verify.driver.Peers;
 import dev.nightjar.verify.driver.Ports;
 import dev.nightjar.verify.driver.ServerKind;
 import dev.nightjar.verify.driver.ServerUnderTest;
@@ -42,7 +42,7 @@ final class JoinErrorsTest {
 
     JoinErrorsTest() throws IOException {
         directory = FreshServer.newDirectory();
-        existing = ServerKind.ETCD.on(
+        existing = ServerKind.ETCD.newServer(
                 directory.resolve("first"),
                 List.of(
                         "--listen-peer-urls=" + existingUrl,
@@ -75,15 +75,15 @@ final class JoinErrorsTest {
                 "initial-cluster-state", state,
                 "initial-cluster", cluster));
         List<String> command = new ArrayList<>(List.of(
-                Peers.etcd().toString(),
+                EtcdBinaries.etcd().toString(),
                 "--listen-peer-urls=http://127.0.0.1:0",
                 "--listen-client-urls=http://127.0.0.1:0",
                 "--advertise-client-urls=http://127.0.0.1:0"));
         flags.forEach((name, value) -> command.add("--" + name + "=" + value));
-        Commands.Result etcd = Commands.attempt(directory, Duration.ofSeconds(30), command, Map.of());
+        Commands.Result etcd = Commands.tryRun(directory, Duration.ofSeconds(30), command, Map.of());
         assertThat(etcd.exitCode()).isEqualTo(1);
         assertThat(etcd.errors()).contains(fragments);
-        assertThatThrownBy(() -> FirstStart.learn(ServerConfig.of(flags)))
+        assertThatThrownBy(() -> Bootstrapper.resolve(ServerConfig.of(flags)))
                 .isInstanceOf(BootstrapException.class)
                 .message()
                 .contains(fragments);

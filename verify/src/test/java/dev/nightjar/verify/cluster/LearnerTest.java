@@ -18,10 +18,10 @@ import dev.nightjar.api.etcdserverpb.StatusRequest;
 import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.Await;
 import dev.nightjar.verify.driver.Cluster;
+import dev.nightjar.verify.driver.ClusterSize;
 import dev.nightjar.verify.driver.FreshServer;
-import dev.nightjar.verify.driver.Members;
+import dev.nightjar.verify.driver.KeepAliveCall;
 import dev.nightjar.verify.driver.OnEveryServer;
-import dev.nightjar.verify.driver.RenewalCall;
 import dev.nightjar.verify.driver.ServerKind;
 import dev.nightjar.verify.driver.WatchCall;
 import io.grpc.StatusRuntimeException;
@@ -35,7 +35,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** A learner rejects most requests, because it may lag arbitrarily far behind the leader. */
-@OnEveryServer(Members.ONE)
+@OnEveryServer(ClusterSize.ONE)
 @Timeout(300)
 final class LearnerTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
@@ -86,9 +86,9 @@ final class LearnerTest {
             assertThatThrownBy(call).hasMessageEndingWith(NOT_SUPPORTED);
         }
         try (WatchCall watch = WatchCall.open(api);
-                RenewalCall renewals = RenewalCall.open(api)) {
-            assertThat(watch.end().getDescription()).isEqualTo(NOT_SUPPORTED);
-            assertThat(renewals.end().getDescription()).isEqualTo(NOT_SUPPORTED);
+                KeepAliveCall renewals = KeepAliveCall.open(api)) {
+            assertThat(watch.awaitEnd().getDescription()).isEqualTo(NOT_SUPPORTED);
+            assertThat(renewals.awaitEnd().getDescription()).isEqualTo(NOT_SUPPORTED);
         }
         Await.until("the learner is promoted", TIMEOUT, () -> tryPromote(id));
         if (isNightjar) {

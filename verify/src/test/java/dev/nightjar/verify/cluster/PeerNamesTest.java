@@ -71,7 +71,7 @@ class PeerNamesTest {
     }
 
     private ServerUnderTest member(String name, String cluster) {
-        ServerUnderTest server = ServerKind.NIGHTJAR.on(
+        ServerUnderTest server = ServerKind.NIGHTJAR.newServer(
                 directory.resolve(name),
                 List.of(
                         "-Djdk.net.hosts.file=" + directory.resolve("hosts"),
@@ -87,7 +87,7 @@ class PeerNamesTest {
     }
 
     private static void awaitReady(ServerUnderTest server) {
-        server.output().await(ServerUnderTest.READY, ServerUnderTest.START_LIMIT);
+        server.output().await(ServerUnderTest.READY, ServerUnderTest.START_TIMEOUT);
     }
 
     /** Makes connection attempts to an address time out: Linux drops them while the accept queue is full. */
@@ -124,7 +124,7 @@ class PeerNamesTest {
             var _ = server.terminate();
             publish(names.get(i));
             server.launchWith(listenFlag(next));
-            server.output().await("peer became active", ServerUnderTest.START_LIMIT);
+            server.output().await("peer became active", ServerUnderTest.START_TIMEOUT);
             if (i == 0) {
                 publish(names.get(i), next);
             } else {
@@ -143,7 +143,7 @@ class PeerNamesTest {
         publish("a");
         ServerUnderTest first = member("a", "a=" + url("127.0.0.10"));
         first.launchWith(listenFlag("127.0.0.10"));
-        first.output().await(UNRESOLVED, ServerUnderTest.START_LIMIT);
+        first.output().await(UNRESOLVED, ServerUnderTest.START_TIMEOUT);
         publish("a", "127.0.0.10");
         awaitReady(first);
 
@@ -152,11 +152,12 @@ class PeerNamesTest {
                     .addPeerURLs(url("b"))
                     .setIsLearner(true)
                     .build();
-            Await.untilTaken("member add", RECONNECT_LIMIT, () -> api.cluster().memberAdd(add));
+            Await.untilSuccess(
+                    "member add", RECONNECT_LIMIT, () -> api.cluster().memberAdd(add));
         }
         ServerUnderTest second = member("b", "a=" + url("alias") + ",b=" + url("b"));
         second.launchWith(listenFlag("127.0.0.11"), "--initial-cluster-state=existing");
-        second.output().await(UNRESOLVED, ServerUnderTest.START_LIMIT);
+        second.output().await(UNRESOLVED, ServerUnderTest.START_TIMEOUT);
         publish("alias", "127.0.0.10");
         publish("b", "127.0.0.11");
         awaitReady(second);

@@ -12,8 +12,8 @@ import dev.nightjar.api.etcdserverpb.MoveLeaderRequest;
 import dev.nightjar.api.etcdserverpb.WatchResponse;
 import dev.nightjar.verify.driver.Await;
 import dev.nightjar.verify.driver.Cluster;
+import dev.nightjar.verify.driver.ClusterSize;
 import dev.nightjar.verify.driver.FreshServer;
-import dev.nightjar.verify.driver.Members;
 import dev.nightjar.verify.driver.OnEveryServer;
 import dev.nightjar.verify.driver.ServerKind;
 import dev.nightjar.verify.driver.WatchCall;
@@ -26,7 +26,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
 /** Replication, failover and membership changes in a cluster of three processes. */
-@OnEveryServer(Members.ONE)
+@OnEveryServer(ClusterSize.ONE)
 class ThreeMemberClusterTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
@@ -65,7 +65,7 @@ class ThreeMemberClusterTest {
             }
         }
         assertThat(cluster.names(1)).containsExactly("m0", "m1", "m2");
-        cluster.awaitAgreement();
+        cluster.awaitConvergence();
     }
 
     @Test
@@ -73,7 +73,7 @@ class ThreeMemberClusterTest {
         int killed = cluster.leader();
         int other = (killed + 1) % cluster.size();
         try (WatchCall watch = WatchCall.open(cluster.api(other))) {
-            WatchResponse created = watch.created(WatchCall.prefix("key"));
+            WatchResponse created = watch.createAndAwait(WatchCall.prefix("key"));
             assertThat(created.getCreated()).isTrue();
             cluster.api(killed).put("key1", "before");
             cluster.server(killed).kill();
@@ -88,7 +88,7 @@ class ThreeMemberClusterTest {
         }
         assertThat(cluster.leader()).isNotEqualTo(killed);
         cluster.server(killed).start();
-        cluster.awaitAgreement();
+        cluster.awaitConvergence();
     }
 
     @Test
@@ -126,7 +126,7 @@ class ThreeMemberClusterTest {
                     .cluster()
                     .memberPromote(MemberPromoteRequest.newBuilder().setID(id).build());
         });
-        cluster.awaitAgreement();
+        cluster.awaitConvergence();
         int removed = (leader + 1) % 3;
         long removedId = cluster.id(removed);
         retryUntilSuccess("member remove", () -> {
@@ -138,7 +138,7 @@ class ThreeMemberClusterTest {
         assertThat(cluster.server(removed).awaitExit(TIMEOUT)).isZero();
         assertThat(cluster.names(leader)).hasSize(3).contains("m3");
         assertThat(cluster.api(joined[0]).put("key", "by the new one")).isPositive();
-        cluster.awaitAgreement();
+        cluster.awaitConvergence();
     }
 
     @Test

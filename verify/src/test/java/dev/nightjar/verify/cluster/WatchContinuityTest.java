@@ -60,7 +60,8 @@ class WatchContinuityTest {
             try (ApiClient leaderApi = connect(cluster, leader);
                     ApiClient followerApi = connect(cluster, isolated);
                     WatchCall watch = WatchCall.open(followerApi)) {
-                long first = watch.created(WatchCall.key("key")).getHeader().getRevision() + 1;
+                long first =
+                        watch.createAndAwait(WatchCall.key("key")).getHeader().getRevision() + 1;
                 cluster.firewall().isolate(isolated);
                 long last = write(leaderApi);
                 cluster.firewall().heal();
@@ -81,7 +82,8 @@ class WatchContinuityTest {
             int other = (leader + 1) % 3;
             try (ApiClient followerApi = connect(cluster, other);
                     WatchCall watch = WatchCall.open(followerApi)) {
-                long first = watch.created(WatchCall.key("key")).getHeader().getRevision() + 1;
+                long first =
+                        watch.createAndAwait(WatchCall.key("key")).getHeader().getRevision() + 1;
                 long before = write(followerApi);
                 cluster.member(leader).kill();
                 long last = write(followerApi);

@@ -13,8 +13,8 @@ import dev.nightjar.api.etcdserverpb.MoveLeaderRequest;
 import dev.nightjar.api.etcdserverpb.MoveLeaderResponse;
 import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.Await;
+import dev.nightjar.verify.driver.ClusterSize;
 import dev.nightjar.verify.driver.FreshServer;
-import dev.nightjar.verify.driver.Members;
 import dev.nightjar.verify.driver.OnEveryServer;
 import dev.nightjar.verify.driver.ServerKind;
 import dev.nightjar.verify.driver.ServerUnderTest;
@@ -27,7 +27,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /** The Downgrade and MoveLeader RPCs on a single member. */
-@OnEveryServer(Members.ONE)
+@OnEveryServer(ClusterSize.ONE)
 class DowngradeTest {
     private final ServerKind kind;
     private Path directory;
@@ -41,7 +41,7 @@ class DowngradeTest {
     @BeforeEach
     void start() throws Exception {
         directory = FreshServer.newDirectory();
-        server = kind.on(directory, List.of());
+        server = kind.newServer(directory, List.of());
         server.start();
         api = new ApiClient(server.endpoint());
     }

@@ -71,7 +71,7 @@ class GatewayChunkTest {
 
     @Test
     void response_of_any_other_streaming_method_is_one_chunk() throws IOException {
-        fresh.api().hurry(3, i -> ApiClient.putRequest("k" + i, MEGABYTE));
+        fresh.api().putConcurrently(3, i -> ApiClient.putRequest("k" + i, MEGABYTE));
         assertThat(results(post("/v3/maintenance/snapshot", "{}"))).hasSizeGreaterThan(1);
 
         String renewal = "{\"ID\":\"" + fresh.api().grant(1000) + "\"}";

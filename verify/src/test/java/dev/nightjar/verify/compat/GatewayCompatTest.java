@@ -4,8 +4,8 @@
  */
 package dev.nightjar.verify.compat;
 
-import dev.nightjar.verify.driver.JsonCalls;
-import dev.nightjar.verify.driver.Members;
+import dev.nightjar.verify.driver.ClusterSize;
+import dev.nightjar.verify.driver.JsonGatewayInterceptor;
 import dev.nightjar.verify.driver.ServerKind;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.DynamicTest;
@@ -18,14 +18,16 @@ import org.junit.jupiter.api.TestFactory;
  */
 class GatewayCompatTest {
     private static final ScriptRunner JSON_SCRIPTS = new ScriptRunner(
-            "compat", (server, api) -> new ScriptClient(api.with(new JsonCalls(server.endpoint())))::send);
+            "compat",
+            (server, api) ->
+                    new ScriptClient(api.withInterceptor(new JsonGatewayInterceptor(server.endpoint())))::send);
 
     private static final ScriptRunner HTTP_SCRIPTS =
             new ScriptRunner("gateway", (server, api) -> new GatewayClient(server.endpoint())::send);
 
     @TestFactory
     Stream<DynamicTest> gateway_responses_match_grpc() {
-        return ServerKind.selected(Members.ANY).flatMap(JSON_SCRIPTS::on);
+        return ServerKind.selected(ClusterSize.ANY).flatMap(JSON_SCRIPTS::on);
     }
 
     @TestFactory

@@ -40,7 +40,7 @@ class HashKvTest {
 
     private final long seed = Seeds.seed();
     private final RandomGenerator random = Seeds.generator(seed, 1);
-    private final String replay = Seeds.replay(HashKvTest.class, seed);
+    private final String replay = Seeds.replayCommand(HashKvTest.class, seed);
     private final List<ServerUnderTest> servers = new ArrayList<>();
     private final List<ApiClient> clients = new ArrayList<>();
     private Path directory;
@@ -51,7 +51,7 @@ class HashKvTest {
     void start() throws Exception {
         directory = FreshServer.newDirectory();
         for (ServerKind kind : List.of(ServerKind.NIGHTJAR, ServerKind.ETCD)) {
-            servers.add(kind.on(directory.resolve(kind.name()), List.of()));
+            servers.add(kind.newServer(directory.resolve(kind.name()), List.of()));
         }
         startAll();
     }

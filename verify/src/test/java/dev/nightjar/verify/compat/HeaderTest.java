@@ -21,8 +21,8 @@ import dev.nightjar.api.etcdserverpb.StatusRequest;
 import dev.nightjar.api.etcdserverpb.StatusResponse;
 import dev.nightjar.api.etcdserverpb.TxnRequest;
 import dev.nightjar.verify.driver.ApiClient;
+import dev.nightjar.verify.driver.ClusterSize;
 import dev.nightjar.verify.driver.FreshServer;
-import dev.nightjar.verify.driver.Members;
 import dev.nightjar.verify.driver.OnEveryServer;
 import dev.nightjar.verify.driver.ServerKind;
 import java.util.ArrayList;
@@ -31,7 +31,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Cluster ID, member ID, Raft term and revision in response headers. */
-@OnEveryServer(Members.ONE_AND_THREE)
+@OnEveryServer(ClusterSize.ONE_AND_THREE)
 class HeaderTest {
     private static final ByteString KEY = ByteString.copyFromUtf8("k");
 

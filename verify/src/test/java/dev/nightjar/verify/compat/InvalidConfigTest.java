@@ -8,10 +8,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.server.config.CommandLine;
 import dev.nightjar.server.config.StartRequest;
+import dev.nightjar.verify.driver.ClusterSize;
 import dev.nightjar.verify.driver.Commands;
-import dev.nightjar.verify.driver.Members;
+import dev.nightjar.verify.driver.EtcdBinaries;
 import dev.nightjar.verify.driver.OnEveryServer;
-import dev.nightjar.verify.driver.Peers;
 import dev.nightjar.verify.driver.ServerKind;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -30,7 +30,7 @@ import org.junit.jupiter.params.provider.CsvSource;
  * Error messages and exit codes for invalid configuration. There are many cases, so Nightjar's parser is called in this
  * JVM.
  */
-@OnEveryServer(Members.ONE)
+@OnEveryServer(ClusterSize.ONE)
 final class InvalidConfigTest {
     private static final Pattern VARIABLE = Pattern.compile("ETCD_[A-Z_]+=.*");
 
@@ -157,16 +157,16 @@ final class InvalidConfigTest {
         return switch (request) {
             case StartRequest.Malformed malformed -> new Exit(2, malformed.message());
             case StartRequest.Panic panic -> new Exit(2, "panic: " + panic.message());
-            case StartRequest.Unusable unusable ->
+            case StartRequest.Invalid unusable ->
                 new Exit(1, unusable.notices().getLast().toString());
             default -> new Exit(0, "accepted: " + request);
         };
     }
 
     private Exit etcd(List<String> arguments, Map<String, String> environment) {
-        List<String> command = new ArrayList<>(List.of(Peers.etcd().toString()));
+        List<String> command = new ArrayList<>(List.of(EtcdBinaries.etcd().toString()));
         command.addAll(arguments);
-        Commands.Result result = Commands.attempt(directory, Duration.ofSeconds(30), command, environment);
+        Commands.Result result = Commands.tryRun(directory, Duration.ofSeconds(30), command, environment);
         // Log lines are JSON, so undo its escaping.
         return new Exit(result.exitCode(), result.errors().replace("\\\"", "\"").replace("\\u003e", ">"));
     }

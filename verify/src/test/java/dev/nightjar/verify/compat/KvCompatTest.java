@@ -4,7 +4,7 @@
  */
 package dev.nightjar.verify.compat;
 
-import dev.nightjar.verify.driver.Members;
+import dev.nightjar.verify.driver.ClusterSize;
 import dev.nightjar.verify.driver.ServerKind;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.DynamicTest;
@@ -23,7 +23,7 @@ class KvCompatTest {
 
     @TestFactory
     Stream<DynamicTest> nightjar_returns_the_recorded_responses() {
-        return ServerKind.selected(Members.ONE_AND_THREE)
+        return ServerKind.selected(ClusterSize.ONE_AND_THREE)
                 .filter(ServerKind::isNightjar)
                 .flatMap(GRPC_SCRIPTS::on);
     }
@@ -33,7 +33,7 @@ class KvCompatTest {
     Stream<DynamicTest> etcd_returns_the_recorded_responses() {
         return Boolean.getBoolean(RECORD_PROPERTY)
                 ? GRPC_SCRIPTS.record()
-                : Stream.concat(Stream.of(ServerKind.ETCD), ServerKind.selected(Members.ONE_AND_THREE))
+                : Stream.concat(Stream.of(ServerKind.ETCD), ServerKind.selected(ClusterSize.ONE_AND_THREE))
                         .filter(ServerKind::isEtcd)
                         .distinct()
                         .flatMap(GRPC_SCRIPTS::on);

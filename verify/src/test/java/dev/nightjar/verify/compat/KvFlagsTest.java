@@ -85,8 +85,8 @@ class KvFlagsTest {
         try (WatchCall first = WatchCall.open(fresh.api());
                 WatchCall second = WatchCall.open(fresh.api());
                 ApiClient other = new ApiClient(fresh.server().endpoint())) {
-            var _ = first.created(WatchCall.key("k"));
-            var _ = second.created(WatchCall.key("k"));
+            var _ = first.createAndAwait(WatchCall.key("k"));
+            var _ = second.createAndAwait(WatchCall.key("k"));
             ListenableFuture<RangeResponse> third = fresh.api().asyncKv().range(range);
             for (int i = 0; i < 100; i++) {
                 assertThat(other.revision()).isEqualTo(1);

@@ -38,7 +38,7 @@ class MaintenanceTest {
 
     private void withServer(List<String> flags, Consumer<ServerUnderTest> test) throws Exception {
         Path directory = FreshServer.newDirectory();
-        try (ServerUnderTest server = kind.on(directory, flags)) {
+        try (ServerUnderTest server = kind.newServer(directory, flags)) {
             server.start();
             test.accept(server);
         }

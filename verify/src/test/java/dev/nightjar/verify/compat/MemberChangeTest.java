@@ -16,9 +16,9 @@ import dev.nightjar.api.etcdserverpb.MemberPromoteRequest;
 import dev.nightjar.api.etcdserverpb.MemberRemoveRequest;
 import dev.nightjar.api.etcdserverpb.MemberUpdateRequest;
 import dev.nightjar.verify.driver.ApiClient;
+import dev.nightjar.verify.driver.ClusterSize;
 import dev.nightjar.verify.driver.FreshServer;
-import dev.nightjar.verify.driver.JsonCalls;
-import dev.nightjar.verify.driver.Members;
+import dev.nightjar.verify.driver.JsonGatewayInterceptor;
 import dev.nightjar.verify.driver.OnEveryServer;
 import dev.nightjar.verify.driver.ServerKind;
 import java.util.Comparator;
@@ -29,7 +29,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Member add, update, promote and remove on a single-member cluster. The added members are never started. */
-@OnEveryServer(Members.ONE)
+@OnEveryServer(ClusterSize.ONE)
 class MemberChangeTest {
     private static final Comparator<Member> BY_ID = (a, b) -> Long.compareUnsigned(a.getID(), b.getID());
 
@@ -81,7 +81,8 @@ class MemberChangeTest {
 
     @Test
     void learner_is_added_updated_and_removed() {
-        ApiClient json = fresh.api().with(new JsonCalls(fresh.server().endpoint()));
+        ApiClient json = fresh.api()
+                .withInterceptor(new JsonGatewayInterceptor(fresh.server().endpoint()));
         for (ApiClient api : List.of(fresh.api(), json)) {
             String host = "http://127.0.0."
                     + (api == json ? "1" : "2"); // etcd derives the ID from the peer URLs and the current second

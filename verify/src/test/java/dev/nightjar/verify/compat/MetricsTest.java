@@ -93,7 +93,7 @@ class MetricsTest {
     private static String metricsAfterWorkload(ServerKind kind) throws Exception {
         Path directory = FreshServer.newDirectory();
         String metrics;
-        try (ServerUnderTest server = kind.on(directory, List.of("--metrics=extensive"))) {
+        try (ServerUnderTest server = kind.newServer(directory, List.of("--metrics=extensive"))) {
             server.start();
             try (ApiClient api = new ApiClient(server.endpoint())) {
                 runWorkload(api);
@@ -113,7 +113,7 @@ class MetricsTest {
 
     private static void runWorkload(ApiClient api) {
         WatchCall watch = WatchCall.open(api);
-        var _ = watch.created(WatchCall.everything());
+        var _ = watch.createAndAwait(WatchCall.allKeys());
         var _ = api.put("a", "1");
         var _ = api.put("a", "2");
         var _ = api.delete("a");

@@ -10,8 +10,8 @@ import dev.nightjar.api.etcdserverpb.StatusRequest;
 import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.Await;
 import dev.nightjar.verify.driver.Cluster;
+import dev.nightjar.verify.driver.ClusterSize;
 import dev.nightjar.verify.driver.FreshServer;
-import dev.nightjar.verify.driver.Members;
 import dev.nightjar.verify.driver.OnEveryServer;
 import dev.nightjar.verify.driver.ServerKind;
 import dev.nightjar.verify.driver.WatchCall;
@@ -31,7 +31,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
 /** Requests and watches on the last of three members while the other two are down. */
-@OnEveryServer(Members.ONE)
+@OnEveryServer(ClusterSize.ONE)
 class QuorumLossTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
@@ -59,10 +59,11 @@ class QuorumLossTest {
     void former_leader_serves_only_local_reads_and_keeps_its_watches() throws Exception {
         int survivor = cluster.leader();
         ApiClient api = cluster.api(survivor);
-        ApiClient requireLeader = api.with(MetadataUtils.newAttachHeadersInterceptor(requireLeaderMetadata()));
+        ApiClient requireLeader =
+                api.withInterceptor(MetadataUtils.newAttachHeadersInterceptor(requireLeaderMetadata()));
         long revision = api.put("a", "1");
         try (WatchCall watch = WatchCall.open(api)) {
-            var _ = watch.created(WatchCall.key("a"));
+            var _ = watch.createAndAwait(WatchCall.key("a"));
             int first = (survivor + 1) % 3;
             cluster.server(first).kill();
             cluster.server((survivor + 2) % 3).kill();

@@ -54,7 +54,7 @@ class RandomRequestCompatTest {
             if (!actual.equals(expected)) {
                 throw new AssertionError("%s%n%s%nbut Nightjar returned%n%s"
                         .formatted(
-                                Seeds.replay(RandomRequestCompatTest.class, seed),
+                                Seeds.replayCommand(RandomRequestCompatTest.class, seed),
                                 recentTranscript(),
                                 String.join("\n", actual)));
             }

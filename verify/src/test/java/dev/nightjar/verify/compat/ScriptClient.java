@@ -39,7 +39,7 @@ import dev.nightjar.api.etcdserverpb.TxnRequest;
 import dev.nightjar.api.v3electionpb.ElectionProto;
 import dev.nightjar.api.v3lockpb.LockProto;
 import dev.nightjar.verify.driver.ApiClient;
-import dev.nightjar.verify.driver.RenewalCall;
+import dev.nightjar.verify.driver.KeepAliveCall;
 import io.grpc.StatusRuntimeException;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -149,7 +149,7 @@ final class ScriptClient {
     }
 
     private LeaseKeepAliveResponse renew(LeaseKeepAliveRequest request) {
-        try (RenewalCall call = RenewalCall.open(api)) {
+        try (KeepAliveCall call = KeepAliveCall.open(api)) {
             call.send(request.getID());
             return call.next();
         }

@@ -69,7 +69,7 @@ record ScriptRunner(String scriptDirectory, ClientFactory clientFactory) {
     }
 
     private static ServerUnderTest startServer(ServerKind kind, Path directory) {
-        ServerUnderTest server = kind.on(directory, List.of());
+        ServerUnderTest server = kind.newServer(directory, List.of());
         server.start();
         return server;
     }

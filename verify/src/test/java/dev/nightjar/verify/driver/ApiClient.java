@@ -29,7 +29,7 @@ import dev.nightjar.api.etcdserverpb.TxnResponse;
 import dev.nightjar.api.etcdserverpb.WatchGrpc;
 import dev.nightjar.api.v3electionpb.ElectionGrpc;
 import dev.nightjar.api.v3lockpb.LockGrpc;
-import dev.nightjar.verify.check.Tape;
+import dev.nightjar.verify.check.TrafficRecorder;
 import io.grpc.CallOptions;
 import io.grpc.Channel;
 import io.grpc.ClientInterceptor;
@@ -51,7 +51,7 @@ import java.util.function.IntFunction;
 /** A connection to a server that uses only the generated gRPC stubs, without a client library. Thread-safe. */
 public final class ApiClient implements AutoCloseable {
     /** Deadline of a call. Generous: etcd responds within milliseconds. */
-    public static final long ANSWER_SECONDS = 60;
+    public static final long TIMEOUT_SECONDS = 60;
 
     private static final int MAX_MESSAGE_BYTES = 256 << 20;
 
@@ -82,7 +82,7 @@ public final class ApiClient implements AutoCloseable {
         connection = NettyChannelBuilder.forTarget(endpoint)
                 .usePlaintext()
                 .maxInboundMessageSize(maxMessageBytes)
-                .intercept(Tape.of(endpoint))
+                .intercept(TrafficRecorder.interceptorsFor(endpoint))
                 .build();
         baseChannel = connection;
         channel = connection;
@@ -115,7 +115,7 @@ public final class ApiClient implements AutoCloseable {
     }
 
     /** Returns a client on the same connection whose calls pass through the interceptor. */
-    public ApiClient with(ClientInterceptor interceptor) {
+    public ApiClient withInterceptor(ClientInterceptor interceptor) {
         Channel intercepted = ClientInterceptors.intercept(connection, interceptor);
         return new ApiClient(connection, intercepted, intercepted);
     }
@@ -126,15 +126,15 @@ public final class ApiClient implements AutoCloseable {
     }
 
     public AuthGrpc.AuthBlockingStub auth() {
-        return AuthGrpc.newBlockingStub(channel).withDeadlineAfter(ANSWER_SECONDS, TimeUnit.SECONDS);
+        return AuthGrpc.newBlockingStub(channel).withDeadlineAfter(TIMEOUT_SECONDS, TimeUnit.SECONDS);
     }
 
     public LockGrpc.LockFutureStub asyncLock() {
-        return LockGrpc.newFutureStub(channel).withDeadlineAfter(ANSWER_SECONDS, TimeUnit.SECONDS);
+        return LockGrpc.newFutureStub(channel).withDeadlineAfter(TIMEOUT_SECONDS, TimeUnit.SECONDS);
     }
 
     public ElectionGrpc.ElectionBlockingStub election() {
-        return ElectionGrpc.newBlockingStub(channel).withDeadlineAfter(ANSWER_SECONDS, TimeUnit.SECONDS);
+        return ElectionGrpc.newBlockingStub(channel).withDeadlineAfter(TIMEOUT_SECONDS, TimeUnit.SECONDS);
     }
 
     /** Calls any unary method. */
@@ -149,24 +149,24 @@ public final class ApiClient implements AutoCloseable {
                         .setRequestMarshaller(ProtoUtils.marshaller(request.getDefaultInstanceForType()))
                         .setResponseMarshaller(ProtoUtils.marshaller(response))
                         .build(),
-                CallOptions.DEFAULT.withDeadlineAfter(ANSWER_SECONDS, TimeUnit.SECONDS),
+                CallOptions.DEFAULT.withDeadlineAfter(TIMEOUT_SECONDS, TimeUnit.SECONDS),
                 request);
     }
 
     public KVGrpc.KVBlockingStub kv() {
-        return KVGrpc.newBlockingStub(channel).withDeadlineAfter(ANSWER_SECONDS, TimeUnit.SECONDS);
+        return KVGrpc.newBlockingStub(channel).withDeadlineAfter(TIMEOUT_SECONDS, TimeUnit.SECONDS);
     }
 
     public KVGrpc.KVFutureStub asyncKv() {
-        return KVGrpc.newFutureStub(channel).withDeadlineAfter(ANSWER_SECONDS, TimeUnit.SECONDS);
+        return KVGrpc.newFutureStub(channel).withDeadlineAfter(TIMEOUT_SECONDS, TimeUnit.SECONDS);
     }
 
     public LeaseGrpc.LeaseBlockingStub lease() {
-        return LeaseGrpc.newBlockingStub(channel).withDeadlineAfter(ANSWER_SECONDS, TimeUnit.SECONDS);
+        return LeaseGrpc.newBlockingStub(channel).withDeadlineAfter(TIMEOUT_SECONDS, TimeUnit.SECONDS);
     }
 
     public LeaseGrpc.LeaseFutureStub asyncLease() {
-        return LeaseGrpc.newFutureStub(channel).withDeadlineAfter(ANSWER_SECONDS, TimeUnit.SECONDS);
+        return LeaseGrpc.newFutureStub(channel).withDeadlineAfter(TIMEOUT_SECONDS, TimeUnit.SECONDS);
     }
 
     /** Returns a stub for keep-alive streams, without a deadline. */
@@ -189,11 +189,11 @@ public final class ApiClient implements AutoCloseable {
     }
 
     public MaintenanceGrpc.MaintenanceBlockingStub maintenance() {
-        return MaintenanceGrpc.newBlockingStub(channel).withDeadlineAfter(ANSWER_SECONDS, TimeUnit.SECONDS);
+        return MaintenanceGrpc.newBlockingStub(channel).withDeadlineAfter(TIMEOUT_SECONDS, TimeUnit.SECONDS);
     }
 
     public ClusterGrpc.ClusterBlockingStub cluster() {
-        return ClusterGrpc.newBlockingStub(channel).withDeadlineAfter(ANSWER_SECONDS, TimeUnit.SECONDS);
+        return ClusterGrpc.newBlockingStub(channel).withDeadlineAfter(TIMEOUT_SECONDS, TimeUnit.SECONDS);
     }
 
     /** Returns a stub for watch streams, without a deadline. */
@@ -236,7 +236,7 @@ public final class ApiClient implements AutoCloseable {
      * Sends {@code count} individual puts, up to 100 or 16 MiB concurrently, and returns the last revision. Concurrent
      * puts may be applied in any order.
      */
-    public long hurry(int count, IntFunction<PutRequest> puts) {
+    public long putConcurrently(int count, IntFunction<PutRequest> puts) {
         long revision = 0;
         int next = 0;
         while (next < count) {
@@ -295,7 +295,7 @@ public final class ApiClient implements AutoCloseable {
     public void close() {
         connection.shutdownNow();
         try {
-            if (!connection.awaitTermination(ANSWER_SECONDS, TimeUnit.SECONDS)) {
+            if (!connection.awaitTermination(TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
                 throw new AssertionError("the client's channel did not close");
             }
         } catch (InterruptedException e) {

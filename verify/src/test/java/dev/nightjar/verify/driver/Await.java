@@ -34,7 +34,7 @@ public final class Await {
      * Like {@link #until}, but sleeps 20 ms between attempts. For conditions that are cheap to evaluate or take seconds
      * to hold.
      */
-    public static void polling(String description, Duration timeout, BooleanSupplier condition) {
+    public static void poll(String description, Duration timeout, BooleanSupplier condition) {
         until(description, timeout, () -> {
             boolean met = condition.getAsBoolean();
             if (!met) {
@@ -48,10 +48,10 @@ public final class Await {
      * Retries a gRPC call until it succeeds. Fails after {@code timeout}, with the last error as a suppressed
      * exception.
      */
-    public static void untilTaken(String description, Duration timeout, Runnable call) {
+    public static void untilSuccess(String description, Duration timeout, Runnable call) {
         List<StatusRuntimeException> failures = new ArrayList<>();
         try {
-            polling(description, timeout, () -> {
+            poll(description, timeout, () -> {
                 try {
                     call.run();
                     return true;

@@ -35,7 +35,7 @@ public final class CertificateFiles {
         }
     }
 
-    public Path folder() {
+    public Path directory() {
         return directory;
     }
 

@@ -39,7 +39,7 @@ public final class Cluster implements AutoCloseable {
     private final ServerKind kind;
     private final Path directory;
     private final List<String> flags;
-    private final @Nullable PeerLines links;
+    private final @Nullable PeerLinks links;
     private final boolean hasDisks;
     private final List<MemberHandle> handles = new ArrayList<>();
     private @Nullable PeerUrls nextPeerUrls;
@@ -55,8 +55,8 @@ public final class Cluster implements AutoCloseable {
         this.kind = kind;
         this.directory = directory;
         this.flags = flags;
-        links = injectFaults && PeerLines.isSupported() ? new PeerLines() : null;
-        hasDisks = injectFaults && SmallDisk.isPossible();
+        links = injectFaults && PeerLinks.isSupported() ? new PeerLinks() : null;
+        hasDisks = injectFaults && SmallDisk.isSupported();
     }
 
     /**
@@ -73,7 +73,7 @@ public final class Cluster implements AutoCloseable {
      *
      * @param flags flags for every member
      */
-    public static Cluster startBreakable(ServerKind kind, Path directory, int members, String... flags) {
+    public static Cluster startWithFaultInjection(ServerKind kind, Path directory, int members, String... flags) {
         return new Cluster(kind, directory, List.of(flags), true).startNew(members);
     }
 
@@ -95,7 +95,7 @@ public final class Cluster implements AutoCloseable {
                 .mapToObj(this::server)
                 .toList();
         down.forEach(ServerUnderTest::launch);
-        down.forEach(server -> server.output().await(ServerUnderTest.READY, ServerUnderTest.START_LIMIT));
+        down.forEach(server -> server.output().await(ServerUnderTest.READY, ServerUnderTest.START_TIMEOUT));
     }
 
     private PeerUrls allocatePeerUrls(int member) {
@@ -114,7 +114,7 @@ public final class Cluster implements AutoCloseable {
                 "--initial-advertise-peer-urls=" + urls.advertisedUrl,
                 "--initial-cluster=" + initialCluster,
                 "--initial-cluster-state=" + state));
-        ServerUnderTest server = kind.on(directory.resolve(name), arguments);
+        ServerUnderTest server = kind.newServer(directory.resolve(name), arguments);
         Optional<SmallDisk> disk = hasDisks ? Optional.of(SmallDisk.mount(server.dataDirectory())) : Optional.empty();
         handles.add(new MemberHandle(name, urls, server, new ApiClient(server.endpoint()), disk));
         if (links != null) {
@@ -190,7 +190,7 @@ public final class Cluster implements AutoCloseable {
         return handles.get(member).urls.advertisedUrl;
     }
 
-    /** Returns the URL that a member listens on for peers, which bypasses {@link PeerLines}. */
+    /** Returns the URL that a member listens on for peers, which bypasses {@link PeerLinks}. */
     public String peerListenUrl(int member) {
         return handles.get(member).urls.listenUrl;
     }
@@ -203,7 +203,7 @@ public final class Cluster implements AutoCloseable {
     }
 
     /** Returns the peer links; empty if fault injection was not requested or is unsupported on this machine. */
-    public Optional<PeerLines> lines() {
+    public Optional<PeerLinks> links() {
         return Optional.ofNullable(links);
     }
 
@@ -257,7 +257,7 @@ public final class Cluster implements AutoCloseable {
     }
 
     /** Waits until all running members report the same HashKV at the same revision. */
-    public void awaitAgreement() {
+    public void awaitConvergence() {
         Await.until(
                 "equal hashes",
                 CONVERGENCE_TIMEOUT,

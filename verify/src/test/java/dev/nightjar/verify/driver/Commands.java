@@ -38,7 +38,7 @@ public final class Commands {
 
     /** Runs a command that must succeed and returns its standard output. */
     public static String run(Path directory, Duration timeout, List<String> command) {
-        Result result = attempt(directory, timeout, command, Map.of());
+        Result result = tryRun(directory, timeout, command, Map.of());
         if (result.exitCode() != 0) {
             throw new AssertionError("%s exited with %d%n%s%n%s"
                     .formatted(String.join(" ", command), result.exitCode(), result.output(), result.errors()));
@@ -47,7 +47,7 @@ public final class Commands {
     }
 
     /** Runs a command with additional environment variables. Fails only if it cannot be started or times out. */
-    public static Result attempt(
+    public static Result tryRun(
             Path directory, Duration timeout, List<String> command, Map<String, String> environment) {
         try {
             Path output = Files.createTempFile("verify", ".out");

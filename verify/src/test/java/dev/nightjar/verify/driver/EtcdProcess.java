@@ -14,7 +14,7 @@ import java.util.stream.Stream;
 
 /** An etcd process of the version that Nightjar is compatible with. Not thread-safe. */
 public class EtcdProcess extends ServerUnderTest {
-    private final Path program = Peers.etcd();
+    private final Path program = EtcdBinaries.etcd();
 
     EtcdProcess(Path directory, List<String> flags) {
         super(directory, flags);
@@ -26,7 +26,7 @@ public class EtcdProcess extends ServerUnderTest {
     }
 
     @Override
-    public void settleMemory() {
+    public void trimMemory() {
         // The Go runtime releases memory on its own and cannot be triggered externally.
     }
 
@@ -79,11 +79,11 @@ public class EtcdProcess extends ServerUnderTest {
             boolean isNew = others.stream().noneMatch(EtcdProcess::isAlive);
             if (isNew) {
                 others.forEach(EtcdProcess::launch);
-                others.forEach(other -> other.output().await(READY, START_LIMIT));
+                others.forEach(other -> other.output().await(READY, START_TIMEOUT));
             }
             super.start();
             if (isNew) { // takes seconds; until then a follower drops proposals under load
-                var _ = output().await(CLUSTER_VERSION_SET, START_LIMIT);
+                var _ = output().await(CLUSTER_VERSION_SET, START_TIMEOUT);
             }
         }
 

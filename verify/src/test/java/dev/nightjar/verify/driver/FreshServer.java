@@ -4,7 +4,7 @@
  */
 package dev.nightjar.verify.driver;
 
-import dev.nightjar.verify.check.Tape;
+import dev.nightjar.verify.check.TrafficRecorder;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -21,28 +21,28 @@ import org.junit.jupiter.api.extension.TestExecutionExceptionHandler;
 
 /**
  * JUnit extension that gives each test a running server with an empty data directory, and a client. Writes and watch
- * responses are recorded on a {@link Tape} and checked after the test. If the test fails, the files are kept and the
- * tail of the server log is attached to the failure. Not thread-safe.
+ * responses are recorded on a {@link TrafficRecorder} and checked after the test. If the test fails, the files are kept
+ * and the tail of the server log is attached to the failure. Not thread-safe.
  */
 public final class FreshServer implements BeforeEachCallback, AfterEachCallback, TestExecutionExceptionHandler {
     private final ServerKind kind;
-    private final Entrance securityMode;
+    private final SecurityMode securityMode;
     private final List<String> flags;
     private @Nullable CertificateFiles certificates;
     private @Nullable Path directory;
     private @Nullable ServerUnderTest server;
     private @Nullable ApiClient api;
-    private @Nullable Tape tape;
+    private @Nullable TrafficRecorder tape;
 
     public FreshServer(ServerKind kind, String... flags) {
-        this(kind, Entrance.PLAIN, flags);
+        this(kind, SecurityMode.PLAIN, flags);
     }
 
     /**
      * Creates a server with the given security mode. With TLS, the client presents root's certificate if the server
      * requests one.
      */
-    public FreshServer(ServerKind kind, Entrance securityMode, String... flags) {
+    public FreshServer(ServerKind kind, SecurityMode securityMode, String... flags) {
         this.kind = kind;
         this.securityMode = securityMode;
         this.flags = List.of(flags);
@@ -52,13 +52,13 @@ public final class FreshServer implements BeforeEachCallback, AfterEachCallback,
     public void beforeEach(ExtensionContext context) throws IOException {
         directory = newDirectory();
         List<String> allFlags = new ArrayList<>(flags);
-        if (securityMode != Entrance.PLAIN) {
+        if (securityMode != SecurityMode.PLAIN) {
             certificates = new CertificateFiles(directory);
             allFlags.addAll(securityMode.flags(certificates));
         }
-        server = kind.on(directory, allFlags);
+        server = kind.newServer(directory, allFlags);
         server.start();
-        tape = Tape.begin(server.endpoint());
+        tape = TrafficRecorder.start(server.endpoint());
         api = certificates == null
                 ? new ApiClient(server.endpoint())
                 : new ApiClient(server.endpoint(), certificates.client(Accounts.ROOT));
@@ -77,7 +77,7 @@ public final class FreshServer implements BeforeEachCallback, AfterEachCallback,
         return kind;
     }
 
-    public Entrance entrance() {
+    public SecurityMode securityMode() {
         return securityMode;
     }
 
@@ -119,7 +119,7 @@ public final class FreshServer implements BeforeEachCallback, AfterEachCallback,
         }
         boolean passed = context.getExecutionException().isEmpty();
         if (tape != null) {
-            tape.end();
+            tape.stop();
             if (passed) {
                 var _ = tape.check(kind.watchChecks());
             }

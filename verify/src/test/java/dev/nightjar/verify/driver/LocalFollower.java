@@ -4,7 +4,7 @@
  */
 package dev.nightjar.verify.driver;
 
-import dev.nightjar.server.StartFailure;
+import dev.nightjar.server.StartupException;
 import dev.nightjar.testkit.ClusterSettings;
 import dev.nightjar.testkit.LocalCluster;
 import dev.nightjar.testkit.LocalMember;
@@ -55,7 +55,7 @@ final class LocalFollower extends ServerUnderTest {
             } else {
                 member().start();
             }
-        } catch (StartFailure e) {
+        } catch (StartupException e) {
             throw new AssertionError("the cluster failed to start", e);
         }
     }
@@ -72,7 +72,7 @@ final class LocalFollower extends ServerUnderTest {
     }
 
     @Override
-    public void halt() {
+    public void pause() {
         member().pause();
     }
 
@@ -116,7 +116,7 @@ final class LocalFollower extends ServerUnderTest {
     }
 
     @Override
-    public void settleMemory() {
+    public void trimMemory() {
         // The heap is shared with the test.
     }
 

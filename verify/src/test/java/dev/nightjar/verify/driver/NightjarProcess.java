@@ -103,12 +103,12 @@ public final class NightjarProcess extends ServerUnderTest {
     public static Commands.Result run(Duration timeout, List<String> javaOptions, String... arguments) {
         List<String> command = new ArrayList<>(program(AotCache.options(), javaOptions));
         command.addAll(Arrays.asList(arguments));
-        return Commands.attempt(Path.of("."), timeout, command, Map.of());
+        return Commands.tryRun(Path.of("."), timeout, command, Map.of());
     }
 
     /** Triggers the GC and native heap trim that an idle server performs every few minutes. */
     @Override
-    public void settleMemory() {
+    public void trimMemory() {
         Await.until(
                 "the JIT compilers are idle", Duration.ofMinutes(2), () -> compilerMemoryKib() < IDLE_COMPILERS_KIB);
         // GC.run would start a concurrent cycle, which leaves some garbage.
@@ -218,7 +218,7 @@ public final class NightjarProcess extends ServerUnderTest {
                 server.start();
                 try (ApiClient api = new ApiClient(server.endpoint());
                         WatchCall watch = WatchCall.open(api)) {
-                    var _ = watch.created(WatchCall.key("k"));
+                    var _ = watch.createAndAwait(WatchCall.key("k"));
                     api.put("k", "v");
                     var _ = watch.next();
                     var _ = api.kv()

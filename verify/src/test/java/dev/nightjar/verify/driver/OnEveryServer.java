@@ -22,7 +22,7 @@ import org.junit.jupiter.params.support.ParameterDeclarations;
 @ParameterizedClass(name = "{0}", allowZeroInvocations = true)
 @ArgumentsSource(OnEveryServer.Provider.class)
 public @interface OnEveryServer {
-    Members value() default Members.ANY;
+    ClusterSize value() default ClusterSize.ANY;
 
     /** Provides the kinds selected by the annotation and the build. */
     class Provider extends AnnotationBasedArgumentsProvider<OnEveryServer> {

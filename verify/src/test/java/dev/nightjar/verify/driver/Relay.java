@@ -4,7 +4,7 @@
  */
 package dev.nightjar.verify.driver;
 
-import dev.nightjar.verify.check.Tape;
+import dev.nightjar.verify.check.TrafficRecorder;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
@@ -28,7 +28,7 @@ public final class Relay implements AutoCloseable {
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
-        Tape.share(server.endpoint(), endpoint());
+        TrafficRecorder.addEndpoint(server.endpoint(), endpoint());
         Thread.ofVirtual().name("relay").start(this::accept);
     }
 
@@ -38,12 +38,12 @@ public final class Relay implements AutoCloseable {
     }
 
     /** Silently drops all further traffic. To each side, the other appears to have lost power. */
-    public void fallSilent() {
+    public void dropTraffic() {
         dropping = true;
     }
 
     /** Resets all connections on both sides. */
-    public void tear() {
+    public void resetConnections() {
         sockets.forEach(Relay::reset);
     }
 
@@ -58,7 +58,7 @@ public final class Relay implements AutoCloseable {
                 Thread.ofVirtual().start(() -> copy(server, client));
             }
         } catch (IOException e) {
-            tear(); // the relay is closed or the server is down
+            resetConnections(); // the relay is closed or the server is down
         }
     }
 
@@ -94,6 +94,6 @@ public final class Relay implements AutoCloseable {
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
-        tear();
+        resetConnections();
     }
 }

@@ -27,7 +27,7 @@ public final class Seeds {
     }
 
     /** Returns the command that reruns a test with this seed, for failure messages. */
-    public static String replay(Class<?> test, long seed) {
+    public static String replayCommand(Class<?> test, long seed) {
         return "replay: JAVA_HOME=$(bash config/find-jdk) ./mvnw -pl verify -am test -Dsurefire.failIfNoSpecifiedTests=false -Dtest=%s -D%s=%d"
                 .formatted(test.getSimpleName(), PROPERTY, seed);
     }

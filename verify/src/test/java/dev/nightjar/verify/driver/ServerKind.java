@@ -51,7 +51,7 @@ public enum ServerKind {
      * Creates a server, not yet started, with its files under {@code directory} and {@code flags} added to the
      * defaults.
      */
-    public ServerUnderTest on(Path directory, List<String> flags) {
+    public ServerUnderTest newServer(Path directory, List<String> flags) {
         return switch (this) {
             case NIGHTJAR -> new NightjarProcess(directory, flags);
             case ETCD -> new EtcdProcess(directory, flags);
@@ -75,17 +75,17 @@ public enum ServerKind {
 
     /** Returns the single-member kinds selected for this build. */
     public static List<ServerKind> selected() {
-        return selected(Members.ONE).toList();
+        return selected(ClusterSize.ONE).toList();
     }
 
     /** Returns the kinds selected for this build, restricted to the given cluster sizes. */
-    public static Stream<ServerKind> selected(Members clusterSize) {
+    public static Stream<ServerKind> selected(ClusterSize clusterSize) {
         String named = System.getProperty(KINDS_PROPERTY, "");
         return named.isEmpty()
                 ? Stream.of(values()).filter(kind -> kind.isEnabled() && clusterSize.includesByDefault(kind))
                 : Stream.of(named.split(",", -1))
                         .map(ServerKind::valueOf)
-                        .filter(kind -> !kind.isCluster() || clusterSize != Members.ONE);
+                        .filter(kind -> !kind.isCluster() || clusterSize != ClusterSize.ONE);
     }
 
     private boolean isEnabled() {

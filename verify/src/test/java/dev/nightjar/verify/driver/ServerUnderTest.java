@@ -29,7 +29,7 @@ public abstract class ServerUnderTest implements AutoCloseable {
     public static final String READY = "ready to serve client requests";
 
     /** Generous, because a cold JVM on a loaded machine starts slowly; it only has to detect hangs. */
-    public static final Duration START_LIMIT = Duration.ofMinutes(2);
+    public static final Duration START_TIMEOUT = Duration.ofMinutes(2);
 
     private static final Duration STOP_TIMEOUT = Duration.ofSeconds(60);
 
@@ -68,21 +68,21 @@ public abstract class ServerUnderTest implements AutoCloseable {
     protected abstract List<String> program();
 
     /** Makes the process release unused memory, if its runtime supports that. */
-    public abstract void settleMemory();
+    public abstract void trimMemory();
 
-    /** Returns the size of live heap objects, if available. Call {@link #settleMemory} first to exclude garbage. */
+    /** Returns the size of live heap objects, if available. Call {@link #trimMemory} first to exclude garbage. */
     public abstract OptionalLong liveHeapBytes();
 
     /** Starts the process and waits until it is ready to serve clients. */
     public void start() {
         launch();
-        output().await(READY, START_LIMIT);
+        output().await(READY, START_TIMEOUT);
     }
 
     /** Like {@link #start}, with output to a pseudo-terminal. */
     public void startOnTerminal() {
         launchOnTerminal();
-        output().await(READY, START_LIMIT);
+        output().await(READY, START_TIMEOUT);
     }
 
     /** Like {@link #launch}, with output to a pseudo-terminal. */
@@ -169,7 +169,7 @@ public abstract class ServerUnderTest implements AutoCloseable {
     }
 
     /** Suspends the process with SIGSTOP until {@link #resume}. */
-    public void halt() {
+    public void pause() {
         signal("STOP");
     }
 

@@ -37,7 +37,7 @@ public final class SmallDisk implements AutoCloseable {
     }
 
     /** Returns whether loop devices can be mounted on this machine. */
-    public static boolean isPossible() {
+    public static boolean isSupported() {
         return System.getProperty("os.name").equals("Linux")
                 && System.getProperty("user.name").equals("root")
                 && Files.exists(Path.of("/dev/loop-control"));
@@ -70,7 +70,7 @@ public final class SmallDisk implements AutoCloseable {
         try {
             long free = Files.getFileStore(directory).getUsableSpace();
             if (free > REMAINDER_BYTES) {
-                var _ = Commands.attempt(
+                var _ = Commands.tryRun(
                         WORKING_DIRECTORY,
                         TIMEOUT,
                         List.of("fallocate", "-l", free - REMAINDER_BYTES + "", fillerFile() + ""),
@@ -96,7 +96,7 @@ public final class SmallDisk implements AutoCloseable {
     }
 
     /** Freezes the file system: writes and fsyncs block uninterruptibly until {@link #repair}. */
-    public void stop() {
+    public void freeze() {
         if (!frozen) {
             run("fsfreeze", "--freeze", directory + "");
             frozen = true;

@@ -31,7 +31,7 @@ import org.jspecify.annotations.Nullable;
  * filter responses. Supports one sending and one receiving thread.
  */
 public final class WatchCall implements AutoCloseable {
-    private static final Duration TIMEOUT = Duration.ofSeconds(ApiClient.ANSWER_SECONDS);
+    private static final Duration TIMEOUT = Duration.ofSeconds(ApiClient.TIMEOUT_SECONDS);
 
     private sealed interface Signal {
         record Response(WatchResponse response) implements Signal {}
@@ -79,7 +79,7 @@ public final class WatchCall implements AutoCloseable {
     }
 
     /** Returns a create request for all keys. */
-    public static WatchCreateRequest.Builder everything() {
+    public static WatchCreateRequest.Builder allKeys() {
         return WatchCreateRequest.newBuilder().setKey(ApiClient.ZERO).setRangeEnd(ApiClient.ZERO);
     }
 
@@ -89,7 +89,7 @@ public final class WatchCall implements AutoCloseable {
     }
 
     /** Sends a create request and returns its response, which must be the next response on the stream. */
-    public WatchResponse created(WatchCreateRequest.Builder request) {
+    public WatchResponse createAndAwait(WatchCreateRequest.Builder request) {
         create(request);
         WatchResponse response = next();
         if (!response.getCreated()) {
@@ -176,7 +176,7 @@ public final class WatchCall implements AutoCloseable {
     }
 
     /** Waits for the call to end and returns its status; fails if a response arrives first. */
-    public Status end() {
+    public Status awaitEnd() {
         return switch (take(TIMEOUT)) {
             case null -> throw new AssertionError("the watch call did not end within " + TIMEOUT);
             case Signal.Response(WatchResponse response) ->

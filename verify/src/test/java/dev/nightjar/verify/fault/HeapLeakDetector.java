@@ -27,7 +27,7 @@ public final class HeapLeakDetector {
 
     /** Samples the live heap. Call between workloads, while the server is idle. */
     public void sample(ServerUnderTest server) {
-        server.settleMemory();
+        server.trimMemory();
         server.liveHeapBytes().ifPresent(this::addSample);
         LOG.info(
                 "live heap {} KiB, {}",

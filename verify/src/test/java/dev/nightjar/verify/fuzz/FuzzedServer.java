@@ -8,8 +8,8 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.server.NightjarServer;
-import dev.nightjar.server.StartFailure;
-import dev.nightjar.server.Surroundings;
+import dev.nightjar.server.ServerEnvironment;
+import dev.nightjar.server.StartupException;
 import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.metrics.Metrics;
@@ -17,7 +17,7 @@ import dev.nightjar.server.node.datadir.Identity;
 import dev.nightjar.server.node.datadir.MemberDisk;
 import dev.nightjar.server.node.datadir.MemberRemovedException;
 import dev.nightjar.server.node.datadir.UnusableFilesException;
-import dev.nightjar.server.peer.PeerLane;
+import dev.nightjar.server.peer.PeerChannel;
 import dev.nightjar.server.peer.PeerNetwork;
 import dev.nightjar.verify.driver.FreshServer;
 import dev.nightjar.wire.EventLoops;
@@ -78,7 +78,7 @@ final class FuzzedServer {
     }
 
     /** Ensures that a usable server is running. If {@code reset} is set, it is one that has received no input. */
-    void prepare(boolean reset) throws IOException, ConfigException, StartFailure, UnusableFilesException {
+    void prepare(boolean reset) throws IOException, ConfigException, StartupException, UnusableFilesException {
         Instance current = instance;
         if ((reset && connections > 0)
                 || current == null
@@ -91,7 +91,7 @@ final class FuzzedServer {
         }
     }
 
-    private void start() throws IOException, ConfigException, StartFailure, UnusableFilesException {
+    private void start() throws IOException, ConfigException, StartupException, UnusableFilesException {
         ErrorRecorder.clear();
         Path directory = FreshServer.newDirectory();
         ServerConfig config = ServerConfig.of(Map.of(
@@ -103,7 +103,7 @@ final class FuzzedServer {
                 "bcrypt-cost", "4",
                 "unsafe-no-fsync", "true"));
         var hasPeers = new AtomicBoolean();
-        var surroundings = new Surroundings(
+        var surroundings = new ServerEnvironment(
                 () -> EventLoops.create(1), (_, network) -> new InboundOnly(network, hasPeers), MemberDisk.REAL);
         NightjarServer server = NightjarServer.start(config, new Metrics(), surroundings);
         instance = new Instance(server, directory, Identity.read(directory), hasPeers);
@@ -131,7 +131,7 @@ final class FuzzedServer {
     }
 
     long leadingTerm() {
-        return running().server().leadingTerm();
+        return running().server().leaderTerm();
     }
 
     /** Sends bytes to the client port. Any error that the server logs is a finding. */
@@ -210,13 +210,13 @@ final class FuzzedServer {
     private record InboundOnly(PeerNetwork network, AtomicBoolean hasPeers) implements PeerNetwork {
         @Override
         public CompletableFuture<ByteBuffer> send(
-                MemberId target, PeerLane channel, ByteBuffer request, Duration timeout) {
+                MemberId target, PeerChannel channel, ByteBuffer request, Duration timeout) {
             hasPeers.set(true);
             return PeerNetwork.none().send(target, channel, request, timeout);
         }
 
         @Override
-        public void serve(PeerLane channel, PeerHandler handler) {
+        public void serve(PeerChannel channel, PeerHandler handler) {
             network.serve(channel, handler);
         }
 

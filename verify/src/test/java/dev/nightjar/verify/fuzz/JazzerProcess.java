@@ -128,7 +128,7 @@ final class JazzerProcess {
                 "-entropic_scale_per_exec_time=1",
                 "-reload=0"));
         command.addAll(List.of(arguments));
-        Commands.Result result = Commands.attempt(ToolCache.module(), timeout, command, Map.of());
+        Commands.Result result = Commands.tryRun(ToolCache.module(), timeout, command, Map.of());
         String output = result.output() + result.errors();
         Path log = Files.writeString(directory.resolve("jazzer.log"), output);
         if (result.exitCode() != 0) {

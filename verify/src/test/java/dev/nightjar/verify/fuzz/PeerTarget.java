@@ -38,7 +38,7 @@ import dev.nightjar.core.apply.LeaseCommand;
 import dev.nightjar.core.apply.LeaseCommand.LeaseRenewals;
 import dev.nightjar.core.apply.MemberChange;
 import dev.nightjar.core.auth.Caller;
-import dev.nightjar.server.peer.PeerLane;
+import dev.nightjar.server.peer.PeerChannel;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -53,7 +53,7 @@ import java.util.zip.CRC32C;
  * target supplies what the fuzzer cannot guess: the IDs in the headers, checksums, and the leader's term.
  */
 final class PeerTarget implements FuzzTarget {
-    private static final List<PeerLane> CHANNELS = List.of(PeerLane.values());
+    private static final List<PeerChannel> CHANNELS = List.of(PeerChannel.values());
 
     private static final long SENDER = 2;
     private static final String SENDER_PEER_ID = "m2:1";
@@ -107,15 +107,15 @@ final class PeerTarget implements FuzzTarget {
         byte[] put = valid(PutRequest.getDescriptor());
         seeds.add(Input.of(Mode.ENTRY, 0, entry(CommandType.PUT.number(), put)));
         ByteBuffer withCaller = ByteBuffer.allocate(256);
-        CommandCodec.putEntryHeader(withCaller, new EntryOrigin(SENDER, 1), 2);
-        CommandCodec.putCommand(withCaller, CommandType.PUT, new Caller("user", 1), put);
-        CommandCodec.putCommand(withCaller, CommandType.PUT, Caller.ANONYMOUS, put);
+        CommandCodec.writeEntryHeader(withCaller, new EntryOrigin(SENDER, 1), 2);
+        CommandCodec.writeCommand(withCaller, CommandType.PUT, new Caller("user", 1), put);
+        CommandCodec.writeCommand(withCaller, CommandType.PUT, Caller.ANONYMOUS, put);
         seeds.add(Input.of(Mode.ENTRY, 0, Arrays.copyOf(withCaller.array(), withCaller.position())));
         for (byte topic = 1; topic <= 5; topic++) {
             byte[] query = ByteBuffer.allocate(25).put(topic).array();
-            seeds.add(Input.of(Mode.STREAM, CHANNELS.indexOf(PeerLane.QUERIES), message(query)));
+            seeds.add(Input.of(Mode.STREAM, CHANNELS.indexOf(PeerChannel.QUERIES), message(query)));
         }
-        seeds.add(Input.of(Mode.STREAM, CHANNELS.indexOf(PeerLane.LOG), Http2Frames.grpcPrefix(false, 150 << 20)));
+        seeds.add(Input.of(Mode.STREAM, CHANNELS.indexOf(PeerChannel.LOG), Http2Frames.grpcPrefix(false, 150 << 20)));
         seeds.add(Input.of(Mode.URLS, 0, Template.text("http://127.0.0.1:1,https://[::1]:2,unix://a:3")));
         String host = " HTTP/1.1\r\nHost: localhost\r\n";
         String httpRequests = "GET /members" + host + "\r\nGET /version" + host + "\r\nGET /members/hashkv" + host
@@ -258,7 +258,7 @@ final class PeerTarget implements FuzzTarget {
             case COMMAND -> propose(entry(input.selector(), payload));
             case ENTRY -> propose(payload);
             case STREAM -> call(leader, input.select(CHANNELS), "", payload);
-            case URLS -> call(leader, PeerLane.CONTROL, new String(payload, ISO_8859_1), new byte[0]);
+            case URLS -> call(leader, PeerChannel.CONTROL, new String(payload, ISO_8859_1), new byte[0]);
             case CONNECTION -> leader.sendAsPeer(payload);
         };
         leader.requireRunning();
@@ -272,22 +272,23 @@ final class PeerTarget implements FuzzTarget {
         byte[] head = ByteBuffer.allocate(Integer.BYTES)
                 .putInt((int) checksum.getValue())
                 .array();
-        PeerLane channel =
-                type == APPEND_ENTRIES ? PeerLane.LOG : type < INSTALL_SNAPSHOT ? PeerLane.CONTROL : PeerLane.FILES;
+        PeerChannel channel = type == APPEND_ENTRIES
+                ? PeerChannel.LOG
+                : type < INSTALL_SNAPSHOT ? PeerChannel.CONTROL : PeerChannel.FILES;
         return call(follower, channel, "", message(Bytes.concat(head, body)));
     }
 
     private FuzzedServer.Response propose(byte[] entry) throws IOException {
         byte[] term =
                 ByteBuffer.allocate(Long.BYTES).putLong(leader.leadingTerm()).array();
-        return call(leader, PeerLane.WRITES, "", message(Bytes.concat(term, entry)));
+        return call(leader, PeerChannel.WRITES, "", message(Bytes.concat(term, entry)));
     }
 
     /** Encodes a log entry with one command. */
     private static byte[] entry(int type, byte[] body) {
         var entry =
                 ByteBuffer.allocate(CommandCodec.ENTRY_HEADER_BYTES + CommandCodec.COMMAND_HEADER_BYTES + body.length);
-        CommandCodec.putEntryHeader(entry, new EntryOrigin(SENDER, 1), 1);
+        CommandCodec.writeEntryHeader(entry, new EntryOrigin(SENDER, 1), 1);
         return entry.put((byte) type).putInt(body.length).put(body).array();
     }
 
@@ -296,7 +297,7 @@ final class PeerTarget implements FuzzTarget {
         return Http2Frames.grpcMessage(false, Bytes.concat(new byte[] {0, 0, 0, 0, 0, 0, 0, 1}, request));
     }
 
-    private static FuzzedServer.Response call(FuzzedServer server, PeerLane channel, String urls, byte[] messages)
+    private static FuzzedServer.Response call(FuzzedServer server, PeerChannel channel, String urls, byte[] messages)
             throws IOException {
         String method = channel.name().charAt(0) + channel.name().substring(1).toLowerCase(Locale.ROOT);
         byte[] headers = Http2Frames.headers(

@@ -11,7 +11,7 @@ import com.google.protobuf.ByteString;
 import dev.nightjar.api.v3lockpb.LockRequest;
 import dev.nightjar.api.v3lockpb.LockResponse;
 import dev.nightjar.verify.driver.ApiClient;
-import dev.nightjar.verify.driver.RenewalCall;
+import dev.nightjar.verify.driver.KeepAliveCall;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
@@ -42,7 +42,7 @@ final class ContendedLock implements AutoCloseable {
     ContendedLock(String name, long ttlSeconds, ApiClient holder, ApiClient contender) {
         Metadata requireLeader = new Metadata(); // as clientv3 does on its keep-alive stream
         requireLeader.put(Metadata.Key.of("hasleader", Metadata.ASCII_STRING_MARSHALLER), "true");
-        this.holder = holder.with(MetadataUtils.newAttachHeadersInterceptor(requireLeader));
+        this.holder = holder.withInterceptor(MetadataUtils.newAttachHeadersInterceptor(requireLeader));
         this.ttlSeconds = ttlSeconds;
         long contenderLease = contender.grant(600);
         sentNanos = System.nanoTime();
@@ -63,7 +63,7 @@ final class ContendedLock implements AutoCloseable {
 
     private void renew() {
         long now = System.nanoTime();
-        try (RenewalCall call = RenewalCall.open(holder)) {
+        try (KeepAliveCall call = KeepAliveCall.open(holder)) {
             if (call.renew(lease) > 0) {
                 sentNanos = now;
             }

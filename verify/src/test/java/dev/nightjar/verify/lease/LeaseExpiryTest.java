@@ -17,8 +17,8 @@ import dev.nightjar.api.mvccpb.Event;
 import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.Await;
 import dev.nightjar.verify.driver.FreshServer;
+import dev.nightjar.verify.driver.KeepAliveCall;
 import dev.nightjar.verify.driver.OnEveryServer;
-import dev.nightjar.verify.driver.RenewalCall;
 import dev.nightjar.verify.driver.ServerKind;
 import dev.nightjar.verify.driver.WatchCall;
 import java.time.Duration;
@@ -55,7 +55,7 @@ class LeaseExpiryTest {
 
     private static WatchCall watchDeletes(ApiClient api) {
         WatchCall call = WatchCall.open(api);
-        call.created(WatchCall.everything().addFilters(FilterType.NOPUT));
+        call.createAndAwait(WatchCall.allKeys().addFilters(FilterType.NOPUT));
         return call;
     }
 
@@ -90,7 +90,7 @@ class LeaseExpiryTest {
         long renewed = fresh.api().grant(3);
         long other = fresh.api().grant(6);
         var _ = fresh.api().kv().put(put("kept", renewed));
-        try (RenewalCall call = RenewalCall.open(fresh.api())) {
+        try (KeepAliveCall call = KeepAliveCall.open(fresh.api())) {
             Await.until("the other lease has expired", EXPIRY_SLACK.plusSeconds(6), () -> {
                 assertThat(call.renew(renewed)).isEqualTo(3);
                 return fresh.api().timeToLive(other) == -1;
@@ -129,7 +129,7 @@ class LeaseExpiryTest {
                                     .build()))
                     .toList();
             responses.forEach(Futures::getUnchecked);
-            var _ = fresh.api().hurry(BATCH_SIZE, i -> put("k" + (start + i), start + i));
+            var _ = fresh.api().putConcurrently(BATCH_SIZE, i -> put("k" + (start + i), start + i));
         }
     }
 

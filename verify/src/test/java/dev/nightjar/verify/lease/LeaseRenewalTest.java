@@ -15,8 +15,8 @@ import dev.nightjar.api.etcdserverpb.LeaseRevokeRequest;
 import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.Await;
 import dev.nightjar.verify.driver.FreshServer;
+import dev.nightjar.verify.driver.KeepAliveCall;
 import dev.nightjar.verify.driver.OnEveryServer;
-import dev.nightjar.verify.driver.RenewalCall;
 import dev.nightjar.verify.driver.ServerKind;
 import io.grpc.Status;
 import java.time.Duration;
@@ -59,7 +59,7 @@ class LeaseRenewalTest {
         long live = fresh.api().grant(100);
         long revokedLease = fresh.api().grant(100);
         revoke(revokedLease);
-        try (RenewalCall call = RenewalCall.open(fresh.api())) {
+        try (KeepAliveCall call = KeepAliveCall.open(fresh.api())) {
             List<Long> requested = new ArrayList<>();
             for (int i = 0; i < PIPELINED_REQUESTS; i++) {
                 requested.add(i % 7 == 0 ? revokedLease : live);
@@ -76,11 +76,11 @@ class LeaseRenewalTest {
     @Test
     void stream_completes_with_ok_after_half_close() {
         long lease = fresh.api().grant(100);
-        try (RenewalCall call = RenewalCall.open(fresh.api())) {
+        try (KeepAliveCall call = KeepAliveCall.open(fresh.api())) {
             call.send(lease);
             call.halfClose();
             assertThat(call.next().getTTL()).isEqualTo(100);
-            assertThat(call.end().getCode()).isEqualTo(Status.Code.OK);
+            assertThat(call.awaitEnd().getCode()).isEqualTo(Status.Code.OK);
         }
     }
 
@@ -88,8 +88,8 @@ class LeaseRenewalTest {
     void revoked_lease_is_never_renewed() {
         for (int race = 0; race < RACES; race++) {
             long lease = fresh.api().grant(100);
-            try (RenewalCall racing = RenewalCall.open(fresh.api());
-                    RenewalCall after = RenewalCall.open(fresh.api())) {
+            try (KeepAliveCall racing = KeepAliveCall.open(fresh.api());
+                    KeepAliveCall after = KeepAliveCall.open(fresh.api())) {
                 CompletableFuture<Void> revoked = CompletableFuture.runAsync(() -> revoke(lease));
                 while (!revoked.isDone()) {
                     assertThat(racing.renew(lease)).isIn(0L, 100L);
@@ -108,16 +108,16 @@ class LeaseRenewalTest {
                 "part of the TTL has elapsed",
                 Duration.ofSeconds(15),
                 () -> fresh.api().timeToLive(first) < HERD_TTL_SECONDS - 2);
-        List<RenewalCall> calls = new ArrayList<>();
+        List<KeepAliveCall> calls = new ArrayList<>();
         for (int stream = 0; stream < HERD_STREAMS; stream++) {
-            RenewalCall call = RenewalCall.open(fresh.api());
+            KeepAliveCall call = KeepAliveCall.open(fresh.api());
             calls.add(call);
             for (int i = 0; i < LEASES_PER_STREAM; i++) {
                 call.send(1 + stream * LEASES_PER_STREAM + i);
             }
         }
         fresh.api().put("a", "1");
-        for (RenewalCall call : calls) {
+        for (KeepAliveCall call : calls) {
             for (int i = 0; i < LEASES_PER_STREAM; i++) {
                 assertThat(call.next().getTTL()).isEqualTo(HERD_TTL_SECONDS);
             }
@@ -134,7 +134,7 @@ class LeaseRenewalTest {
                 "part of the TTL has elapsed",
                 Duration.ofSeconds(15),
                 () -> fresh.api().timeToLive(1) < HERD_TTL_SECONDS - 5);
-        try (RenewalCall call = RenewalCall.open(fresh.api())) {
+        try (KeepAliveCall call = KeepAliveCall.open(fresh.api())) {
             for (int lease = 1; lease <= LEASES_PER_STREAM; lease++) {
                 call.send(lease);
             }

@@ -11,10 +11,10 @@ import com.google.protobuf.ByteString;
 import dev.nightjar.api.etcdserverpb.LeaseRevokeRequest;
 import dev.nightjar.api.etcdserverpb.PutRequest;
 import dev.nightjar.api.etcdserverpb.PutResponse;
-import dev.nightjar.server.StartFailure;
+import dev.nightjar.server.StartupException;
 import dev.nightjar.testkit.LocalCluster;
 import dev.nightjar.verify.driver.ApiClient;
-import dev.nightjar.verify.driver.RenewalCall;
+import dev.nightjar.verify.driver.KeepAliveCall;
 import java.net.URI;
 import java.time.Duration;
 import java.util.List;
@@ -49,7 +49,7 @@ final class LeaseSafetyTest {
     private final int follower;
     private final int otherFollower;
 
-    LeaseSafetyTest() throws StartFailure {
+    LeaseSafetyTest() throws StartupException {
         cluster = LocalCluster.start(MEMBERS);
         clients = cluster.endpoints().stream().map(LeaseSafetyTest::connect).toList();
         leader = cluster.leader();
@@ -136,7 +136,7 @@ final class LeaseSafetyTest {
     void lagging_leader_does_not_renew_a_revoked_lease() {
         ApiClient atLeader = clients.get(leader);
         var _ = clients.get(follower).revision();
-        try (RenewalCall renewals = RenewalCall.open(atLeader)) {
+        try (KeepAliveCall renewals = KeepAliveCall.open(atLeader)) {
             long lease = atLeader.grant(60);
             cluster.member(leader).disk().freeze();
             var _ = clients.get(follower)

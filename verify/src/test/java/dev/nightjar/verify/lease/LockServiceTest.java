@@ -22,8 +22,8 @@ import dev.nightjar.api.v3lockpb.LockResponse;
 import dev.nightjar.verify.driver.Accounts;
 import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.Await;
+import dev.nightjar.verify.driver.ClusterSize;
 import dev.nightjar.verify.driver.FreshServer;
-import dev.nightjar.verify.driver.Members;
 import dev.nightjar.verify.driver.OnEveryServer;
 import dev.nightjar.verify.driver.ServerKind;
 import java.time.Duration;
@@ -33,7 +33,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-@OnEveryServer(Members.ONE_AND_THREE)
+@OnEveryServer(ClusterSize.ONE_AND_THREE)
 class LockServiceTest {
     private static final ByteString NAME = ByteString.copyFromUtf8("n");
     private static final Duration TIMEOUT = Duration.ofSeconds(60);

@@ -9,8 +9,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.gson.JsonObject;
 import dev.nightjar.verify.driver.Accounts;
 import dev.nightjar.verify.driver.ApiClient;
+import dev.nightjar.verify.driver.ClusterSize;
 import dev.nightjar.verify.driver.FreshServer;
-import dev.nightjar.verify.driver.Members;
 import dev.nightjar.verify.driver.OnEveryServer;
 import dev.nightjar.verify.driver.ServerHttp;
 import dev.nightjar.verify.driver.ServerKind;
@@ -31,7 +31,7 @@ import org.junit.jupiter.api.Test;
  * Verifies that all process output consists of JSON log lines, so that tools can parse it. The servers run on a
  * terminal, where loggers often switch to colored output.
  */
-@OnEveryServer(Members.ONE)
+@OnEveryServer(ClusterSize.ONE)
 class JsonLogFormatTest {
     private static final String TIMESTAMP_PATTERN = "\\d{4}-\\d\\d-\\d\\dT\\d\\d:\\d\\d:\\d\\d\\.\\d{6}(Z|[+-]\\d{4})";
 
@@ -72,7 +72,7 @@ class JsonLogFormatTest {
 
     @Test
     void debug_output_from_start_to_shutdown_is_json_without_errors() throws IOException {
-        try (ServerUnderTest server = kind.on(directory, List.of("--log-level=debug", "--bcrypt-cost=4"))) {
+        try (ServerUnderTest server = kind.newServer(directory, List.of("--log-level=debug", "--bcrypt-cost=4"))) {
             server.startOnTerminal();
             try (ApiClient api = new ApiClient(server.endpoint())) {
                 var _ = api.put("a", "1");
@@ -95,8 +95,8 @@ class JsonLogFormatTest {
 
     @Test
     void startup_failure_is_logged_as_json() {
-        try (ServerUnderTest first = kind.on(directory.resolve("first"), List.of());
-                ServerUnderTest second = kind.on(directory.resolve("second"), List.of())) {
+        try (ServerUnderTest first = kind.newServer(directory.resolve("first"), List.of());
+                ServerUnderTest second = kind.newServer(directory.resolve("second"), List.of())) {
             first.start();
             second.collideWith(first, Collision.CLIENT_PORT);
             second.launchOnTerminal();
@@ -108,7 +108,7 @@ class JsonLogFormatTest {
 
     @Test
     void failure_to_open_the_log_output_is_logged_as_json() {
-        try (ServerUnderTest server = kind.on(directory, List.of("--log-outputs=/none/such"))) {
+        try (ServerUnderTest server = kind.newServer(directory, List.of("--log-outputs=/none/such"))) {
             server.launchOnTerminal();
             assertThat(server.awaitExit(Duration.ofMinutes(1))).isEqualTo(1);
             assertJsonLogLines(server.output().lines());

@@ -14,8 +14,8 @@ import dev.nightjar.api.etcdserverpb.PutRequest;
 import dev.nightjar.api.etcdserverpb.RangeRequest;
 import dev.nightjar.api.etcdserverpb.RequestOp;
 import dev.nightjar.api.etcdserverpb.TxnRequest;
+import dev.nightjar.verify.driver.ClusterSize;
 import dev.nightjar.verify.driver.FreshServer;
-import dev.nightjar.verify.driver.Members;
 import dev.nightjar.verify.driver.OnEveryServer;
 import dev.nightjar.verify.driver.ServerHttp;
 import dev.nightjar.verify.driver.ServerKind;
@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Tests the logging of slow requests. The thresholds are 1 ns, so every request is slow. */
-@OnEveryServer(Members.ONE)
+@OnEveryServer(ClusterSize.ONE)
 class RequestLogTest {
     private static final String SECRET = "the-value";
     private static final ByteString KEY = ByteString.copyFromUtf8("the-key");

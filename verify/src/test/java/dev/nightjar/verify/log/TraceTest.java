@@ -10,8 +10,8 @@ import com.google.protobuf.ByteString;
 import dev.nightjar.api.etcdserverpb.PutRequest;
 import dev.nightjar.api.etcdserverpb.RangeRequest;
 import dev.nightjar.verify.driver.ApiClient;
+import dev.nightjar.verify.driver.ClusterSize;
 import dev.nightjar.verify.driver.FreshServer;
-import dev.nightjar.verify.driver.Members;
 import dev.nightjar.verify.driver.OnEveryServer;
 import dev.nightjar.verify.driver.ServerKind;
 import dev.nightjar.verify.driver.ServerUnderTest;
@@ -28,7 +28,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /** Tests the spans that a server exports to an OTLP collector. */
-@OnEveryServer(Members.ONE)
+@OnEveryServer(ClusterSize.ONE)
 class TraceTest {
     private static final String TRACE_ID = "0af7651916cd43dd8448eb211c80319c";
     private static final String CALLER_SPAN_ID = "b7ad6b7169203331";
@@ -65,7 +65,7 @@ class TraceTest {
         traceContext.put(
                 Metadata.Key.of("traceparent", Metadata.ASCII_STRING_MARSHALLER),
                 "00-" + TRACE_ID + "-" + CALLER_SPAN_ID + "-01");
-        try (ServerUnderTest server = kind.on(
+        try (ServerUnderTest server = kind.newServer(
                         directory,
                         Stream.concat(tracingFlags.stream(), List.of(flags).stream())
                                 .toList());

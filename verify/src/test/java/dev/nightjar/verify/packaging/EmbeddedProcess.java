@@ -54,7 +54,7 @@ public final class EmbeddedProcess extends ServerUnderTest {
     }
 
     @Override
-    public void settleMemory() {}
+    public void trimMemory() {}
 
     @Override
     public OptionalLong liveHeapBytes() {

@@ -135,7 +135,7 @@ class ExamplesTest {
                 javaHome,
                 "MAVEN_OPTS",
                 System.getenv().getOrDefault("MAVEN_OPTS", "") + " -XX:TieredStopAtLevel=1");
-        Commands.Result result = Commands.attempt(copies, BUILD_TIMEOUT, command, environment);
+        Commands.Result result = Commands.tryRun(copies, BUILD_TIMEOUT, command, environment);
         assertThat(result.exitCode())
                 .as("%s%n%s", result.output(), result.errors())
                 .isZero();

@@ -42,7 +42,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** Exercises each feature that needs its own library, because relocation and minimization can break any of them. */
 @Tag(PublishedArtifacts.TAG)
 class ShadedServerTest {
-    private static final Duration TIMEOUT = ServerUnderTest.START_LIMIT;
+    private static final Duration TIMEOUT = ServerUnderTest.START_TIMEOUT;
 
     @TempDir
     Path directory;

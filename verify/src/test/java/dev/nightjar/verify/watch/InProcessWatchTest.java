@@ -54,7 +54,7 @@ class InProcessWatchTest {
 
     @Test
     void random_watches_satisfy_all_guarantees_under_writes_backpressure_and_compaction() throws Exception {
-        LoggerFactory.getLogger(getClass()).info(Seeds.replay(getClass(), seed));
+        LoggerFactory.getLogger(getClass()).info(Seeds.replayCommand(getClass(), seed));
         try (Nightjar server = Nightjar.builder()
                         .withoutClientPort()
                         .fsync(false)
@@ -85,7 +85,7 @@ class InProcessWatchTest {
         List<WatchLog> logs = observers.stream().map(observer -> observer.log).toList();
         for (WatchLog log : logs) {
             assertThat(WatchChecks.ALL.violations(log, history))
-                    .as("%s; %s", log.request(), Seeds.replay(getClass(), seed))
+                    .as("%s; %s", log.request(), Seeds.replayCommand(getClass(), seed))
                     .isEmpty();
         }
         assertThat(logs.stream().mapToInt(log -> log.events().size()).sum()).isGreaterThan(WRITERS * WRITES);
@@ -129,7 +129,7 @@ class InProcessWatchTest {
         } else if (choice < 12) {
             long target = random.nextLong(history.compactedRevision() + 1, revision + 1);
             store.compact(target);
-            history.compacted(target);
+            history.recordCompaction(target);
             subscribe(store, randomWatch(random).withStartRevision(Math.max(1, target - random.nextInt(3))));
         } else {
             long count = choice < 20 ? Long.MAX_VALUE : 1 + random.nextInt(5);

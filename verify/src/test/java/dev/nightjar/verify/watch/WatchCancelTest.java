@@ -10,8 +10,8 @@ import com.google.protobuf.ByteString;
 import dev.nightjar.verify.check.WireText;
 import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.Await;
+import dev.nightjar.verify.driver.ClusterSize;
 import dev.nightjar.verify.driver.FreshServer;
-import dev.nightjar.verify.driver.Members;
 import dev.nightjar.verify.driver.OnEveryServer;
 import dev.nightjar.verify.driver.ServerHttp;
 import dev.nightjar.verify.driver.ServerKind;
@@ -22,7 +22,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Tests the cancellation of watches by the client. */
-@OnEveryServer(Members.ONE_AND_THREE)
+@OnEveryServer(ClusterSize.ONE_AND_THREE)
 class WatchCancelTest {
     private static final String WATCHERS = "etcd_debugging_mvcc_watcher_total";
 
@@ -36,8 +36,8 @@ class WatchCancelTest {
     @Test
     void cancel_is_acknowledged_once_and_stops_events() {
         try (WatchCall call = WatchCall.open(fresh.api())) {
-            var _ = call.created(WatchCall.key("foo"));
-            var _ = call.created(WatchCall.key("foo"));
+            var _ = call.createAndAwait(WatchCall.key("foo"));
+            var _ = call.createAndAwait(WatchCall.key("foo"));
             call.cancel(0);
             assertThat(WireText.of(call.next())).isEqualTo("#0 @1 canceled");
             call.cancel(0);
@@ -52,19 +52,19 @@ class WatchCancelTest {
     void cancel_of_an_unknown_watch_gets_no_response() {
         try (WatchCall call = WatchCall.open(fresh.api())) {
             call.cancel(12345);
-            assertThat(WireText.of(call.created(WatchCall.key("foo")))).isEqualTo("#0 @1 created");
+            assertThat(WireText.of(call.createAndAwait(WatchCall.key("foo")))).isEqualTo("#0 @1 created");
         }
     }
 
     @Test
     void unsynced_watch_can_be_canceled() {
-        var _ = fresh.api().hurry(3000, i -> ApiClient.putRequest("foo", ByteString.copyFromUtf8("v" + i)));
+        var _ = fresh.api().putConcurrently(3000, i -> ApiClient.putRequest("foo", ByteString.copyFromUtf8("v" + i)));
         try (WatchCall call = WatchCall.open(fresh.api())) {
-            var _ = call.created(WatchCall.key("foo").setStartRevision(1));
+            var _ = call.createAndAwait(WatchCall.key("foo").setStartRevision(1));
             call.cancel(0);
             List<String> responses = WireText.of(call.until(response -> response.getCanceled()));
             assertThat(responses.getLast()).isEqualTo("#0 @3001 canceled");
-            var _ = call.created(WatchCall.key("foo"));
+            var _ = call.createAndAwait(WatchCall.key("foo"));
             fresh.api().put("foo", "last");
             assertThat(WireText.of(call.next())).isEqualTo("#1 @3002 PUT foo=last c2 m3002 v3001");
         }
@@ -73,9 +73,9 @@ class WatchCancelTest {
     @Test
     void canceled_watches_are_removed_from_the_watcher_gauge() {
         try (WatchCall call = WatchCall.open(fresh.api())) {
-            var _ = call.created(WatchCall.key("foo"));
+            var _ = call.createAndAwait(WatchCall.key("foo"));
             for (int i = 1; i <= 1000; i++) {
-                var _ = call.created(WatchCall.key("foo").setWatchId(i));
+                var _ = call.createAndAwait(WatchCall.key("foo").setWatchId(i));
             }
             assertThat(ServerHttp.metric(fresh.server(), WATCHERS)).isEqualTo(1001);
             for (int i = 1; i <= 1000; i++) {
@@ -90,7 +90,7 @@ class WatchCancelTest {
     void closed_stream_and_its_watches_are_removed_from_the_gauges() {
         try (WatchCall call = WatchCall.open(fresh.api())) {
             for (int i = 0; i < 100; i++) {
-                var _ = call.created(WatchCall.key("foo"));
+                var _ = call.createAndAwait(WatchCall.key("foo"));
             }
             assertThat(ServerHttp.metric(fresh.server(), WATCHERS)).isEqualTo(100);
             assertThat(ServerHttp.metric(fresh.server(), "etcd_debugging_mvcc_watch_stream_total"))

@@ -8,8 +8,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.verify.check.WireText;
 import dev.nightjar.verify.driver.ApiClient;
+import dev.nightjar.verify.driver.ClusterSize;
 import dev.nightjar.verify.driver.FreshServer;
-import dev.nightjar.verify.driver.Members;
 import dev.nightjar.verify.driver.OnEveryServer;
 import dev.nightjar.verify.driver.ServerKind;
 import dev.nightjar.verify.driver.WatchCall;
@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Tests the effect of compaction on watches. */
-@OnEveryServer(Members.ONE_AND_THREE)
+@OnEveryServer(ClusterSize.ONE_AND_THREE)
 class WatchCompactionTest {
     @RegisterExtension
     final FreshServer fresh;
@@ -34,11 +34,11 @@ class WatchCompactionTest {
         }
         fresh.api().compact(10);
         try (WatchCall call = WatchCall.open(fresh.api())) {
-            assertThat(WireText.of(call.created(WatchCall.key("x").setStartRevision(3))))
+            assertThat(WireText.of(call.createAndAwait(WatchCall.key("x").setStartRevision(3))))
                     .isEqualTo("#0 @21 created");
             assertThat(WireText.of(call.next())).isEqualTo("#0 @0 canceled compact 10");
             assertThat(call.nextWithin(Duration.ofMillis(300))).isEmpty();
-            var _ = call.created(WatchCall.key("x").setStartRevision(10));
+            var _ = call.createAndAwait(WatchCall.key("x").setStartRevision(10));
             var replayed = call.events(12);
             assertThat(replayed)
                     .allSatisfy(response -> assertThat(response.getWatchId()).isEqualTo(1));
@@ -54,19 +54,19 @@ class WatchCompactionTest {
         fresh.api().put("x", "b");
         fresh.api().compact(3);
         try (WatchCall call = WatchCall.open(fresh.api())) {
-            var _ = call.created(WatchCall.key("x").setStartRevision(1));
+            var _ = call.createAndAwait(WatchCall.key("x").setStartRevision(1));
             assertThat(WireText.of(call.next())).isEqualTo("#0 @0 canceled compact 3");
             call.cancel(0);
             assertThat(WireText.of(call.next())).isEqualTo("#0 @3 canceled");
             call.cancel(0);
-            assertThat(WireText.of(call.created(WatchCall.key("x")))).isEqualTo("#1 @3 created");
+            assertThat(WireText.of(call.createAndAwait(WatchCall.key("x")))).isEqualTo("#1 @3 created");
         }
     }
 
     @Test
     void synced_watch_is_unaffected_by_compaction() {
         try (WatchCall call = WatchCall.open(fresh.api())) {
-            var _ = call.created(WatchCall.key("x"));
+            var _ = call.createAndAwait(WatchCall.key("x"));
             fresh.api().put("x", "a");
             assertThat(WireText.of(call.next())).isEqualTo("#0 @2 PUT x=a c2 m2 v1");
             for (int i = 0; i < 5; i++) {
@@ -106,7 +106,7 @@ class WatchCompactionTest {
 
     private static void assertDeleteAtRevisionFive(ApiClient api) {
         try (WatchCall call = WatchCall.open(api)) {
-            var _ = call.created(WatchCall.key("k").setStartRevision(5));
+            var _ = call.createAndAwait(WatchCall.key("k").setStartRevision(5));
             assertThat(WireText.events(call.events(2))).containsExactly("DELETE k m5", "PUT k=6 c6 m6 v1");
         }
     }
@@ -118,7 +118,7 @@ class WatchCompactionTest {
         var _ = fresh.api().delete("a");
         fresh.api().compact(4);
         try (WatchCall call = WatchCall.open(fresh.api())) {
-            var _ = call.created(WatchCall.key("a").setStartRevision(4));
+            var _ = call.createAndAwait(WatchCall.key("a").setStartRevision(4));
             assertThat(WireText.of(call.next())).isEqualTo("#0 @4 DELETE a m4");
         }
     }
@@ -130,9 +130,9 @@ class WatchCompactionTest {
         fresh.api().put("x", "b");
         fresh.api().compact(3);
         try (WatchCall call = WatchCall.open(fresh.api())) {
-            var _ = call.created(WatchCall.key("x").setStartRevision(1));
+            var _ = call.createAndAwait(WatchCall.key("x").setStartRevision(1));
             assertThat(WireText.of(call.next())).isEqualTo("#0 @0 canceled compact 3");
-            var _ = call.created(WatchCall.key("x"));
+            var _ = call.createAndAwait(WatchCall.key("x"));
             call.requestProgress();
             if (fresh.kind().isNightjar()) {
                 assertThat(WireText.of(call.next())).isEqualTo("#-1 @3 progress");

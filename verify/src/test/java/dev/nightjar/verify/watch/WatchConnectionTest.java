@@ -47,13 +47,13 @@ class WatchConnectionTest {
                 WatchCall idleCall = WatchCall.open(idle);
                 WatchCall busyCall = WatchCall.open(busy);
                 WatchCall quietCall = WatchCall.open(quiet)) {
-            var _ = idleCall.created(WatchCall.key("idle"));
-            var _ = busyCall.created(WatchCall.key("busy"));
-            var _ = quietCall.created(WatchCall.key("quiet"));
+            var _ = idleCall.createAndAwait(WatchCall.key("idle"));
+            var _ = busyCall.createAndAwait(WatchCall.key("busy"));
+            var _ = quietCall.createAndAwait(WatchCall.key("quiet"));
             assertThat(ServerHttp.metric(fresh.server(), WATCHERS)).isEqualTo(3);
-            relay.fallSilent();
+            relay.dropTraffic();
             ByteString large = ByteString.copyFrom(new byte[100_000]);
-            var _ = fresh.api().hurry(200, _ -> ApiClient.putRequest("busy", large));
+            var _ = fresh.api().putConcurrently(200, _ -> ApiClient.putRequest("busy", large));
             Await.until(
                     "the watches of the unreachable clients are removed",
                     Duration.ofSeconds(60),
@@ -69,9 +69,9 @@ class WatchConnectionTest {
         try (ApiClient client = new ApiClient(fresh.server().endpoint());
                 WatchCall call = WatchCall.openUnread(client)) {
             call.read(1);
-            var _ = call.created(WatchCall.prefix("k/"));
+            var _ = call.createAndAwait(WatchCall.prefix("k/"));
             ByteString large = ByteString.copyFrom(new byte[100_000]);
-            long last = fresh.api().hurry(200, i -> ApiClient.putRequest("k/" + i, large));
+            long last = fresh.api().putConcurrently(200, i -> ApiClient.putRequest("k/" + i, large));
             assertThat(call.nextWithin(TWO_KEEPALIVE_PERIODS)).isEmpty();
             call.read(Integer.MAX_VALUE);
             assertThat(call.events(200).stream().flatMap(response -> response.getEventsList().stream()))
@@ -93,15 +93,15 @@ class WatchConnectionTest {
                 WatchCall broken = WatchCall.open(client);
                 WatchCall next = WatchCall.open(fresh.api())) {
             var quiet = WatchCall.prefix("quiet/").setProgressNotify(true);
-            long lastRevision = broken.created(quiet).getHeader().getRevision();
-            long last = fresh.api().hurry(3000, i -> ApiClient.putRequest("other/" + i, ByteString.EMPTY));
+            long lastRevision = broken.createAndAwait(quiet).getHeader().getRevision();
+            long last = fresh.api().putConcurrently(3000, i -> ApiClient.putRequest("other/" + i, ByteString.EMPTY));
             fresh.api().compact(last);
             if (fresh.kind().isNightjar()) {
                 lastRevision = broken.next().getHeader().getRevision();
             }
-            relay.tear();
-            assertThat(broken.end().getCode()).isEqualTo(Status.Code.UNAVAILABLE);
-            var _ = next.created(quiet.setStartRevision(lastRevision + 1));
+            relay.resetConnections();
+            assertThat(broken.awaitEnd().getCode()).isEqualTo(Status.Code.UNAVAILABLE);
+            var _ = next.createAndAwait(quiet.setStartRevision(lastRevision + 1));
             fresh.api().put("quiet/a", "");
             assertThat(WireText.of(next.next()))
                     .isEqualTo(

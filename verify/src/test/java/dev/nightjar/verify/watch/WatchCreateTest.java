@@ -11,8 +11,8 @@ import dev.nightjar.api.etcdserverpb.WatchCreateRequest;
 import dev.nightjar.api.etcdserverpb.WatchRequest;
 import dev.nightjar.api.etcdserverpb.WatchResponse;
 import dev.nightjar.verify.check.WireText;
+import dev.nightjar.verify.driver.ClusterSize;
 import dev.nightjar.verify.driver.FreshServer;
-import dev.nightjar.verify.driver.Members;
 import dev.nightjar.verify.driver.OnEveryServer;
 import dev.nightjar.verify.driver.ServerKind;
 import dev.nightjar.verify.driver.WatchCall;
@@ -22,7 +22,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Tests the validation of create requests and the assignment of watch IDs. */
-@OnEveryServer(Members.ONE_AND_THREE)
+@OnEveryServer(ClusterSize.ONE_AND_THREE)
 class WatchCreateTest {
     @RegisterExtension
     final FreshServer fresh;
@@ -34,7 +34,7 @@ class WatchCreateTest {
     @Test
     void watch_without_a_start_revision_receives_the_next_put() {
         try (WatchCall call = WatchCall.open(fresh.api())) {
-            assertThat(WireText.of(call.created(WatchCall.key("foo")))).isEqualTo("#0 @1 created");
+            assertThat(WireText.of(call.createAndAwait(WatchCall.key("foo")))).isEqualTo("#0 @1 created");
             fresh.api().put("foo", "bar");
             assertThat(WireText.of(call.next())).isEqualTo("#0 @2 PUT foo=bar c2 m2 v1");
         }
@@ -43,7 +43,7 @@ class WatchCreateTest {
     @Test
     void every_response_header_has_cluster_id_member_id_and_term() {
         try (WatchCall call = WatchCall.open(fresh.api())) {
-            ResponseHeader created = call.created(WatchCall.key("foo")).getHeader();
+            ResponseHeader created = call.createAndAwait(WatchCall.key("foo")).getHeader();
             assertThat(created.getClusterId()).isNotZero();
             assertThat(created.getMemberId()).isNotZero();
             assertThat(created.getRaftTerm()).isPositive();
@@ -54,10 +54,10 @@ class WatchCreateTest {
             others.add(call.next());
             call.cancel(0);
             others.add(call.next());
-            others.add(call.created(WatchCall.key("foo").setStartRevision(-1)));
+            others.add(call.createAndAwait(WatchCall.key("foo").setStartRevision(-1)));
             fresh.api().put("foo", "bar");
             fresh.api().compact(3);
-            others.add(call.created(WatchCall.key("foo").setStartRevision(1)));
+            others.add(call.createAndAwait(WatchCall.key("foo").setStartRevision(1)));
             others.add(call.next());
             assertThat(WireText.of(others))
                     .containsExactly(
@@ -94,12 +94,12 @@ class WatchCreateTest {
     @Test
     void rejection_reports_the_first_validation_error() {
         try (WatchCall call = WatchCall.open(fresh.api())) {
-            var _ = call.created(WatchCall.key("a").setWatchId(7));
+            var _ = call.createAndAwait(WatchCall.key("a").setWatchId(7));
             var invalid =
                     WatchCall.key("b").setRangeEnd(WatchCall.key("a").getKey()).setWatchId(7);
-            assertThat(call.created(invalid.clone().setStartRevision(-1)).getCancelReason())
+            assertThat(call.createAndAwait(invalid.clone().setStartRevision(-1)).getCancelReason())
                     .isEqualTo("etcdserver: mvcc: required revision has been compacted");
-            assertThat(call.created(invalid).getCancelReason()).isEqualTo("mvcc: watcher range is empty");
+            assertThat(call.createAndAwait(invalid).getCancelReason()).isEqualTo("mvcc: watcher range is empty");
         }
     }
 
@@ -107,9 +107,9 @@ class WatchCreateTest {
     @Test
     void negative_ids_other_than_minus_one_are_accepted() {
         try (WatchCall call = WatchCall.open(fresh.api())) {
-            assertThat(WireText.of(call.created(WatchCall.key("a").setWatchId(-2))))
+            assertThat(WireText.of(call.createAndAwait(WatchCall.key("a").setWatchId(-2))))
                     .isEqualTo("#-2 @1 created");
-            WatchResponse reserved = call.created(WatchCall.key("a").setWatchId(-1));
+            WatchResponse reserved = call.createAndAwait(WatchCall.key("a").setWatchId(-1));
             assertThat(reserved.getWatchId()).isEqualTo(-1);
             assertThat(reserved.getCanceled()).isEqualTo(fresh.kind().isNightjar());
         }
@@ -118,20 +118,20 @@ class WatchCreateTest {
     @Test
     void automatic_ids_skip_client_assigned_ids() {
         try (WatchCall call = WatchCall.open(fresh.api())) {
-            assertThat(WireText.of(call.created(WatchCall.key("a").setWatchId(1))))
+            assertThat(WireText.of(call.createAndAwait(WatchCall.key("a").setWatchId(1))))
                     .isEqualTo("#1 @1 created");
-            assertThat(WireText.of(call.created(WatchCall.key("a").setWatchId(1))))
+            assertThat(WireText.of(call.createAndAwait(WatchCall.key("a").setWatchId(1))))
                     .isEqualTo("#-1 @1 created canceled \"mvcc: duplicate watch ID provided on the WatchStream\"");
-            assertThat(WireText.of(call.created(WatchCall.key("a")))).isEqualTo("#0 @1 created");
-            assertThat(WireText.of(call.created(WatchCall.key("a")))).isEqualTo("#2 @1 created");
+            assertThat(WireText.of(call.createAndAwait(WatchCall.key("a")))).isEqualTo("#0 @1 created");
+            assertThat(WireText.of(call.createAndAwait(WatchCall.key("a")))).isEqualTo("#2 @1 created");
         }
     }
 
     @Test
     void rejected_duplicate_id_does_not_affect_the_existing_watch() {
         try (WatchCall call = WatchCall.open(fresh.api())) {
-            var _ = call.created(WatchCall.key("a").setWatchId(7));
-            var _ = call.created(WatchCall.key("b").setWatchId(7));
+            var _ = call.createAndAwait(WatchCall.key("a").setWatchId(7));
+            var _ = call.createAndAwait(WatchCall.key("b").setWatchId(7));
             fresh.api().put("b", "1");
             fresh.api().put("a", "1");
             assertThat(WireText.of(call.next())).isEqualTo("#7 @3 PUT a=1 c3 m3 v1");
@@ -141,14 +141,14 @@ class WatchCreateTest {
     @Test
     void id_of_a_canceled_watch_can_be_reused() {
         try (WatchCall call = WatchCall.open(fresh.api())) {
-            var _ = call.created(WatchCall.key("a").setWatchId(7));
+            var _ = call.createAndAwait(WatchCall.key("a").setWatchId(7));
             for (int id = 0; id < 7; id++) {
-                assertThat(call.created(WatchCall.key("b")).getWatchId()).isEqualTo(id);
+                assertThat(call.createAndAwait(WatchCall.key("b")).getWatchId()).isEqualTo(id);
             }
-            assertThat(call.created(WatchCall.key("b")).getWatchId()).isEqualTo(8);
+            assertThat(call.createAndAwait(WatchCall.key("b")).getWatchId()).isEqualTo(8);
             call.cancel(7);
             assertThat(WireText.of(call.next())).isEqualTo("#7 @1 canceled");
-            assertThat(WireText.of(call.created(WatchCall.key("c").setWatchId(7))))
+            assertThat(WireText.of(call.createAndAwait(WatchCall.key("c").setWatchId(7))))
                     .isEqualTo("#7 @1 created");
             fresh.api().put("a", "1");
             fresh.api().put("c", "1");
@@ -160,8 +160,8 @@ class WatchCreateTest {
     void ids_are_scoped_to_the_stream() {
         try (WatchCall first = WatchCall.open(fresh.api());
                 WatchCall second = WatchCall.open(fresh.api())) {
-            assertThat(first.created(WatchCall.key("a")).getWatchId()).isZero();
-            assertThat(second.created(WatchCall.key("a")).getWatchId()).isZero();
+            assertThat(first.createAndAwait(WatchCall.key("a")).getWatchId()).isZero();
+            assertThat(second.createAndAwait(WatchCall.key("a")).getWatchId()).isZero();
             first.cancel(0);
             assertThat(WireText.of(first.next())).isEqualTo("#0 @1 canceled");
             fresh.api().put("a", "1");
@@ -172,9 +172,9 @@ class WatchCreateTest {
     @Test
     void negative_start_revision_is_rejected_without_closing_the_stream() {
         try (WatchCall call = WatchCall.open(fresh.api())) {
-            assertThat(WireText.of(call.created(WatchCall.key("a").setStartRevision(-1))))
+            assertThat(WireText.of(call.createAndAwait(WatchCall.key("a").setStartRevision(-1))))
                     .isEqualTo("#-1 @1 created canceled \"etcdserver: mvcc: required revision has been compacted\"");
-            assertThat(WireText.of(call.created(WatchCall.key("a")))).isEqualTo("#0 @1 created");
+            assertThat(WireText.of(call.createAndAwait(WatchCall.key("a")))).isEqualTo("#0 @1 created");
         }
     }
 
@@ -184,10 +184,10 @@ class WatchCreateTest {
             for (String end : new String[] {"a", "b"}) {
                 WatchCreateRequest.Builder empty =
                         WatchCall.key("b").setRangeEnd(WatchCall.key(end).getKey());
-                assertThat(WireText.of(call.created(empty)))
+                assertThat(WireText.of(call.createAndAwait(empty)))
                         .isEqualTo("#-1 @1 created canceled \"mvcc: watcher range is empty\"");
             }
-            assertThat(WireText.of(call.created(WatchCall.key("a")))).isEqualTo("#0 @1 created");
+            assertThat(WireText.of(call.createAndAwait(WatchCall.key("a")))).isEqualTo("#0 @1 created");
         }
     }
 
@@ -195,7 +195,7 @@ class WatchCreateTest {
     void empty_request_is_ignored() {
         try (WatchCall call = WatchCall.open(fresh.api())) {
             call.send(WatchRequest.getDefaultInstance());
-            assertThat(WireText.of(call.created(WatchCall.key("a")))).isEqualTo("#0 @1 created");
+            assertThat(WireText.of(call.createAndAwait(WatchCall.key("a")))).isEqualTo("#0 @1 created");
         }
     }
 }

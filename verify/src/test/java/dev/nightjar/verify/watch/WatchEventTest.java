@@ -83,10 +83,10 @@ class WatchEventTest {
     private void assertLiveAndReplayedEvents(Runnable writes, String... events) {
         try (WatchCall live = WatchCall.open(fresh.api());
                 WatchCall replay = WatchCall.open(fresh.api())) {
-            var _ = live.created(WatchCall.prefix("k"));
+            var _ = live.createAndAwait(WatchCall.prefix("k"));
             writes.run();
             assertThat(WireText.events(live.events(events.length))).containsExactly(events);
-            var _ = replay.created(WatchCall.prefix("k").setStartRevision(1));
+            var _ = replay.createAndAwait(WatchCall.prefix("k").setStartRevision(1));
             assertThat(WireText.events(replay.events(events.length))).containsExactly(events);
         }
     }

@@ -40,7 +40,7 @@ class WatchFragmentTest {
     void history_of_large_values_is_fragmented_within_the_size_limit() {
         putLarge(10);
         try (WatchCall call = WatchCall.open(fresh.api())) {
-            var _ = call.created(WatchCall.key("big").setStartRevision(1).setFragment(true));
+            var _ = call.createAndAwait(WatchCall.key("big").setStartRevision(1).setFragment(true));
             List<WatchResponse> fragments = call.events(10);
             assertThat(fragments).hasSizeGreaterThan(1).allSatisfy(WatchFragmentTest::assertWithinSizeLimit);
             assertOneResponse(fragments);
@@ -55,7 +55,7 @@ class WatchFragmentTest {
         putInOneTxn(12, 100 << 10);
         try (WatchCall call = WatchCall.open(fresh.api())) {
             var watch = WatchCall.prefix("big").setPrevKv(true).setFragment(true);
-            var _ = call.created(watch.setStartRevision(3));
+            var _ = call.createAndAwait(watch.setStartRevision(3));
             List<WatchResponse> fragments = call.events(12);
             assertThat(fragments).hasSizeGreaterThan(1).allSatisfy(WatchFragmentTest::assertWithinSizeLimit);
             assertOneResponse(fragments);
@@ -91,7 +91,7 @@ class WatchFragmentTest {
     void revision_is_not_split_if_fragmentation_is_disabled() {
         putInOneTxn(12, 100 << 10);
         try (WatchCall call = WatchCall.open(fresh.api())) {
-            var _ = call.created(WatchCall.prefix("big").setStartRevision(1));
+            var _ = call.createAndAwait(WatchCall.prefix("big").setStartRevision(1));
             WatchResponse response = call.next();
             assertThat(response.getEventsCount()).isEqualTo(12);
             assertThat(response.getFragment()).isFalse();
@@ -106,7 +106,7 @@ class WatchFragmentTest {
         }
         try (WatchCall call = WatchCall.open(fresh.api())) {
             var watch = WatchCall.key("big").setPrevKv(true).setFragment(true);
-            var _ = call.created(watch.setStartRevision(1));
+            var _ = call.createAndAwait(watch.setStartRevision(1));
             List<WatchResponse> fragments = call.events(3);
             assertThat(fragments).hasSize(3);
             assertThat(fragments.getLast().getSerializedSize()).isGreaterThan(MAX_FRAGMENT_BYTES);
@@ -122,14 +122,14 @@ class WatchFragmentTest {
         }
         try (ApiClient small = new ApiClient(fresh.server().endpoint(), 4 << 20);
                 WatchCall call = WatchCall.open(small)) {
-            var _ = call.created(WatchCall.prefix("big").setStartRevision(2));
+            var _ = call.createAndAwait(WatchCall.prefix("big").setStartRevision(2));
             if (fresh.kind().isNightjar()) {
                 assertThat(call.events(48)).allSatisfy(response -> {
                     assertThat(response.getFragment()).isFalse();
                     assertThat(response.getEventsCount() % 12).isZero();
                 });
             } else {
-                assertThat(call.end().getCode()).isEqualTo(Status.Code.RESOURCE_EXHAUSTED);
+                assertThat(call.awaitEnd().getCode()).isEqualTo(Status.Code.RESOURCE_EXHAUSTED);
             }
         }
     }

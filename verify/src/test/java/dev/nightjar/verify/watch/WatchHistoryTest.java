@@ -40,7 +40,7 @@ class WatchHistoryTest {
     @Test
     void watch_with_a_future_start_revision_skips_earlier_events() {
         try (WatchCall call = WatchCall.open(fresh.api())) {
-            assertThat(WireText.of(call.created(WatchCall.key("foo").setStartRevision(10))))
+            assertThat(WireText.of(call.createAndAwait(WatchCall.key("foo").setStartRevision(10))))
                     .isEqualTo("#0 @1 created");
             putSequentially("foo", 9);
             assertThat(WireText.of(call.next())).isEqualTo("#0 @10 PUT foo=9 c2 m10 v9");
@@ -50,8 +50,8 @@ class WatchHistoryTest {
     @Test
     void maximum_start_revision_is_accepted_and_never_reached() {
         try (WatchCall call = WatchCall.open(fresh.api())) {
-            var _ = call.created(WatchCall.key("foo").setStartRevision(Long.MAX_VALUE));
-            var _ = call.created(WatchCall.key("foo"));
+            var _ = call.createAndAwait(WatchCall.key("foo").setStartRevision(Long.MAX_VALUE));
+            var _ = call.createAndAwait(WatchCall.key("foo"));
             fresh.api().put("foo", "1");
             assertThat(WireText.of(call.next())).isEqualTo("#1 @2 PUT foo=1 c2 m2 v1");
         }
@@ -64,7 +64,7 @@ class WatchHistoryTest {
         fresh.api().put("foo1", "c");
         fresh.api().put("foo2", "d");
         try (WatchCall call = WatchCall.open(fresh.api())) {
-            var _ = call.created(WatchCall.prefix("foo").setStartRevision(1));
+            var _ = call.createAndAwait(WatchCall.prefix("foo").setStartRevision(1));
             assertThat(WireText.events(call.events(4)))
                     .containsExactly(
                             "PUT foo1=a c2 m2 v1", "PUT foo2=b c3 m3 v1", "PUT foo1=c c2 m4 v2", "PUT foo2=d c3 m5 v2");
@@ -76,7 +76,7 @@ class WatchHistoryTest {
         fresh.api().put("foo", "a");
         fresh.api().put("foo", "b");
         try (WatchCall call = WatchCall.open(fresh.api())) {
-            var _ = call.created(WatchCall.key("foo").setStartRevision(3));
+            var _ = call.createAndAwait(WatchCall.key("foo").setStartRevision(3));
             assertThat(WireText.of(call.next())).isEqualTo("#0 @3 PUT foo=b c2 m3 v2");
             fresh.api().put("foo", "c");
             assertThat(WireText.of(call.next())).isEqualTo("#0 @4 PUT foo=c c2 m4 v3");
@@ -87,7 +87,7 @@ class WatchHistoryTest {
     void long_history_is_replayed_before_any_progress_notification() {
         putPipelined("foo", 1001);
         try (WatchCall call = WatchCall.open(fresh.api())) {
-            var _ = call.created(WatchCall.key("foo").setStartRevision(1).setProgressNotify(true));
+            var _ = call.createAndAwait(WatchCall.key("foo").setStartRevision(1).setProgressNotify(true));
             List<WatchResponse> responses = call.events(1001);
             assertThat(responses)
                     .allSatisfy(
@@ -117,11 +117,11 @@ class WatchHistoryTest {
     @Test
     void transaction_events_arrive_in_one_response_live_and_replayed() {
         try (WatchCall call = WatchCall.open(fresh.api())) {
-            var _ = call.created(WatchCall.prefix("k"));
+            var _ = call.createAndAwait(WatchCall.prefix("k"));
             putInOneTxn(0);
             String expected = "#%d @2 PUT k0=0 c2 m2 v1; PUT k1=0 c2 m2 v1; PUT k2=0 c2 m2 v1";
             assertThat(WireText.of(call.next())).isEqualTo(expected.formatted(0));
-            var _ = call.created(WatchCall.prefix("k").setStartRevision(1));
+            var _ = call.createAndAwait(WatchCall.prefix("k").setStartRevision(1));
             assertThat(WireText.of(call.next())).isEqualTo(expected.formatted(1));
         }
     }
@@ -133,7 +133,7 @@ class WatchHistoryTest {
             putInOneTxn(i);
         }
         try (WatchCall call = WatchCall.open(fresh.api())) {
-            var _ = call.created(WatchCall.prefix("k").setStartRevision(1));
+            var _ = call.createAndAwait(WatchCall.prefix("k").setStartRevision(1));
             List<WatchResponse> responses = call.events(3 * transactions);
             assertThat(revisions(responses))
                     .containsExactlyElementsOf(LongStream.range(2, 2 + transactions)
@@ -180,8 +180,9 @@ class WatchHistoryTest {
         try (BusyWriter writer = new BusyWriter(8, this::putInOneTxn)) {
             for (int i = 0; i < 1200; i++) {
                 try (WatchCall call = WatchCall.open(fresh.api())) {
-                    long createdRevision =
-                            call.created(WatchCall.prefix("k")).getHeader().getRevision();
+                    long createdRevision = call.createAndAwait(WatchCall.prefix("k"))
+                            .getHeader()
+                            .getRevision();
                     List<Long> received = revisions(List.of(call.next()));
                     long first = received.getFirst();
                     assertThat(received).startsWith(first, first, first);
@@ -202,7 +203,7 @@ class WatchHistoryTest {
     }
 
     private void putPipelined(String key, int count) {
-        var _ = fresh.api().hurry(count, i -> ApiClient.putRequest(key, ByteString.copyFromUtf8("v" + i)));
+        var _ = fresh.api().putConcurrently(count, i -> ApiClient.putRequest(key, ByteString.copyFromUtf8("v" + i)));
     }
 
     private void putInOneTxn(int value) {

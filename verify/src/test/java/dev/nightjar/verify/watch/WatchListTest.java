@@ -92,7 +92,7 @@ class WatchListTest {
         long last = list.getHeader().getRevision();
         long target = fresh.api().put("n/fence", "");
         try (WatchCall call = WatchCall.open(fresh.api())) {
-            var _ = call.created(WatchCall.prefix("n/").setStartRevision(last + 1));
+            var _ = call.createAndAwait(WatchCall.prefix("n/").setStartRevision(last + 1));
             while (last < target) {
                 for (Event event : call.next().getEventsList()) {
                     assertThat(event.getKv().getModRevision()).isGreaterThan(last);
@@ -129,15 +129,15 @@ class WatchListTest {
 
     @Test
     void history_replay_starts_promptly() {
-        var _ = fresh.api().hurry(2000, i -> ApiClient.putRequest("k", ByteString.copyFromUtf8("v" + i)));
+        var _ = fresh.api().putConcurrently(2000, i -> ApiClient.putRequest("k", ByteString.copyFromUtf8("v" + i)));
         List<Long> replayLatencies = new ArrayList<>();
         List<Long> liveLatencies = new ArrayList<>();
         try (WatchCall call = WatchCall.open(fresh.api());
                 WatchCall live = WatchCall.open(fresh.api())) {
-            var _ = live.created(WatchCall.key("new"));
+            var _ = live.createAndAwait(WatchCall.key("new"));
             for (int i = 0; i < 15; i++) {
                 long begin = System.nanoTime();
-                var _ = call.created(WatchCall.key("k").setStartRevision(2));
+                var _ = call.createAndAwait(WatchCall.key("k").setStartRevision(2));
                 assertThat(call.next().getEventsCount()).isPositive();
                 replayLatencies.add(millisSince(begin));
                 call.cancel(i);
@@ -201,7 +201,7 @@ class WatchListTest {
 
     /** Returns the live heap in bytes after GC, or 0 if the server does not report it. */
     private long liveHeapAfterGc() {
-        fresh.server().settleMemory();
+        fresh.server().trimMemory();
         return fresh.server().liveHeapBytes().orElse(0);
     }
 }

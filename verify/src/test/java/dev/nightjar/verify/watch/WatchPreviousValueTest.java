@@ -40,7 +40,7 @@ class WatchPreviousValueTest {
     @Test
     void live_updates_and_deletes_have_prev_kv() {
         try (WatchCall call = WatchCall.open(fresh.api())) {
-            var _ = call.created(WatchCall.key("x").setPrevKv(true));
+            var _ = call.createAndAwait(WatchCall.key("x").setPrevKv(true));
             writeHistory();
             assertThat(WireText.events(call.events(4))).containsExactly(EVENTS);
         }
@@ -50,7 +50,7 @@ class WatchPreviousValueTest {
     void replayed_updates_and_deletes_have_prev_kv() {
         writeHistory();
         try (WatchCall call = WatchCall.open(fresh.api())) {
-            var _ = call.created(WatchCall.key("x").setPrevKv(true).setStartRevision(1));
+            var _ = call.createAndAwait(WatchCall.key("x").setPrevKv(true).setStartRevision(1));
             assertThat(WireText.events(call.events(4))).containsExactly(EVENTS);
         }
     }
@@ -60,9 +60,9 @@ class WatchPreviousValueTest {
         try (WatchCall call = WatchCall.open(fresh.api());
                 WatchCall other = WatchCall.open(fresh.api())) {
             fresh.api().put("x", "1");
-            var _ = call.created(WatchCall.key("x").setPrevKv(true));
-            var _ = call.created(WatchCall.key("x"));
-            var _ = other.created(WatchCall.key("x"));
+            var _ = call.createAndAwait(WatchCall.key("x").setPrevKv(true));
+            var _ = call.createAndAwait(WatchCall.key("x"));
+            var _ = other.createAndAwait(WatchCall.key("x"));
             fresh.api().put("x", "2");
             assertThat(List.of(WireText.of(call.next()), WireText.of(call.next())))
                     .containsExactlyInAnyOrder("#0 @3 PUT x=2 c2 m3 v2 prev x=1 c2 m2 v1", "#1 @3 PUT x=2 c2 m3 v2");
@@ -76,7 +76,7 @@ class WatchPreviousValueTest {
         fresh.api().put("x2", "b");
         fresh.api().put("x1", "c");
         try (WatchCall call = WatchCall.open(fresh.api())) {
-            var _ = call.created(WatchCall.prefix("x").setPrevKv(true));
+            var _ = call.createAndAwait(WatchCall.prefix("x").setPrevKv(true));
             var range = WatchCall.prefix("x");
             var _ = fresh.api()
                     .kv()
@@ -94,7 +94,7 @@ class WatchPreviousValueTest {
         writeHistory();
         fresh.api().compact(4);
         try (WatchCall call = WatchCall.open(fresh.api())) {
-            var _ = call.created(WatchCall.key("x").setPrevKv(true).setStartRevision(4));
+            var _ = call.createAndAwait(WatchCall.key("x").setPrevKv(true).setStartRevision(4));
             assertThat(WireText.events(call.events(2))).containsExactly("DELETE x m4", "PUT x=3 c5 m5 v1");
             fresh.api().put("x", "4");
             assertThat(WireText.of(call.next())).isEqualTo("#0 @6 PUT x=4 c5 m6 v2 prev x=3 c5 m5 v1");
@@ -106,7 +106,7 @@ class WatchPreviousValueTest {
         writeHistory();
         fresh.api().compact(3);
         try (WatchCall call = WatchCall.open(fresh.api())) {
-            var _ = call.created(WatchCall.key("x").setPrevKv(true).setStartRevision(4));
+            var _ = call.createAndAwait(WatchCall.key("x").setPrevKv(true).setStartRevision(4));
             assertThat(WireText.events(call.events(2))).containsExactly(EVENTS[2], EVENTS[3]);
         }
     }

@@ -46,8 +46,8 @@ class WatchProgressTest {
     @Test
     void periodic_progress_is_sent_only_to_watches_with_progress_notify() {
         try (WatchCall call = WatchCall.open(fresh.api())) {
-            var _ = call.created(WatchCall.key("foo"));
-            var _ = call.created(WatchCall.key("foo").setProgressNotify(true));
+            var _ = call.createAndAwait(WatchCall.key("foo"));
+            var _ = call.createAndAwait(WatchCall.key("foo").setProgressNotify(true));
             assertThat(WireText.of(call.next())).isEqualTo("#1 @1 progress");
             fresh.api().put("other", "");
             List<WatchResponse> after =
@@ -60,7 +60,7 @@ class WatchProgressTest {
     void periodic_progress_is_skipped_after_recent_events() {
         try (WatchCall call = WatchCall.open(fresh.api())) {
             long idleSinceNanos = System.nanoTime();
-            var _ = call.created(WatchCall.key("foo").setProgressNotify(true));
+            var _ = call.createAndAwait(WatchCall.key("foo").setProgressNotify(true));
             long end = System.nanoTime() + Duration.ofMillis(1500).toNanos();
             long revision = 1;
             while (System.nanoTime() < end) {
@@ -84,7 +84,7 @@ class WatchProgressTest {
     @Test
     void future_watch_gets_no_progress_below_its_start_revision() {
         try (WatchCall call = WatchCall.open(fresh.api())) {
-            var _ = call.created(WatchCall.key("foo").setStartRevision(4).setProgressNotify(true));
+            var _ = call.createAndAwait(WatchCall.key("foo").setStartRevision(4).setProgressNotify(true));
             assertThat(call.nextWithin(QUIET_PERIOD)).isEmpty();
             call.requestProgress();
             assertThat(call.nextWithin(QUIET_PERIOD)).isEmpty();
@@ -99,7 +99,7 @@ class WatchProgressTest {
     void progress_request_on_a_stream_without_watches_gets_no_response() {
         try (WatchCall call = WatchCall.open(fresh.api())) {
             call.requestProgress();
-            assertThat(WireText.of(call.created(WatchCall.key("foo")))).isEqualTo("#0 @1 created");
+            assertThat(WireText.of(call.createAndAwait(WatchCall.key("foo")))).isEqualTo("#0 @1 created");
             assertThat(call.nextWithin(QUIET_PERIOD)).isEmpty();
         }
     }
@@ -107,10 +107,10 @@ class WatchProgressTest {
     @Test
     void one_progress_response_covers_all_watches_of_the_stream() {
         try (WatchCall call = WatchCall.open(fresh.api())) {
-            var _ = call.created(WatchCall.key("foo"));
+            var _ = call.createAndAwait(WatchCall.key("foo"));
             call.requestProgress();
             assertThat(WireText.of(call.next())).isEqualTo("#-1 @1 progress");
-            var _ = call.created(WatchCall.key("bar"));
+            var _ = call.createAndAwait(WatchCall.key("bar"));
             fresh.api().put("other", "");
             call.requestProgress();
             assertThat(WireText.of(call.next())).isEqualTo("#-1 @2 progress");
@@ -123,7 +123,7 @@ class WatchProgressTest {
         fresh.api().put("other", "");
         for (long start : new long[] {0, 1, 2}) {
             try (WatchCall call = WatchCall.open(fresh.api())) {
-                var _ = call.created(WatchCall.key("quiet").setStartRevision(start));
+                var _ = call.createAndAwait(WatchCall.key("quiet").setStartRevision(start));
                 Optional<WatchResponse> progress = Optional.empty();
                 for (int i = 0; i < 10 && progress.isEmpty(); i++) {
                     call.requestProgress();
@@ -138,7 +138,8 @@ class WatchProgressTest {
     void past_watch_without_matching_events_gets_periodic_progress() {
         fresh.api().put("other", "");
         try (WatchCall call = WatchCall.open(fresh.api())) {
-            var _ = call.created(WatchCall.key("quiet").setStartRevision(1).setProgressNotify(true));
+            var _ = call.createAndAwait(
+                    WatchCall.key("quiet").setStartRevision(1).setProgressNotify(true));
             assertThat(WireText.of(call.next())).isEqualTo("#0 @2 progress");
         }
     }
@@ -147,7 +148,7 @@ class WatchProgressTest {
     void filtered_events_do_not_delay_periodic_progress() throws InterruptedException {
         try (WatchCall call = WatchCall.open(fresh.api());
                 BusyWriter writer = new BusyWriter(1, i -> fresh.api().put("foo", "v" + i))) {
-            var _ = call.created(
+            var _ = call.createAndAwait(
                     WatchCall.key("foo").addFilters(FilterType.NOPUT).setProgressNotify(true));
             for (int i = 0; i < 3; i++) {
                 assertThat(WireText.of(call.next())).endsWith(" progress");
@@ -160,8 +161,8 @@ class WatchProgressTest {
     @Test
     void future_watch_does_not_block_progress_of_other_watches() {
         try (WatchCall call = WatchCall.open(fresh.api())) {
-            var _ = call.created(WatchCall.key("foo").setWatchId(11));
-            var _ = call.created(WatchCall.key("foo").setWatchId(12).setStartRevision(1_000_001));
+            var _ = call.createAndAwait(WatchCall.key("foo").setWatchId(11));
+            var _ = call.createAndAwait(WatchCall.key("foo").setWatchId(12).setStartRevision(1_000_001));
             call.requestProgress();
             if (fresh.kind().isNightjar()) {
                 assertThat(WireText.of(call.next())).isEqualTo("#11 @1 progress");
@@ -201,11 +202,11 @@ class WatchProgressTest {
         try (WatchCall call = WatchCall.open(fresh.api())) {
             var watch = WatchCall.key("k").setStartRevision(1);
             long initialRevision =
-                    fresh.api().hurry(3000, _ -> ApiClient.putRequest("k", ByteString.copyFromUtf8("old")));
+                    fresh.api().putConcurrently(3000, _ -> ApiClient.putRequest("k", ByteString.copyFromUtf8("old")));
             for (long revision = 2; revision <= initialRevision; revision++) {
                 history.apply(revision, Operation.put("k", "old"));
             }
-            log.asked(watch.build());
+            log.onCreateRequest(watch.build());
             call.create(watch);
             for (int i = 1; i <= 2000; i++) {
                 call.requestProgress();
@@ -215,7 +216,7 @@ class WatchProgressTest {
                 log.accept(call.next());
             }
         }
-        fresh.kind().watchChecks().assertKept(List.of(log), history);
+        fresh.kind().watchChecks().assertNoViolations(List.of(log), history);
     }
 
     /**
@@ -223,11 +224,11 @@ class WatchProgressTest {
      */
     @Test
     void progress_is_exact_when_requested_every_millisecond_during_replay_under_writes() throws InterruptedException {
-        var _ = fresh.api().hurry(20_000, _ -> ApiClient.putRequest("k", ByteString.copyFromUtf8("old")));
+        var _ = fresh.api().putConcurrently(20_000, _ -> ApiClient.putRequest("k", ByteString.copyFromUtf8("old")));
         try (WatchCall call = WatchCall.open(fresh.api());
                 BusyWriter writer = new BusyWriter(4, i -> fresh.api().put("k", "new " + i));
                 ScheduledExecutorService scheduler = Executors.newSingleThreadScheduledExecutor()) {
-            var _ = call.created(WatchCall.key("k").setStartRevision(1));
+            var _ = call.createAndAwait(WatchCall.key("k").setStartRevision(1));
             var _ = scheduler.scheduleAtFixedRate(call::requestProgress, 0, 1, TimeUnit.MILLISECONDS);
             long lastRevision = 1;
             for (int notifications = 0; notifications < 100; ) {

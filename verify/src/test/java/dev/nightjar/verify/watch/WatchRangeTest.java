@@ -75,7 +75,7 @@ class WatchRangeTest {
     @Test
     void live_events_match_the_range() {
         try (WatchCall call = WatchCall.open(fresh.api())) {
-            CASES.keySet().forEach(call::created);
+            CASES.keySet().forEach(call::createAndAwait);
             putAll();
             assertEventsPerWatch(call);
         }

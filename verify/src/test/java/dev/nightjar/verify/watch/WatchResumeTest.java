@@ -52,20 +52,20 @@ class WatchResumeTest {
 
     private void assertGetsEveryPut(int puts, int valueBytes, WatchCreateRequest.Builder watch) {
         ByteString value = ByteString.copyFrom(new byte[valueBytes]);
-        long last = fresh.api().hurry(puts, i -> ApiClient.putRequest("k/" + i, value));
+        long last = fresh.api().putConcurrently(puts, i -> ApiClient.putRequest("k/" + i, value));
         List<Long> revisions = new ArrayList<>();
         try (Relay relay = new Relay(fresh.server())) {
             long header = 0;
             while (header < last) {
                 try (ApiClient api = new ApiClient(relay.endpoint());
                         WatchCall call = WatchCall.open(api)) {
-                    call.created(watch.setStartRevision(header + 1));
+                    call.createAndAwait(watch.setStartRevision(header + 1));
                     for (WatchResponse fragment : call.until(response -> !response.getFragment())) {
                         fragment.getEventsList()
                                 .forEach(event -> revisions.add(event.getKv().getModRevision()));
                         header = fragment.getHeader().getRevision();
                     }
-                    relay.tear();
+                    relay.resetConnections();
                 }
             }
         }

@@ -52,7 +52,7 @@ class WatchSlowReaderTest {
             putValues(600, 10_000);
             readAll(call);
         }
-        fresh.kind().watchChecks().assertKept(List.of(log), history);
+        fresh.kind().watchChecks().assertNoViolations(List.of(log), history);
         assertThat(log.watches()).hasSize(30).noneMatch(WatchLog::isCanceled);
     }
 
@@ -66,7 +66,7 @@ class WatchSlowReaderTest {
             }
             readAll(call);
         }
-        fresh.kind().watchChecks().assertKept(List.of(log), history);
+        fresh.kind().watchChecks().assertNoViolations(List.of(log), history);
         assertThat(log.watches()).hasSize(100).noneMatch(WatchLog::isCanceled);
     }
 
@@ -78,10 +78,10 @@ class WatchSlowReaderTest {
             putValues(2000, 32_000);
             long compacted = history.revision() - 10;
             fresh.api().compact(compacted);
-            history.compacted(compacted);
+            history.recordCompaction(compacted);
             readAll(call);
         }
-        fresh.kind().watchChecks().assertKept(List.of(log), history);
+        fresh.kind().watchChecks().assertNoViolations(List.of(log), history);
         assertThat(log.watches()).hasSize(20);
         if (kind.isEtcd()) { // Nightjar cancels only watches that need more than ten seconds to catch up
             assertThat(log.watches()).anyMatch(WatchLog::isCanceled);
@@ -96,10 +96,10 @@ class WatchSlowReaderTest {
         try (WatchCall call = WatchCall.openUnread(fresh.api())) {
             call.read(watches);
             for (int i = 0; i < watches; i++) {
-                lastRevisions[i] = call.created(watch()).getHeader().getRevision();
+                lastRevisions[i] = call.createAndAwait(watch()).getHeader().getRevision();
             }
             ByteString value = ByteString.copyFrom(new byte[2_000]);
-            long last = fresh.api().hurry(5_000, i -> ApiClient.putRequest("k/" + i % 100, value));
+            long last = fresh.api().putConcurrently(5_000, i -> ApiClient.putRequest("k/" + i % 100, value));
             fresh.api().compact(last - 10);
             call.read(100);
             for (int open = watches; open > 0; call.read(1)) {
@@ -149,10 +149,10 @@ class WatchSlowReaderTest {
             history.apply(deleted, Operation.delete("k/0"));
             putValues(1, 10);
             fresh.api().compact(history.revision());
-            history.compacted(history.revision());
+            history.recordCompaction(history.revision());
             readAll(call);
         }
-        fresh.kind().watchChecks().assertKept(List.of(log), history);
+        fresh.kind().watchChecks().assertNoViolations(List.of(log), history);
         assertThat(log.watches().getFirst().events())
                 .filteredOn(event -> event.getType() == Event.EventType.DELETE)
                 // etcd omits a previous value that is compacted when the event is sent, and an etcd follower may cancel
@@ -169,7 +169,7 @@ class WatchSlowReaderTest {
                 stalled.create(WatchCall.prefix("k/"));
             }
             var watch = watch();
-            log.asked(watch.build());
+            log.onCreateRequest(watch.build());
             call.create(watch);
             log.accept(call.next());
             for (int i = 0; i < 300; i++) {
@@ -177,7 +177,7 @@ class WatchSlowReaderTest {
                 log.accept(call.next());
             }
         }
-        fresh.kind().watchChecks().assertKept(List.of(log), history);
+        fresh.kind().watchChecks().assertNoViolations(List.of(log), history);
         assertThat(log.watches().getFirst().events()).hasSize(300);
     }
 
@@ -185,7 +185,7 @@ class WatchSlowReaderTest {
     private void create(WatchCall call, int count) {
         for (int i = 0; i < count; i++) {
             var watch = watch();
-            log.asked(watch.build());
+            log.onCreateRequest(watch.build());
             call.create(watch);
             call.read(1);
             log.accept(call.next());

@@ -11,8 +11,8 @@ import dev.nightjar.api.etcdserverpb.WatchCreateRequest;
 import dev.nightjar.verify.check.WireText;
 import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.Await;
+import dev.nightjar.verify.driver.ClusterSize;
 import dev.nightjar.verify.driver.FreshServer;
-import dev.nightjar.verify.driver.Members;
 import dev.nightjar.verify.driver.OnEveryServer;
 import dev.nightjar.verify.driver.ServerHttp;
 import dev.nightjar.verify.driver.ServerKind;
@@ -28,7 +28,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Tests the lifecycle of a watch stream. */
-@OnEveryServer(Members.ONE_AND_THREE)
+@OnEveryServer(ClusterSize.ONE_AND_THREE)
 class WatchStreamTest {
     @RegisterExtension
     final FreshServer fresh;
@@ -40,7 +40,7 @@ class WatchStreamTest {
     @Test
     void events_continue_after_the_client_half_closes() {
         try (WatchCall call = WatchCall.open(fresh.api())) {
-            var _ = call.created(WatchCall.key("foo"));
+            var _ = call.createAndAwait(WatchCall.key("foo"));
             call.halfClose();
             fresh.api().put("foo", "a");
             assertThat(WireText.of(call.next())).isEqualTo("#0 @2 PUT foo=a c2 m2 v1");
@@ -54,7 +54,7 @@ class WatchStreamTest {
         try (WatchCall call = WatchCall.open(fresh.api())) {
             fresh.api().put("foo", "a");
             assertThat(call.nextWithin(Duration.ofMillis(300))).isEmpty();
-            assertThat(WireText.of(call.created(WatchCall.key("foo")))).isEqualTo("#0 @2 created");
+            assertThat(WireText.of(call.createAndAwait(WatchCall.key("foo")))).isEqualTo("#0 @2 created");
         }
     }
 
@@ -68,7 +68,7 @@ class WatchStreamTest {
                     () -> ServerHttp.metric(fresh.server(), "etcd_debugging_mvcc_watch_stream_total") == 1);
             assertThat(call.nextWithin(Duration.ofMillis(300))).isEmpty();
             assertThat(call.hasHeaders()).isFalse();
-            var _ = call.created(WatchCall.key("foo"));
+            var _ = call.createAndAwait(WatchCall.key("foo"));
             assertThat(call.hasHeaders()).isTrue();
         }
     }
@@ -79,8 +79,8 @@ class WatchStreamTest {
                 Context.CancellableContext withDeadline =
                         Context.current().withDeadlineAfter(2, TimeUnit.SECONDS, timer)) {
             WatchCall call = withDeadline.call(() -> WatchCall.open(fresh.api()));
-            var _ = call.created(WatchCall.key("foo"));
-            assertThat(call.end().getCode()).isEqualTo(Status.Code.DEADLINE_EXCEEDED);
+            var _ = call.createAndAwait(WatchCall.key("foo"));
+            assertThat(call.awaitEnd().getCode()).isEqualTo(Status.Code.DEADLINE_EXCEEDED);
             Await.until(
                     "the watch is removed",
                     Duration.ofSeconds(60),
@@ -93,7 +93,7 @@ class WatchStreamTest {
         Metadata metadata = new Metadata();
         metadata.put(Metadata.Key.of("hasleader", Metadata.ASCII_STRING_MARSHALLER), "true");
         try (WatchCall call = WatchCall.open(fresh.api(), metadata)) {
-            assertThat(WireText.of(call.created(WatchCall.key("foo")))).isEqualTo("#0 @1 created");
+            assertThat(WireText.of(call.createAndAwait(WatchCall.key("foo")))).isEqualTo("#0 @1 created");
         }
     }
 
@@ -101,9 +101,9 @@ class WatchStreamTest {
     void oversized_request_closes_only_its_own_stream() {
         try (WatchCall call = WatchCall.open(fresh.api());
                 WatchCall other = WatchCall.open(fresh.api())) {
-            var _ = other.created(WatchCall.key("foo"));
+            var _ = other.createAndAwait(WatchCall.key("foo"));
             call.create(WatchCreateRequest.newBuilder().setKey(ByteString.copyFrom(new byte[3 << 20])));
-            assertThat(call.end().getCode()).isEqualTo(Status.Code.RESOURCE_EXHAUSTED);
+            assertThat(call.awaitEnd().getCode()).isEqualTo(Status.Code.RESOURCE_EXHAUSTED);
             fresh.api().put("foo", "a");
             assertThat(WireText.of(other.next())).isEqualTo("#0 @2 PUT foo=a c2 m2 v1");
         }
@@ -112,16 +112,16 @@ class WatchStreamTest {
     @Test
     void server_shutdown_closes_the_stream_with_unavailable() {
         try (WatchCall call = WatchCall.open(fresh.api())) {
-            var _ = call.created(WatchCall.key("foo"));
+            var _ = call.createAndAwait(WatchCall.key("foo"));
             var _ = fresh.server().terminate();
-            assertThat(call.end().getCode()).isEqualTo(Status.Code.UNAVAILABLE);
+            assertThat(call.awaitEnd().getCode()).isEqualTo(Status.Code.UNAVAILABLE);
         }
     }
 
     @Test
     void watch_resumes_from_its_last_revision_after_a_restart() {
         try (WatchCall call = WatchCall.open(fresh.api())) {
-            var _ = call.created(WatchCall.key("foo"));
+            var _ = call.createAndAwait(WatchCall.key("foo"));
             fresh.api().put("foo", "a");
             assertThat(WireText.of(call.next())).isEqualTo("#0 @2 PUT foo=a c2 m2 v1");
         }
@@ -130,7 +130,7 @@ class WatchStreamTest {
         fresh.server().start();
         try (ApiClient reconnected = new ApiClient(fresh.server().endpoint());
                 WatchCall call = WatchCall.open(reconnected)) {
-            var _ = call.created(WatchCall.key("foo").setStartRevision(3));
+            var _ = call.createAndAwait(WatchCall.key("foo").setStartRevision(3));
             assertThat(WireText.of(call.next())).isEqualTo("#0 @3 PUT foo=b c2 m3 v2");
             reconnected.put("foo", "c");
             assertThat(WireText.of(call.next())).isEqualTo("#0 @4 PUT foo=c c2 m4 v3");

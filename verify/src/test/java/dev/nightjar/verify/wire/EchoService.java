@@ -31,15 +31,15 @@ final class EchoService {
     private final AtomicInteger cancels = new AtomicInteger();
 
     WireServer.Builder addTo(WireServer.Builder builder) {
-        return builder.raw(NAME + "/Unary", this::unary)
-                .raw(NAME + "/Collect", this::collect)
-                .raw(NAME + "/Repeat", this::repeat)
-                .raw(NAME + "/Bidi", this::bidi)
-                .raw(NAME + "/Linger", this::linger)
-                .raw(NAME + "/Fail", this::fail)
-                .raw(NAME + "/Hang", this::hang)
-                .raw(NAME + "/Cancels", this::cancels)
-                .service(metadata());
+        return builder.addMethod(NAME + "/Unary", this::unary)
+                .addMethod(NAME + "/Collect", this::collect)
+                .addMethod(NAME + "/Repeat", this::repeat)
+                .addMethod(NAME + "/Bidi", this::bidi)
+                .addMethod(NAME + "/Linger", this::linger)
+                .addMethod(NAME + "/Fail", this::fail)
+                .addMethod(NAME + "/Hang", this::hang)
+                .addMethod(NAME + "/Cancels", this::cancels)
+                .addService(metadata());
     }
 
     private static void send(RawCall call, byte[] message) {
@@ -148,7 +148,7 @@ final class EchoService {
 
             @Override
             public void onHalfClose() {
-                call.loop().execute(this::sendNext);
+                call.eventLoop().execute(this::sendNext);
             }
 
             private void sendNext() {
@@ -157,7 +157,7 @@ final class EchoService {
                     finish(call, Status.OK);
                 } else {
                     send(call, utf8("after " + sentAfterHalfClose));
-                    call.loop().execute(this::sendNext);
+                    call.eventLoop().execute(this::sendNext);
                 }
             }
         };

@@ -90,6 +90,6 @@ class WireClientsTest {
                 defaults.keepaliveInterval(),
                 defaults.keepaliveTimeout(),
                 defaults.streamQueueBytes(),
-                defaults.unreadBytes());
+                defaults.backlogBytes());
     }
 }

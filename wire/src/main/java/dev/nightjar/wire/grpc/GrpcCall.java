@@ -71,7 +71,7 @@ final class GrpcCall extends AbstractCall implements RawCall, ServerStream.Liste
     /** The most recently delivered message, which the handler may retain until it finishes the call. */
     private final RequestBudget.Reservation delivered;
 
-    private RawCall.Listener listener = RawCall.Listener.DEAF;
+    private RawCall.Listener listener = RawCall.Listener.NOOP;
     private @Nullable Future<?> deadlineTimer;
     private boolean headersSent;
     private boolean autoRead = true;
@@ -109,7 +109,7 @@ final class GrpcCall extends AbstractCall implements RawCall, ServerStream.Liste
         }
         if (stream.limiter().isFull()) {
             awaitingCapacity = true;
-            whenRoom(0, () -> {
+            reserveResponse(0, () -> {
                 awaitingCapacity = false;
                 resumeDelivery();
             });
@@ -135,7 +135,7 @@ final class GrpcCall extends AbstractCall implements RawCall, ServerStream.Liste
 
     @Override
     public void finish(Status status, Metadata trailers) {
-        assert loop().inEventLoop();
+        assert eventLoop().inEventLoop();
         delivered.release(); // may still be charged if the call was cancelled
         if (isOpen()) {
             close(status);
@@ -211,7 +211,7 @@ final class GrpcCall extends AbstractCall implements RawCall, ServerStream.Liste
     }
 
     @Override
-    public void read(boolean enabled) {
+    public void setAutoRead(boolean enabled) {
         if (autoRead != enabled) {
             autoRead = enabled;
             if (enabled && deferred != null) {
@@ -320,7 +320,9 @@ final class GrpcCall extends AbstractCall implements RawCall, ServerStream.Liste
         }
     }
 
-    /** Delivers the deferred message and those behind it. If paused, {@link #read} requests another time slice. */
+    /**
+     * Delivers the deferred message and those behind it. If paused, {@link #setAutoRead} requests another time slice.
+     */
     @Override
     public void onTimeSlice() {
         if (!autoRead) {
@@ -384,7 +386,7 @@ final class GrpcCall extends AbstractCall implements RawCall, ServerStream.Liste
      * has ended, or if the {@link ResponseLimiter} rejects the response, which fails the call.
      */
     private boolean prepareWrite(ByteBuf data, int maxQueuedBytes) {
-        assert loop().inEventLoop();
+        assert eventLoop().inEventLoop();
         if (!isOpen() || !data.isReadable()) {
             data.release();
             return false;
@@ -406,10 +408,10 @@ final class GrpcCall extends AbstractCall implements RawCall, ServerStream.Liste
     }
 
     @Override
-    public void reply(ByteBuf framedMessage) {
+    public void sendAndFinish(ByteBuf framedMessage) {
         stream.cork();
         try {
-            RawCall.super.reply(framedMessage);
+            RawCall.super.sendAndFinish(framedMessage);
         } finally {
             stream.uncork();
         }
@@ -422,7 +424,7 @@ final class GrpcCall extends AbstractCall implements RawCall, ServerStream.Liste
     }
 
     @Override
-    public boolean compresses() {
+    public boolean isCompressionEnabled() {
         return gzip;
     }
 
@@ -432,7 +434,7 @@ final class GrpcCall extends AbstractCall implements RawCall, ServerStream.Liste
     }
 
     @Override
-    public void whenRoom(long expectedBytes, Runnable task) {
+    public void reserveResponse(long expectedBytes, Runnable task) {
         if (isOpen() && !stream.acquire(expectedBytes, task)) {
             fail(ResponseLimiter.CONNECTION_FULL);
         }

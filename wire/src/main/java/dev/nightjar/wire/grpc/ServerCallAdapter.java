@@ -68,7 +68,7 @@ public final class ServerCallAdapter<Q, R> extends ServerCall<Q, R> implements R
         this.authority = authority == null ? null : authority.toString();
         context = call.timeoutNanos() == GrpcCall.NO_TIMEOUT
                 ? Context.ROOT.withCancellation()
-                : Context.ROOT.withDeadlineAfter(call.timeoutNanos(), TimeUnit.NANOSECONDS, call.loop());
+                : Context.ROOT.withDeadlineAfter(call.timeoutNanos(), TimeUnit.NANOSECONDS, call.eventLoop());
         var builder = Attributes.newBuilder().set(Grpc.TRANSPORT_ATTR_REMOTE_ADDR, call.remoteAddress());
         SSLSession session = call.tlsSession();
         if (session != null) {
@@ -107,9 +107,9 @@ public final class ServerCallAdapter<Q, R> extends ServerCall<Q, R> implements R
             metadata = GrpcHeaders.readMetadata(headers);
         } catch (IllegalArgumentException e) {
             abort(Status.INTERNAL.withDescription(e.getMessage()));
-            return RawCall.Listener.DEAF;
+            return RawCall.Listener.NOOP;
         }
-        call.read(false); // until the service requests messages
+        call.setAutoRead(false); // until the service requests messages
         runInContext(() -> {
             listener = method.getServerCallHandler().startCall(this, metadata);
             listener.onReady();
@@ -130,7 +130,7 @@ public final class ServerCallAdapter<Q, R> extends ServerCall<Q, R> implements R
         }
         requested--;
         if (requested == 0) {
-            call.read(false);
+            call.setAutoRead(false);
         }
         notifyListener(target -> target.onMessage(request));
     }
@@ -194,7 +194,7 @@ public final class ServerCallAdapter<Q, R> extends ServerCall<Q, R> implements R
         runOnEventLoop(() -> {
             requested = (int) Math.min(Integer.MAX_VALUE, (long) requested + messages);
             if (requested > 0) {
-                call.read(true);
+                call.setAutoRead(true);
             }
         });
     }
@@ -255,7 +255,7 @@ public final class ServerCallAdapter<Q, R> extends ServerCall<Q, R> implements R
 
     @Override
     public boolean isReady() {
-        if (call.loop().inEventLoop()) {
+        if (call.eventLoop().inEventLoop()) {
             writable = call.isWritable(); // other calls may have used up the connection's capacity
         }
         awaitingReady = true; // set before the check, so that a concurrent change still triggers onReady
@@ -285,10 +285,10 @@ public final class ServerCallAdapter<Q, R> extends ServerCall<Q, R> implements R
     }
 
     private void runOnEventLoop(Runnable action) {
-        if (call.loop().inEventLoop()) {
+        if (call.eventLoop().inEventLoop()) {
             action.run();
         } else {
-            call.loop().execute(action);
+            call.eventLoop().execute(action);
         }
     }
 

@@ -70,7 +70,7 @@ abstract class AbstractHttp1Call extends AbstractCall implements HttpCall {
             backlog.add(-bytes);
             if (blocked && !recheckScheduled && hasCapacity()) {
                 recheckScheduled = true;
-                loop().execute(this::recheck);
+                eventLoop().execute(this::recheck);
             }
         });
     }
@@ -96,13 +96,13 @@ abstract class AbstractHttp1Call extends AbstractCall implements HttpCall {
     }
 
     @Override
-    public final void keeps(int bytes) {
+    public final void addBufferedBytes(int bytes) {
         backlog.add(bytes);
     }
 
     /** Runs the task immediately, because the previous response on this connection has already been written. */
     @Override
-    public final void whenRoom(long expectedBytes, Runnable task) {
+    public final void reserveResponse(long expectedBytes, Runnable task) {
         task.run();
     }
 

@@ -142,25 +142,25 @@ final class Http1Exchange extends AbstractHttpExchange {
     }
 
     @Override
-    public void eachHeader(BiConsumer<String, String> action) {
+    public void forEachHeader(BiConsumer<String, String> action) {
         request.headers().forEach(header -> action.accept(header.getKey().toLowerCase(Locale.ROOT), header.getValue()));
     }
 
     @Override
-    public boolean wantsWebSocket() {
+    public boolean isWebSocketUpgrade() {
         return WebSocketCall.isUpgrade(request);
     }
 
     // ---- Response ----
 
     @Override
-    public void answerHeader(String name, String value) {
+    public void setResponseHeader(String name, String value) {
         responseHeaders.set(name, value);
     }
 
     @Override
     protected void openCall(Function<HttpCall, HttpCall.Listener> handler) {
-        if (wantsWebSocket()) {
+        if (isWebSocketUpgrade()) {
             onUpgrade.run();
             WebSocketCall.handshake(connection, request, responseHeaders);
             call = new WebSocketCall(connection, reader, handler);
@@ -242,7 +242,7 @@ final class Http1Exchange extends AbstractHttpExchange {
         }
 
         @Override
-        public void begin(int status, String contentType, Map<String, String> headers) {
+        public void sendHeaders(int status, String contentType, Map<String, String> headers) {
             if (!isOpen()) {
                 return;
             }

@@ -101,7 +101,7 @@ final class WebSocketCall extends AbstractHttp1Call {
     }
 
     @Override
-    public void begin(int status, String contentType, Map<String, String> headers) {
+    public void sendHeaders(int status, String contentType, Map<String, String> headers) {
         // The handshake has already sent the response headers.
     }
 

@@ -74,7 +74,7 @@ public final class Http2Exchange extends AbstractHttpExchange implements ServerS
     }
 
     @Override
-    public void eachHeader(BiConsumer<String, String> action) {
+    public void forEachHeader(BiConsumer<String, String> action) {
         requestHeaders.forEach(header -> {
             String name = header.getKey().toString();
             if (!name.startsWith(":")) {
@@ -84,7 +84,7 @@ public final class Http2Exchange extends AbstractHttpExchange implements ServerS
     }
 
     @Override
-    public void answerHeader(String name, String value) {
+    public void setResponseHeader(String name, String value) {
         responseHeaders.put(name, value);
     }
 
@@ -187,7 +187,7 @@ public final class Http2Exchange extends AbstractHttpExchange implements ServerS
         private void scheduleDelivery() {
             if (readRequested && !deliveryScheduled && (content != null || (halfClosed && !endDelivered))) {
                 deliveryScheduled = true;
-                loop().execute(this::deliver);
+                eventLoop().execute(this::deliver);
             }
         }
 
@@ -254,7 +254,7 @@ public final class Http2Exchange extends AbstractHttpExchange implements ServerS
         }
 
         @Override
-        public void begin(int status, String contentType, Map<String, String> headers) {
+        public void sendHeaders(int status, String contentType, Map<String, String> headers) {
             if (stream.isOpen()) {
                 stream.writeHeaders(newResponse(status, contentType, headers), false);
             }
@@ -271,7 +271,7 @@ public final class Http2Exchange extends AbstractHttpExchange implements ServerS
         }
 
         @Override
-        public void keeps(int bytes) {
+        public void addBufferedBytes(int bytes) {
             connection().config().backlog().add(bytes);
         }
 
@@ -297,7 +297,7 @@ public final class Http2Exchange extends AbstractHttpExchange implements ServerS
         }
 
         @Override
-        public void whenRoom(long expectedBytes, Runnable task) {
+        public void reserveResponse(long expectedBytes, Runnable task) {
             if (stream.isOpen() && !stream.acquire(expectedBytes, task)) {
                 abort();
                 listener.onClosed();

@@ -36,7 +36,7 @@ final class InProcessCall implements RawCall {
     private final RequestBudget.Reservation reservation;
     private final long startNanos = System.nanoTime();
 
-    private Listener listener = Listener.DEAF;
+    private Listener listener = Listener.NOOP;
     private boolean open;
     private boolean reading = true;
 
@@ -184,7 +184,7 @@ final class InProcessCall implements RawCall {
     }
 
     @Override
-    public void read(boolean enabled) {
+    public void setAutoRead(boolean enabled) {
         reading = enabled;
         if (enabled && request != null) {
             runLater(this::deliver);
@@ -198,7 +198,7 @@ final class InProcessCall implements RawCall {
 
     /** Runs the task immediately: calls share no outbound queue, and the caller is waiting for this response. */
     @Override
-    public void whenRoom(long expectedBytes, Runnable task) {
+    public void reserveResponse(long expectedBytes, Runnable task) {
         if (open) {
             runGuarded(task);
         }
@@ -220,7 +220,7 @@ final class InProcessCall implements RawCall {
     }
 
     @Override
-    public boolean compresses() {
+    public boolean isCompressionEnabled() {
         return false;
     }
 
@@ -230,7 +230,7 @@ final class InProcessCall implements RawCall {
     }
 
     @Override
-    public EventLoop loop() {
+    public EventLoop eventLoop() {
         return connection.eventLoop();
     }
 
@@ -248,7 +248,7 @@ final class InProcessCall implements RawCall {
     public void markAuthenticated() {}
 
     @Override
-    public <T> T ofConnection(AttributeKey<T> key, Supplier<T> factory) {
+    public <T> T connectionAttribute(AttributeKey<T> key, Supplier<T> factory) {
         return connection.attribute(key, factory);
     }
 }

@@ -71,7 +71,7 @@ public final class InProcessResponses {
     }
 
     /** Makes the call unwritable (true) or lifts that restriction (false). */
-    public void pause(boolean value) {
+    public void setPaused(boolean value) {
         synchronized (this) {
             paused = value;
         }

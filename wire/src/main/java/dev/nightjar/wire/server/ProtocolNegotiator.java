@@ -149,7 +149,7 @@ final class ProtocolNegotiator extends ByteToMessageDecoder {
             if (cause instanceof IOException && !(cause instanceof SSLException)) {
                 LOG.debug("connection {} closed during the TLS handshake", ctx.channel(), cause);
             } else {
-                tlsConfig.refused(connection.remoteAddress(), serverName, cause);
+                tlsConfig.onHandshakeFailed(connection.remoteAddress(), serverName, cause);
             }
             ctx.close();
         }
@@ -173,7 +173,7 @@ final class ProtocolNegotiator extends ByteToMessageDecoder {
             @Override
             protected Future<SslHandler> lookup(ChannelHandlerContext ctx, @Nullable String hostname) {
                 serverName = hostname == null ? "" : hostname;
-                SslHandler handler = tlsConfig.handler(ctx.alloc(), connection.remoteAddress());
+                SslHandler handler = tlsConfig.newHandler(ctx.alloc(), connection.remoteAddress());
                 handler.setHandshakeTimeoutMillis(0);
                 return ctx.executor().newSucceededFuture(handler);
             }

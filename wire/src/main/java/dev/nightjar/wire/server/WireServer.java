@@ -162,7 +162,7 @@ public final class WireServer {
      *
      * @throws ListenException if the address cannot be bound
      */
-    public static void requireFree(SocketAddress address) throws ListenException {
+    public static void checkBindable(SocketAddress address) throws ListenException {
         if (address instanceof InetSocketAddress inet && !inet.isUnresolved()) {
             try (ServerSocketChannel socket = ServerSocketChannel.open()) {
                 socket.setOption(StandardSocketOptions.SO_REUSEADDR, true).bind(inet);
@@ -220,10 +220,10 @@ public final class WireServer {
             connectionCount.decrementAndGet();
             return false;
         }
-        config.observer().connections(1);
+        config.observer().connectionCountChanged(1);
         channel.closeFuture().addListener(_ -> {
             connectionCount.decrementAndGet();
-            config.observer().connections(-1);
+            config.observer().connectionCountChanged(-1);
         });
         connections.add(channel);
         return !draining; // checked last, so that a concurrent shutdown cannot miss the channel
@@ -292,7 +292,7 @@ public final class WireServer {
          * @param fullMethod {@code package.Service/Name}
          * @throws IllegalArgumentException if the method is already registered
          */
-        public Builder raw(String fullMethod, RawHandler handler) {
+        public Builder addMethod(String fullMethod, RawHandler handler) {
             if (methods.putIfAbsent(fullMethod, handler) != null) {
                 throw new IllegalArgumentException("method already registered: " + fullMethod);
             }
@@ -303,7 +303,7 @@ public final class WireServer {
          * Registers the methods of a grpc-java service, except those already registered. The service runs on the event
          * loops and must not block.
          */
-        public Builder service(ServerServiceDefinition definition) {
+        public Builder addService(ServerServiceDefinition definition) {
             for (ServerMethodDefinition<?, ?> method : definition.getMethods()) {
                 methods.putIfAbsent(
                         method.getMethodDescriptor().getFullMethodName(), ServerCallAdapter.newHandler(method));
@@ -316,8 +316,8 @@ public final class WireServer {
          *
          * @param fullMethod {@code package.Service/Name}
          */
-        public Builder rare(String fullMethod, Supplier<ServerMethodDefinition<?, ?>> method) {
-            return raw(fullMethod, ServerCallAdapter.newLazyHandler(method));
+        public Builder addLazyMethod(String fullMethod, Supplier<ServerMethodDefinition<?, ?>> method) {
+            return addMethod(fullMethod, ServerCallAdapter.newLazyHandler(method));
         }
 
         /** Sets the handler for requests that are not gRPC. The default responds with 404. */
@@ -372,7 +372,7 @@ public final class WireServer {
                     && (listen.containsValue(Encryption.REQUIRED) || listen.containsValue(Encryption.OPTIONAL))) {
                 throw new IllegalStateException("a listen address uses TLS, but TLS is not configured");
             }
-            var backlog = new ResponseLimiter.Backlog(limits.unreadBytes(), PlatformDependent.maxDirectMemory());
+            var backlog = new ResponseLimiter.Backlog(limits.backlogBytes(), PlatformDependent.maxDirectMemory());
             long requestBytes = (long) limits.maxMessageBytes() + MessageDeframer.PREFIX_BYTES;
             RequestBudget requestBudget = budget == null ? RequestBudget.ofHeap(requestBytes) : budget;
             var config = new PortConfig(http, limits, observer, tuning, backlog, requestBudget);

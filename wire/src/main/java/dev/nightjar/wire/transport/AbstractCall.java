@@ -27,7 +27,7 @@ public abstract class AbstractCall implements CallConnection {
     }
 
     @Override
-    public final EventLoop loop() {
+    public final EventLoop eventLoop() {
         return connection.eventLoop();
     }
 
@@ -52,7 +52,7 @@ public abstract class AbstractCall implements CallConnection {
     }
 
     @Override
-    public final <T> T ofConnection(AttributeKey<T> key, Supplier<T> factory) {
+    public final <T> T connectionAttribute(AttributeKey<T> key, Supplier<T> factory) {
         Attribute<T> attribute = connection.channel().attr(key);
         T value = attribute.get();
         if (value == null) {

@@ -135,10 +135,11 @@ class StreamClientTest {
     void expanded_window_allows_more_bytes_in_flight() throws Exception {
         RawHandler stalled = (call, _) -> {
             call.expandWindow(8 * SERVER_WINDOW_BYTES);
-            call.read(false);
-            return RawCall.Listener.DEAF;
+            call.setAutoRead(false);
+            return RawCall.Listener.NOOP;
         };
-        try (var port = TestServer.openOn(EventLoops.create(1), builder -> builder.raw("test.Echo/Stalled", stalled))) {
+        try (var port =
+                TestServer.openOn(EventLoops.create(1), builder -> builder.addMethod("test.Echo/Stalled", stalled))) {
             Call call = call(port, "Stalled");
             for (int i = 0; i < 4; i++) {
                 call.send(new byte[SERVER_WINDOW_BYTES]);
@@ -265,7 +266,7 @@ class StreamClientTest {
             other.send(new byte[MAX_MESSAGE_BYTES]);
             assertThat(other.next()).hasSize(MAX_MESSAGE_BYTES);
             assertThat(slow.sent).as("completed 1 MiB sends").hasSizeLessThanOrEqualTo(1);
-            port.loops.all().getFirst().execute(() -> paused.read(true));
+            port.loops.all().getFirst().execute(() -> paused.setAutoRead(true));
             for (int i = 0; i < 8; i++) {
                 assertThat(slow.sent.poll(60, TimeUnit.SECONDS)).isEqualTo(1 << 20);
             }

@@ -225,7 +225,7 @@ class GrpcCallTest {
         call.cancel("enough", null);
         assertThat(port.echo.cancels.poll(60, TimeUnit.SECONDS)).isNotNull();
         var done = new CountDownLatch(1);
-        server.loop().execute(() -> {
+        server.eventLoop().execute(() -> {
             EchoHandlers.send(server, Bytes.of("late"));
             server.finish(Status.OK, new Metadata());
             done.countDown();

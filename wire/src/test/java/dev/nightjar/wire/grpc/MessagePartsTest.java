@@ -39,9 +39,9 @@ class MessagePartsTest {
     private final AtomicLong maxQueuedBytes = new AtomicLong();
     private final AtomicInteger sentMessages = new AtomicInteger();
     private final AtomicLong sentBytes = new AtomicLong();
-    private final TestServer port = TestServer.open(builder -> builder.raw("test.Echo/Parts", this::parts)
-            .raw("test.Echo/Broken", this::broken)
-            .raw("test.Echo/Precompressed", this::precompressed)
+    private final TestServer port = TestServer.open(builder -> builder.addMethod("test.Echo/Parts", this::parts)
+            .addMethod("test.Echo/Broken", this::broken)
+            .addMethod("test.Echo/Precompressed", this::precompressed)
             .observer(new WireObserver() {
                 @Override
                 public void messagesSent(String fullMethod, int messages, int bytes) {
@@ -109,7 +109,7 @@ class MessagePartsTest {
                         .writeByte(0)
                         .writeInt(PART_BYTES)
                         .writeZero(PART_BYTES);
-                assertThat(call.compresses()).isTrue();
+                assertThat(call.isCompressionEnabled()).isTrue();
                 call.send(call.compress(framed));
                 call.finish(Status.OK, new Metadata());
             }

@@ -52,8 +52,8 @@ class ServerCallAdapterTest {
     private static final Metadata.Key<byte[]> BINARY = Metadata.Key.of("x-raw-bin", Metadata.BINARY_BYTE_MARSHALLER);
     private final LinkedBlockingQueue<String> threads = new LinkedBlockingQueue<>();
     private final LinkedBlockingQueue<String> ends = new LinkedBlockingQueue<>();
-    private final TestServer port =
-            TestServer.open(builder -> builder.service(ServerInterceptors.intercept(definition(), new EchoMetadata())));
+    private final TestServer port = TestServer.open(
+            builder -> builder.addService(ServerInterceptors.intercept(definition(), new EchoMetadata())));
     private final ManagedChannel channel = port.channel();
 
     @AfterEach
@@ -311,7 +311,7 @@ class ServerCallAdapterTest {
                 return next.startCall(call, headers);
             }
         });
-        try (var intercepted = TestServer.open(builder -> builder.service(service))) {
+        try (var intercepted = TestServer.open(builder -> builder.addService(service))) {
             unary(intercepted.channel(), "Unary", new byte[1]);
             assertThat(seen.poll(60, TimeUnit.SECONDS)).asString().contains("127.0.0.1");
             assertThat(seen.poll(60, TimeUnit.SECONDS))

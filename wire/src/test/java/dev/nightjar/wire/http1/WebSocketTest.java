@@ -46,7 +46,7 @@ class WebSocketTest {
     }
 
     private void handle(HttpExchange exchange) {
-        if (exchange.wantsWebSocket() && exchange.path().equals("/echo")) {
+        if (exchange.isWebSocketUpgrade() && exchange.path().equals("/echo")) {
             exchange.open(Echo::new);
         } else {
             exchange.respond(404, "text/plain", new byte[0], Map.of());

@@ -54,7 +54,7 @@ class FlowControlTest {
     }
 
     private static <T> T onEventLoop(RawCall call, Callable<T> task) throws Exception {
-        Future<T> response = call.loop().submit(task);
+        Future<T> response = call.eventLoop().submit(task);
         return response.get(60, TimeUnit.SECONDS);
     }
 
@@ -184,7 +184,7 @@ class FlowControlTest {
             assertThat(Bytes.text(client.readResponse(stream).body())).endsWith("1000 " + 1000 * (1024 - 5));
         }
 
-        paused.loop().execute(() -> paused.read(true));
+        paused.eventLoop().execute(() -> paused.setAutoRead(true));
         while (windowUpdateBytes(List.of(client.await(H2Client.WINDOW_UPDATE)), 1) == 0) {
             assertThat(client.socket.isConnected()).isTrue();
         }
@@ -235,7 +235,7 @@ class FlowControlTest {
     @Test
     void writes_are_coalesced_up_to_the_early_flush_threshold() throws Exception {
         var queued = new LinkedBlockingQueue<Long>();
-        try (var open = TestServer.open(builder -> builder.raw("test.Echo/Bursts", (call, headers) -> {
+        try (var open = TestServer.open(builder -> builder.addMethod("test.Echo/Bursts", (call, headers) -> {
             for (int size : new int[] {10_000, 10_000, ConnectionWriter.EARLY_FLUSH_BYTES - 20_000}) {
                 EchoHandlers.send(call, new byte[size - 5]);
                 queued.add(call.queuedBytes());
@@ -254,7 +254,7 @@ class FlowControlTest {
         var recorder = new FlushRecorder();
         int size = 300_000;
         try (var open = TestServer.open(
-                builder -> builder.raw("test.Echo/Large", (call, headers) -> recorder.respondWith(call, size)))) {
+                builder -> builder.addMethod("test.Echo/Large", (call, headers) -> recorder.respondWith(call, size)))) {
             var client =
                     open.rawClient().sendPreface(INITIAL_WINDOW, LARGE_WINDOW).windowUpdate(0, LARGE_WINDOW);
             client.call(1, "/test.Echo/Large", new byte[1]);
@@ -276,7 +276,8 @@ class FlowControlTest {
                 @Override
                 public void onMessage(ByteBuf message) {
                     ((AbstractCall) call).connection().channel().pipeline().addFirst(FlushRecorder.this);
-                    call.reply(call.buffer(5 + size).writeByte(0).writeInt(size).writeZero(size));
+                    call.sendAndFinish(
+                            call.buffer(5 + size).writeByte(0).writeInt(size).writeZero(size));
                 }
             };
         }

@@ -103,7 +103,7 @@ class HttpCallTest {
         @Override
         public void onBody(ByteBuf content) {
             if (startedCalls.getAndSet(0) != 0) {
-                call.begin(200, "text/plain", Map.of());
+                call.sendHeaders(200, "text/plain", Map.of());
             }
             call.send(Unpooled.wrappedBuffer(ByteBufUtil.getBytes(content)));
             call.read();
@@ -122,8 +122,8 @@ class HttpCallTest {
 
         LongResponse(HttpCall call) {
             this.call = call;
-            call.loop().execute(() -> {
-                call.begin(200, "text/plain", Map.of());
+            call.eventLoop().execute(() -> {
+                call.sendHeaders(200, "text/plain", Map.of());
                 onWritable();
             });
             call.read();
@@ -240,9 +240,9 @@ class HttpCallTest {
     private static void assertBackpressure(HttpCall call) throws Exception {
         boolean writable = true;
         while (writable) { // until the socket and the queue are full
-            writable = call.loop().submit(call::isWritable).get(60, TimeUnit.SECONDS);
+            writable = call.eventLoop().submit(call::isWritable).get(60, TimeUnit.SECONDS);
         }
-        assertThat(call.loop().submit(call::queuedBytes).get(60, TimeUnit.SECONDS))
+        assertThat(call.eventLoop().submit(call::queuedBytes).get(60, TimeUnit.SECONDS))
                 .isBetween(1L, (long) QUEUE_BYTES + CHUNK_BYTES);
     }
 
@@ -271,12 +271,12 @@ class HttpCallTest {
                     socket,
                     "POST /record HTTP/1.1\r\nhost: x\r\ntransfer-encoding: chunked\r\n\r\n1\r\na\r\n1\r\nb\r\n0\r\n\r\n");
             HttpCall call = call();
-            call.loop().submit(call::read).get();
+            call.eventLoop().submit(call::read).get();
             assertThat(event()).isEqualTo("body a");
-            assertThat(call.loop().submit(() -> events.poll()).get()).isNull();
-            call.loop().submit(call::read).get();
+            assertThat(call.eventLoop().submit(() -> events.poll()).get()).isNull();
+            call.eventLoop().submit(call::read).get();
             assertThat(event()).isEqualTo("body b");
-            call.loop().submit(call::read).get();
+            call.eventLoop().submit(call::read).get();
             assertThat(event()).isEqualTo("end");
         }
     }
@@ -290,7 +290,7 @@ class HttpCallTest {
         }
         assertThat(client.sync()).noneMatch(frame -> frame.type() == H2Client.WINDOW_UPDATE && frame.stream() == 1);
         HttpCall call = call();
-        call.loop().submit(call::read).get();
+        call.eventLoop().submit(call::read).get();
         assertThat(event()).hasSize("body ".length() + 40 * H2Client.MAX_FRAME);
         H2Client.Frame window = client.await(H2Client.WINDOW_UPDATE);
         while (window.stream() != 1) {
@@ -304,7 +304,7 @@ class HttpCallTest {
         try (Socket socket = connect()) {
             send(socket, "GET /record HTTP/1.1\r\nhost: x\r\n\r\n");
             HttpCall call = call();
-            call.loop().submit(call::read).get();
+            call.eventLoop().submit(call::read).get();
             assertThat(event()).isEqualTo("end");
         }
         assertThat(event()).isEqualTo("closed");
@@ -330,12 +330,12 @@ class HttpCallTest {
     }
 
     private static void abortMidResponse(HttpCall call) throws Exception {
-        call.loop()
+        call.eventLoop()
                 .submit(() -> {
-                    call.begin(200, "text/plain", Map.of());
+                    call.sendHeaders(200, "text/plain", Map.of());
                     call.send(Unpooled.wrappedBuffer(Bytes.of("half")));
                 })
                 .get();
-        call.loop().submit(call::abort).get();
+        call.eventLoop().submit(call::abort).get();
     }
 }

@@ -100,7 +100,7 @@ class HttpExchangeTest {
         public void onEnd() {
             String text = exchange.method() + " " + exchange.path() + " " + exchange.query() + " "
                     + exchange.header("X-Test") + " " + body;
-            call.begin(200, "text/plain", Map.of("X-Response", "yes", "content-length", "" + text.length()));
+            call.sendHeaders(200, "text/plain", Map.of("X-Response", "yes", "content-length", "" + text.length()));
             call.send(Unpooled.wrappedBuffer(Bytes.of(text)));
             call.end();
         }

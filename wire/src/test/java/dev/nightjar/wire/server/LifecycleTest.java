@@ -121,7 +121,7 @@ class LifecycleTest {
             for (int i = 0; i < 8; i++) {
                 RawCall call = port.echo.calls.poll(60, TimeUnit.SECONDS);
                 assertThat(call).isNotNull();
-                used.add(call.loop());
+                used.add(call.eventLoop());
             }
             assertThat(used).hasSize(2);
         }
@@ -281,7 +281,7 @@ class LifecycleTest {
             client.headers(1, H2Client.grpc("/test.Echo/Hang"), true);
             RawCall call = port.echo.calls.poll(60, TimeUnit.SECONDS);
             assertThat(call).isNotNull();
-            call.loop().execute(() -> call.finish(Status.ABORTED.withDescription("later"), new Metadata()));
+            call.eventLoop().execute(() -> call.finish(Status.ABORTED.withDescription("later"), new Metadata()));
             assertThat(client.readResponse(1).status()).isEqualTo("10");
             assertThat(port.echo.cancels).isEmpty();
         }
@@ -291,10 +291,12 @@ class LifecycleTest {
     void duplicate_and_malformed_method_names_are_rejected() throws Exception {
         try (var loops = EventLoops.create(1)) {
             var echo = new EchoHandlers();
-            var builder = WireServer.builder(loops).raw("a.B/C", echo::unary);
-            assertThatThrownBy(() -> builder.raw("a.B/C", echo::unary)).isInstanceOf(IllegalArgumentException.class);
-            assertThatThrownBy(() ->
-                            WireServer.builder(loops).raw("/a.B/C", echo::unary).start())
+            var builder = WireServer.builder(loops).addMethod("a.B/C", echo::unary);
+            assertThatThrownBy(() -> builder.addMethod("a.B/C", echo::unary))
+                    .isInstanceOf(IllegalArgumentException.class);
+            assertThatThrownBy(() -> WireServer.builder(loops)
+                            .addMethod("/a.B/C", echo::unary)
+                            .start())
                     .isInstanceOf(IllegalArgumentException.class);
         }
     }

@@ -42,7 +42,7 @@ class ObserverTest {
         }
 
         @Override
-        public void connections(int delta) {
+        public void connectionCountChanged(int delta) {
             events.add("connections " + delta);
         }
 
@@ -55,7 +55,7 @@ class ObserverTest {
     void every_event_is_reported_once_and_in_order() throws Exception {
         var recorder = new Recorder();
         try (var port =
-                TestServer.open(builder -> builder.observer(recorder).raw("test.Echo/Twice", (call, headers) -> {
+                TestServer.open(builder -> builder.observer(recorder).addMethod("test.Echo/Twice", (call, headers) -> {
                     call.send(
                             call.buffer(20)
                                     .writeBytes(Bytes.framed(new byte[3]))

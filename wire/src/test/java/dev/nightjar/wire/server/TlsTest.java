@@ -165,7 +165,7 @@ class TlsTest {
         try (var port = TestServer.open(
                 Encryption.REQUIRED,
                 () -> mutual(clientCertificate),
-                builder -> builder.raw("test.Echo/Identify", (call, headers) -> {
+                builder -> builder.addMethod("test.Echo/Identify", (call, headers) -> {
                     names.add(name(call.tlsSession()));
                     return echo(call);
                 }))) {
@@ -219,7 +219,7 @@ class TlsTest {
         }
 
         @Override
-        public void refused(SocketAddress client, String serverName, Throwable cause) {
+        public void onHandshakeFailed(SocketAddress client, String serverName, Throwable cause) {
             refused.add(cause);
         }
 

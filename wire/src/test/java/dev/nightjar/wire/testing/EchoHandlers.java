@@ -27,16 +27,16 @@ public final class EchoHandlers {
 
     /** Registers all methods. */
     public WireServer.Builder addTo(WireServer.Builder builder) {
-        return builder.raw("test.Echo/Unary", this::unary)
-                .raw("test.Echo/Collect", this::collect)
-                .raw("test.Echo/Repeat", this::repeat)
-                .raw("test.Echo/Bidi", this::bidi)
-                .raw("test.Echo/Linger", this::linger)
-                .raw("test.Echo/Fail", this::fail)
-                .raw("test.Echo/Throw", this::throwing)
-                .raw("test.Echo/Hang", this::hang)
-                .raw("test.Echo/Paused", this::paused)
-                .raw("test.Echo/Flood", this::flood);
+        return builder.addMethod("test.Echo/Unary", this::unary)
+                .addMethod("test.Echo/Collect", this::collect)
+                .addMethod("test.Echo/Repeat", this::repeat)
+                .addMethod("test.Echo/Bidi", this::bidi)
+                .addMethod("test.Echo/Linger", this::linger)
+                .addMethod("test.Echo/Fail", this::fail)
+                .addMethod("test.Echo/Throw", this::throwing)
+                .addMethod("test.Echo/Hang", this::hang)
+                .addMethod("test.Echo/Paused", this::paused)
+                .addMethod("test.Echo/Flood", this::flood);
     }
 
     public static void send(RawCall call, byte[] message) {
@@ -90,7 +90,7 @@ public final class EchoHandlers {
 
     /** Like {@link #collect}, but with delivery paused until the test resumes it. */
     public RawCall.Listener paused(RawCall call, Http2Headers headers) {
-        call.read(false);
+        call.setAutoRead(false);
         calls.add(call);
         return collect(call, headers);
     }
@@ -169,7 +169,7 @@ public final class EchoHandlers {
 
             @Override
             public void onHalfClose() {
-                call.loop().execute(this::sendExtra);
+                call.eventLoop().execute(this::sendExtra);
             }
 
             private void sendExtra() {
@@ -179,7 +179,7 @@ public final class EchoHandlers {
                 }
                 extraMessages++;
                 send(call, Bytes.of("after " + extraMessages));
-                call.loop().execute(this::sendExtra);
+                call.eventLoop().execute(this::sendExtra);
             }
         };
     }

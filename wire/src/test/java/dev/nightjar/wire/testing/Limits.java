@@ -19,7 +19,7 @@ public final class Limits {
     private Duration keepaliveInterval = WireLimits.defaults().keepaliveInterval();
     private Duration keepaliveTimeout = WireLimits.defaults().keepaliveTimeout();
     private int streamQueueBytes = WireLimits.defaults().streamQueueBytes();
-    private long backlogBytes = WireLimits.defaults().unreadBytes();
+    private long backlogBytes = WireLimits.defaults().backlogBytes();
 
     private Limits() {}
 

@@ -120,7 +120,7 @@ class ResponseBacklogTest {
         client.call(stream, "/test.Echo/Hang", Bytes.of(""));
         RawCall call = port.echo.calls.poll(60, TimeUnit.SECONDS);
         assertThat(call).isNotNull();
-        return call.loop().submit(call::isWritable).get(60, TimeUnit.SECONDS);
+        return call.eventLoop().submit(call::isWritable).get(60, TimeUnit.SECONDS);
     }
 
     /** Polls until the socket buffers are full and the call is unwritable, and returns its queued bytes. */
@@ -128,7 +128,7 @@ class ResponseBacklogTest {
         long deadline = System.nanoTime() + TimeUnit.MINUTES.toNanos(1);
         long queued = 0;
         for (int same = 0; same < STABLE_SAMPLES && System.nanoTime() < deadline; ) {
-            long now = call.loop()
+            long now = call.eventLoop()
                     .submit(() -> call.isWritable() ? -1 : call.queuedBytes())
                     .get(60, TimeUnit.SECONDS);
             same = now == queued && now > 0 ? same + 1 : 0;

@@ -42,7 +42,7 @@ class ResponseLimiterTest {
 
     private TestServer open(int waitingCalls) {
         var limits = new ResponseLimiter.Limits(MAX_QUEUED_BYTES, MAX_LARGE_BYTES, Long.MAX_VALUE, waitingCalls);
-        return TestServer.open(Tunings.responses(limits), builder -> builder.raw("test.Echo/Large", this::large));
+        return TestServer.open(Tunings.responses(limits), builder -> builder.addMethod("test.Echo/Large", this::large));
     }
 
     /** Acquires the number of bytes in the request, and leaves the response to the test. */
@@ -50,13 +50,13 @@ class ResponseLimiterTest {
         return new EchoHandlers.ListenerAdapter() {
             @Override
             public void onMessage(ByteBuf message) {
-                call.whenRoom(Integer.parseInt(Bytes.text(Bytes.of(message))), () -> admitted.add(call));
+                call.reserveResponse(Integer.parseInt(Bytes.text(Bytes.of(message))), () -> admitted.add(call));
             }
         };
     }
 
     private static void respond(RawCall call, int bytes) throws Exception {
-        call.loop()
+        call.eventLoop()
                 .submit(() -> {
                     EchoHandlers.send(call, new byte[bytes]);
                     call.finish(Status.OK, new Metadata());

@@ -154,9 +154,9 @@ public final class PeerMessages {
     static void observeSnapshotResponse(CompletableFuture<ByteBuffer> response, LogObserver.Transfer transfer) {
         var _ = response.whenComplete((bytes, _) -> {
             boolean installed = bytes != null && isInstalled(bytes);
-            transfer.ended(installed);
+            transfer.onComplete(installed);
             if (bytes != null && !installed) {
-                transfer.rejected();
+                transfer.onRejected();
             }
         });
     }

@@ -237,7 +237,7 @@ public final class RequestReceiver implements Transport.Receiver {
             }
             case InstallSnapshotRequest request -> {
                 checkSender(from, request.getServerId());
-                PeerMessages.observeSnapshotResponse(context.response, observer.snapshotFrom(from));
+                PeerMessages.observeSnapshotResponse(context.response, observer.onSnapshotReceive(from));
                 yield service.handleInstallSnapshot(request, done);
             }
             case GetFileRequest request -> {

@@ -114,7 +114,7 @@ public final class RequestSender {
                         transport, target, PeerMessages.channelOf(request), request, Duration.ofMillis(timeoutMillis))
                 : CompletableFuture.failedFuture(new RemotingException("this member is not eligible to lead"));
         if (request instanceof InstallSnapshotRequest) {
-            PeerMessages.observeSnapshotResponse(response, observer.snapshotTo(target));
+            PeerMessages.observeSnapshotResponse(response, observer.onSnapshotSend(target));
         } else if (request instanceof AppendEntriesRequest append && append.getEntriesCount() > 0) {
             commitNotifier.onSent(target, append); // after the send, so that no notification overtakes the entries
         }
@@ -281,7 +281,7 @@ public final class RequestSender {
             long now = nanoClock.getAsLong();
             Deadline deadline = deadlines.put(follower, new Deadline(term, now + intervalNanos));
             if (deadline != null && deadline.term == term && now - deadline.nanos > intervalNanos) {
-                observer.heartbeatLate(follower, now - deadline.nanos);
+                observer.onLateHeartbeat(follower, now - deadline.nanos);
             }
         }
 

@@ -52,7 +52,7 @@ final class SendWindow extends RaftOptions {
     void onSend(MemberId follower, int bytes) {
         CongestionWindow window = windowOf(follower);
         synchronized (window) {
-            window.sent(bytes);
+            window.onSent(bytes);
             FILLED_BY_LAST_SEND.set(window.isFull());
         }
     }
@@ -62,7 +62,7 @@ final class SendWindow extends RaftOptions {
         CongestionWindow window = windowOf(follower);
         synchronized (window) {
             if (accepted) {
-                window.acknowledged(bytes, latencyNanos);
+                window.onAcknowledged(bytes, latencyNanos);
             } else {
                 window.onFailed(bytes);
             }

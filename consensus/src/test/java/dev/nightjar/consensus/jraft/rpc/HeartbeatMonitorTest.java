@@ -20,13 +20,13 @@ final class HeartbeatMonitorTest {
     private long now;
     private final HeartbeatMonitor heartbeats = new HeartbeatMonitor(100, () -> now, new LogObserver() {
         @Override
-        public void written(long bytes, long nanos) {}
+        public void onWrite(long bytes, long nanos) {}
 
         @Override
-        public void synced(long nanos) {}
+        public void onSync(long nanos) {}
 
         @Override
-        public void heartbeatLate(MemberId follower, long nanos) {
+        public void onLateHeartbeat(MemberId follower, long nanos) {
             late.add(nanos);
         }
     });

@@ -8,8 +8,8 @@ import dev.nightjar.core.mvcc.index.InnerNode.TreePath;
 import dev.nightjar.core.mvcc.rows.Row;
 import dev.nightjar.core.mvcc.rows.Rows;
 import dev.nightjar.core.storage.CorruptStoreException;
-import dev.nightjar.core.storage.ImageReader;
-import dev.nightjar.core.storage.ImageWriter;
+import dev.nightjar.core.storage.IndexSnapshotReader;
+import dev.nightjar.core.storage.IndexSnapshotWriter;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -60,7 +60,7 @@ public final class IndexSnapshot {
      * @param preallocator allocates index memory in the background; may run tasks late or not at all
      * @throws CorruptStoreException if the snapshot is corrupt
      */
-    public static KeyIndex load(ImageReader snapshot, Rows rows, Executor preallocator) throws IOException {
+    public static KeyIndex load(IndexSnapshotReader snapshot, Rows rows, Executor preallocator) throws IOException {
         KeyIndex index = new KeyIndex();
         SlabAllocator allocator = index.pages().allocator();
         boolean loaded = false;
@@ -71,7 +71,7 @@ public final class IndexSnapshot {
             return index;
         } catch (RuntimeException e) {
             // The checksums match but the content is invalid. The caller falls back to replaying the log.
-            throw snapshot.damaged("invalid content: " + e);
+            throw snapshot.corrupt("invalid content: " + e);
         } finally {
             allocator.stopPreallocation();
             if (!loaded) {
@@ -101,7 +101,7 @@ public final class IndexSnapshot {
         /** The part of a key's history that was not copied with its page. */
         private record LongHistory(byte[] key, int from, int to) {}
 
-        private final ImageWriter writer;
+        private final IndexSnapshotWriter writer;
         private final KeyIndex index;
         private final Rows rows;
         private final FrameCounter frames;
@@ -113,7 +113,7 @@ public final class IndexSnapshot {
         private Iterator<Row> remainingRows = Collections.emptyIterator();
         private long requiredFrames;
 
-        public Writer(ImageWriter writer, KeyIndex index, Rows rows, FrameCounter frames) {
+        public Writer(IndexSnapshotWriter writer, KeyIndex index, Rows rows, FrameCounter frames) {
             this.writer = writer;
             this.index = index;
             this.rows = rows;
@@ -138,7 +138,7 @@ public final class IndexSnapshot {
 
         /** Deletes the incomplete snapshot. */
         public void abort() throws IOException {
-            writer.abandon();
+            writer.abort();
         }
 
         private void writePages() throws IOException {
@@ -289,7 +289,7 @@ public final class IndexSnapshot {
         /** Leaves free space in each node so that the first inserts do not split all of them. */
         private static final int CHILDREN_PER_NODE = InnerNode.MAX_CHILDREN * 3 / 4;
 
-        private final ImageReader snapshot;
+        private final IndexSnapshotReader snapshot;
         private final KeyIndex index;
         private final LeafPages pages;
         private final Rows rows;
@@ -303,7 +303,7 @@ public final class IndexSnapshot {
         /** Live keys per loaded page, read while the page is still in the CPU cache. */
         private int[] liveCounts = new int[CHILDREN_PER_NODE];
 
-        Loader(ImageReader snapshot, KeyIndex index, Rows rows) {
+        Loader(IndexSnapshotReader snapshot, KeyIndex index, Rows rows) {
             this.snapshot = snapshot;
             this.index = index;
             this.pages = index.pages();
@@ -324,7 +324,7 @@ public final class IndexSnapshot {
                             rows.put(chunk.getInt(), getBytes(chunk), getBytes(chunk));
                         }
                     }
-                    default -> throw snapshot.damaged("unknown chunk kind");
+                    default -> throw snapshot.corrupt("unknown chunk kind");
                 }
             }
             if (!loaded.isEmpty()) {
@@ -384,7 +384,7 @@ public final class IndexSnapshot {
             int slot = page < 0 ? -1 : pages.find(page, key);
             int list = slot < 0 ? 0 : pages.history(page, slot);
             if (list == 0) {
-                throw snapshot.damaged("history of an unknown key");
+                throw snapshot.corrupt("history of an unknown key");
             }
             for (int i = chunk.getInt(); i > 0; i--) {
                 list = index.history().append(list, chunk.getLong(), chunk.getLong());

@@ -82,7 +82,7 @@ public final class KeyScan extends IndexScan {
     }
 
     /** Stores the encoded length of each collected record, reading the records only if the index lacks a length. */
-    public void lengths(RecordStore.Places records, boolean withoutValues, int[] target) {
+    public void lengths(RecordStore.RecordReader records, boolean withoutValues, int[] target) {
         if (hasAllLengths && !withoutValues) {
             System.arraycopy(lengths, 0, target, 0, size);
         } else {

@@ -35,7 +35,7 @@ public final class HistoryWriter implements AutoCloseable {
         this.records = records;
         this.last = records.last();
         this.frame = records.begin();
-        if (!last.equals(FrameInfo.FRESH)) {
+        if (!last.equals(FrameInfo.INITIAL)) {
             throw new IllegalStateException("the store is not empty");
         }
     }
@@ -54,7 +54,7 @@ public final class HistoryWriter implements AutoCloseable {
         long word = ChangeWord.put(revision, fields.lease != 0);
         int length = Frame.putLength(fields, key, change.getValue().size());
         index.restore(
-                key, ChangeWord.withLength(word, length), frame.nextPlace(), fields.createRevision, fields.version);
+                key, ChangeWord.withLength(word, length), frame.nextAddress(), fields.createRevision, fields.version);
         linkPrevious();
         if (fields.previousRevision == 0 && fields.createRevision < revision) {
             // The key existed before, but its previous record has been compacted.
@@ -65,7 +65,7 @@ public final class HistoryWriter implements AutoCloseable {
 
     public void delete(long revision, int sub, byte[] key) {
         beginChange(revision, sub);
-        index.delete(key, revision, frame.nextPlace());
+        index.delete(key, revision, frame.nextAddress());
         linkPrevious();
         frame.tombstone(fields, key);
     }
@@ -86,7 +86,7 @@ public final class HistoryWriter implements AutoCloseable {
 
     private void linkPrevious() {
         fields.previousRevision = ChangeWord.revision(index.previousWord());
-        fields.previousPlace = index.previousAddress();
+        fields.previousAddress = index.previousAddress();
     }
 
     /** Flushes the remaining changes and records the store's final revision and compacted revision. */

@@ -10,8 +10,8 @@ import dev.nightjar.core.mvcc.index.IndexSnapshot;
 import dev.nightjar.core.mvcc.index.KeyIndex;
 import dev.nightjar.core.mvcc.rows.Row;
 import dev.nightjar.core.mvcc.rows.Rows;
-import dev.nightjar.core.storage.ImageReader;
-import dev.nightjar.core.storage.log.StoredLog;
+import dev.nightjar.core.storage.IndexSnapshotReader;
+import dev.nightjar.core.storage.log.ReadOnlyLog;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -25,7 +25,7 @@ record OfflineIndex(KeyIndex index, Rows rows) implements AutoCloseable {
      *
      * @param snapshot consumed but not closed; null to replay the whole log
      */
-    static OfflineIndex load(StoredLog log, @Nullable ImageReader snapshot) throws IOException {
+    static OfflineIndex load(ReadOnlyLog log, @Nullable IndexSnapshotReader snapshot) throws IOException {
         Rows rows = new Rows();
         KeyIndex index = snapshot == null ? new KeyIndex() : IndexSnapshot.load(snapshot, rows, _ -> {});
         OfflineIndex loaded = new OfflineIndex(index, rows);

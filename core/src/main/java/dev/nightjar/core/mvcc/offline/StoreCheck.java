@@ -10,11 +10,11 @@ import dev.nightjar.core.mvcc.index.IndexScan;
 import dev.nightjar.core.mvcc.index.KeyIndex;
 import dev.nightjar.core.mvcc.rows.Row;
 import dev.nightjar.core.storage.CorruptStoreException;
-import dev.nightjar.core.storage.ImageReader;
+import dev.nightjar.core.storage.IndexSnapshotReader;
 import dev.nightjar.core.storage.log.CheckResult;
 import dev.nightjar.core.storage.log.CheckResult.Finding;
 import dev.nightjar.core.storage.log.LogCheck;
-import dev.nightjar.core.storage.log.StoredLog;
+import dev.nightjar.core.storage.log.ReadOnlyLog;
 import java.io.IOException;
 import java.nio.BufferUnderflowException;
 import java.nio.file.Path;
@@ -40,7 +40,7 @@ public final class StoreCheck {
      * @throws IOException if a file cannot be read
      */
     public static long check(FileSystem files, Path root, Consumer<CheckResult> report) throws IOException {
-        try (StoredLog log = LogCheck.check(files, root, report)) {
+        try (ReadOnlyLog log = LogCheck.check(files, root, report)) {
             if (log == null) {
                 return 0;
             }
@@ -60,8 +60,8 @@ public final class StoreCheck {
         return LogCheck.checkCheckpoint(files, checkpoint, report);
     }
 
-    private static CheckResult checkSnapshot(StoredLog log) throws IOException {
-        try (ImageReader snapshot = log.image()) {
+    private static CheckResult checkSnapshot(ReadOnlyLog log) throws IOException {
+        try (IndexSnapshotReader snapshot = log.indexSnapshot()) {
             return snapshot == null
                     ? new CheckResult("index", "no snapshot; startup replays the whole log", List.of())
                     : compare(log, snapshot);
@@ -70,14 +70,14 @@ public final class StoreCheck {
         }
     }
 
-    private static CheckResult compare(StoredLog log, ImageReader snapshot) throws IOException {
+    private static CheckResult compare(ReadOnlyLog log, IndexSnapshotReader snapshot) throws IOException {
         try (OfflineIndex fromSnapshot = loadWithSnapshot(log, snapshot);
                 OfflineIndex fromLog = OfflineIndex.load(log, null)) {
             List<String> differences = new ArrayList<>();
             long entries = compareKeys(fromSnapshot.index(), fromLog.index(), differences);
             compareRows(fromSnapshot.allRows(), fromLog.allRows(), differences);
             List<Finding> findings = differences.stream()
-                    .map(difference -> Finding.of(new CorruptStoreException(log.imagePath(), 0, difference)))
+                    .map(difference -> Finding.of(new CorruptStoreException(log.indexSnapshotPath(), 0, difference)))
                     .toList();
             return new CheckResult(
                     "index",
@@ -86,12 +86,12 @@ public final class StoreCheck {
         }
     }
 
-    private static OfflineIndex loadWithSnapshot(StoredLog log, ImageReader snapshot) throws IOException {
+    private static OfflineIndex loadWithSnapshot(ReadOnlyLog log, IndexSnapshotReader snapshot) throws IOException {
         try {
             return OfflineIndex.load(log, snapshot);
         } catch (IllegalStateException | BufferUnderflowException | IndexOutOfBoundsException e) {
             // The checksums match, but the content is invalid.
-            throw snapshot.damaged("invalid content: " + e);
+            throw snapshot.corrupt("invalid content: " + e);
         }
     }
 

@@ -4,7 +4,7 @@
  */
 /**
  * Tools for a store that no server has open: {@link dev.nightjar.core.mvcc.offline.StoreCheck} verifies it,
- * {@link dev.nightjar.core.mvcc.offline.StoreFigures} summarizes it, and
+ * {@link dev.nightjar.core.mvcc.offline.StoreStats} summarizes it, and
  * {@link dev.nightjar.core.mvcc.offline.HistoryWriter} fills a new one from a backup.
  */
 @org.jspecify.annotations.NullMarked

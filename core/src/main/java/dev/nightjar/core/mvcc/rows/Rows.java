@@ -150,7 +150,7 @@ public final class Rows {
                 return;
             }
             remaining = all();
-            frame.rowsBegun();
+            frame.beginRowRewrite();
         }
         long end = frame.length() + (long) Math.clamp(frame.length(), minChunkBytes, MAX_CHUNK_BYTES);
         while (frame.length() < end && remaining.hasNext()) {
@@ -162,7 +162,7 @@ public final class Rows {
         }
         pendingRewrite = remaining;
         if (!remaining.hasNext()) {
-            frame.rowsReset();
+            frame.endRowRewrite();
             obsoleteBytes = 0;
             pendingRewrite = null;
         }

@@ -5,7 +5,7 @@
 package dev.nightjar.core.storage.log;
 
 import dev.nightjar.core.storage.CorruptStoreException;
-import dev.nightjar.core.storage.ImageReader.OutdatedFormatException;
+import dev.nightjar.core.storage.IndexSnapshotReader.OutdatedFormatException;
 import java.nio.file.Path;
 import java.util.List;
 
@@ -26,16 +26,16 @@ public record CheckResult(String subject, String detail, List<Finding> findings)
      * A problem in a file.
      *
      * @param offset byte offset of the invalid frame, header or chunk
-     * @param what the message for the operator, without file and offset
+     * @param description the message for the operator, without file and offset
      */
-    public record Finding(Kind kind, String file, long offset, String what) {
+    public record Finding(Kind kind, String file, long offset, String description) {
 
         /** How recovery treats a finding. */
         public enum Kind {
             /** Durable data has changed or is missing. */
             DAMAGE,
             /** A torn write or an obsolete file. Recovery removes it without data loss. */
-            CUT_AT_START
+            REPAIRABLE
         }
 
         static Finding damage(Path file, long offset, String description) {
@@ -43,12 +43,12 @@ public record CheckResult(String subject, String detail, List<Finding> findings)
         }
 
         static Finding repairable(Path file, long offset, String description) {
-            return new Finding(Kind.CUT_AT_START, file.toString(), offset, description);
+            return new Finding(Kind.REPAIRABLE, file.toString(), offset, description);
         }
 
         public static Finding of(CorruptStoreException cause) {
-            Kind kind = cause instanceof OutdatedFormatException ? Kind.CUT_AT_START : Kind.DAMAGE;
-            return new Finding(kind, cause.file(), cause.offset(), cause.what());
+            Kind kind = cause instanceof OutdatedFormatException ? Kind.REPAIRABLE : Kind.DAMAGE;
+            return new Finding(kind, cause.file(), cause.offset(), cause.description());
         }
 
         public boolean isDamage() {

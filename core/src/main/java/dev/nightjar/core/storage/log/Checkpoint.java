@@ -115,7 +115,7 @@ public record Checkpoint(long endPosition, FrameInfo last) {
         Recovery.Result inspection = read(files, checkpoint).inspect(files, checkpoint);
         if (!inspection.findings().isEmpty()) {
             Finding finding = inspection.findings().getFirst();
-            throw new CorruptStoreException(Path.of(finding.file()), finding.offset(), finding.what());
+            throw new CorruptStoreException(Path.of(finding.file()), finding.offset(), finding.description());
         }
         return inspection;
     }

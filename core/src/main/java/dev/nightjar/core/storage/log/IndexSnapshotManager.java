@@ -6,11 +6,11 @@ package dev.nightjar.core.storage.log;
 
 import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.core.storage.CorruptStoreException;
-import dev.nightjar.core.storage.ImageReader;
-import dev.nightjar.core.storage.ImageWriter;
 import dev.nightjar.core.storage.IndexSnapshotFormat.SealedSegment;
 import dev.nightjar.core.storage.IndexSnapshotFormat.SnapshotFooter;
 import dev.nightjar.core.storage.IndexSnapshotFormat.SnapshotHeader;
+import dev.nightjar.core.storage.IndexSnapshotReader;
+import dev.nightjar.core.storage.IndexSnapshotWriter;
 import dev.nightjar.core.storage.RecordAddress;
 import dev.nightjar.core.storage.log.LogSyncer.Tail;
 import dev.nightjar.core.storage.segment.Segment;
@@ -59,13 +59,13 @@ final class IndexSnapshotManager {
     }
 
     /** Opens the snapshot, or returns null if it is missing or unusable. */
-    static @Nullable ImageReader open(FileSystem files, Path directory) throws IOException {
+    static @Nullable IndexSnapshotReader open(FileSystem files, Path directory) throws IOException {
         Path path = directory.resolve(NAME);
         if (!files.exists(path)) {
             return null;
         }
         try {
-            return ImageReader.open(files, path);
+            return IndexSnapshotReader.open(files, path);
         } catch (CorruptStoreException e) {
             LOG.warn("the index snapshot is unusable; replaying the whole log: {}", e.getMessage());
             return null;
@@ -73,8 +73,8 @@ final class IndexSnapshotManager {
     }
 
     /** Returns the snapshot if it belongs to the recovered log; otherwise closes it and returns null. */
-    static @Nullable ImageReader keepIfMatching(@Nullable ImageReader indexSnapshot, Recovery.Result recovered)
-            throws IOException {
+    static @Nullable IndexSnapshotReader keepIfMatching(
+            @Nullable IndexSnapshotReader indexSnapshot, Recovery.Result recovered) throws IOException {
         if (indexSnapshot == null) {
             return null;
         }
@@ -101,7 +101,7 @@ final class IndexSnapshotManager {
         return header.storeId() == snapshotHeader.storeId() && contains && reaches;
     }
 
-    void onOpened(ImageReader indexSnapshot) {
+    void onOpened(IndexSnapshotReader indexSnapshot) {
         setCurrent(indexSnapshot.header(), indexSnapshot.sizeBytes());
     }
 
@@ -176,7 +176,8 @@ final class IndexSnapshotManager {
     }
 
     /** Starts an index snapshot of the log up to {@code tail}. The caller holds a reference to the table. */
-    ImageWriter begin(SegmentTable table, Tail tail, long indexCompactedRevision, long liveRowsAddress, LogSyncer syncs)
+    IndexSnapshotWriter begin(
+            SegmentTable table, Tail tail, long indexCompactedRevision, long liveRowsAddress, LogSyncer syncs)
             throws IOException {
         SnapshotHeader snapshotHeader = new SnapshotHeader(
                 tail.segment().header().storeId(),
@@ -188,7 +189,7 @@ final class IndexSnapshotManager {
                 usageUpTo(table, tail.position(), tail.rowBytes()),
                 sealedBefore(table, tail.position()));
         Path temporary = directory.resolve(NAME + SegmentName.TEMPORARY_SUFFIX);
-        return new ImageWriter(files, temporary, snapshotHeader, new ImageWriter.Committer() {
+        return new IndexSnapshotWriter(files, temporary, snapshotHeader, new IndexSnapshotWriter.Committer() {
             @Override
             public SnapshotFooter syncLog() throws IOException {
                 return syncs.syncForIndexSnapshot();

@@ -12,7 +12,7 @@ import dev.nightjar.common.fs.ReadOnlyFileSystem;
 import dev.nightjar.core.storage.CorruptStoreException;
 import dev.nightjar.core.storage.FrameFormat;
 import dev.nightjar.core.storage.FrameInfo;
-import dev.nightjar.core.storage.ImageReader;
+import dev.nightjar.core.storage.IndexSnapshotReader;
 import dev.nightjar.core.storage.RecordAddress;
 import dev.nightjar.core.storage.log.CheckResult.Finding;
 import dev.nightjar.core.storage.log.SegmentScanner.Flaw;
@@ -56,7 +56,7 @@ public final class LogCheck {
      * @param root the store's directory
      * @return the log, which the caller closes; null if there is none or recovery would reject it
      */
-    public static @Nullable StoredLog check(FileSystem files, Path root, Consumer<CheckResult> report)
+    public static @Nullable ReadOnlyLog check(FileSystem files, Path root, Consumer<CheckResult> report)
             throws IOException {
         FileSystem readOnly = new ReadOnlyFileSystem(files);
         StoreDirectory.Inspection inspection;
@@ -74,7 +74,7 @@ public final class LogCheck {
         report.accept(new CheckResult("store", "the segments are in " + data.getFileName(), inspection.findings()));
         long synced;
         try {
-            synced = StoredLog.syncedPosition(readOnly, data);
+            synced = ReadOnlyLog.syncedPosition(readOnly, data);
         } catch (CorruptStoreException e) {
             report.accept(new CheckResult("store", "the corruption marker", List.of(Finding.of(e))));
             return null;
@@ -105,10 +105,10 @@ public final class LogCheck {
         return String.valueOf(path.getFileName());
     }
 
-    private @Nullable StoredLog checkLog() throws IOException {
+    private @Nullable ReadOnlyLog checkLog() throws IOException {
         try {
             checkSegments();
-            StoredLog log = StoredLog.openData(files, directory);
+            ReadOnlyLog log = ReadOnlyLog.openData(files, directory);
             reportResult("log", "applied up to " + describe(log.last()), unreported(log.findings()));
             return log;
         } catch (CorruptStoreException e) {
@@ -132,7 +132,7 @@ public final class LogCheck {
     private void checkIndexSnapshot(List<Finding> findings) throws IOException {
         Path indexSnapshot = directory.resolve(IndexSnapshotManager.NAME);
         if (files.exists(indexSnapshot)) {
-            try (ImageReader reader = ImageReader.open(files, indexSnapshot)) {
+            try (IndexSnapshotReader reader = IndexSnapshotReader.open(files, indexSnapshot)) {
                 while (reader.next() != null) {
                     // Reading a chunk verifies its checksum.
                 }
@@ -210,7 +210,7 @@ public final class LogCheck {
         private final FileWindow window;
         private final List<Flaw> flaws = new ArrayList<>();
         private @Nullable SegmentHeader header;
-        private FrameInfo last = FrameInfo.FRESH;
+        private FrameInfo last = FrameInfo.INITIAL;
         private int frames;
         private long end = SegmentHeader.BYTES;
         private long syncedPosition;

@@ -34,14 +34,14 @@ final class LogReplay {
 
     private final SegmentTable table;
     private final @Nullable SnapshotHeader indexSnapshot;
-    private final RecordStore.Replay visitor;
+    private final RecordStore.ReplayVisitor visitor;
     private final AtomicLong liveRowsAddress;
     private long rewriteStartAddress;
 
     LogReplay(
             SegmentTable table,
             @Nullable SnapshotHeader indexSnapshot,
-            RecordStore.Replay visitor,
+            RecordStore.ReplayVisitor visitor,
             AtomicLong liveRowsAddress) {
         this.table = table;
         this.indexSnapshot = indexSnapshot;
@@ -76,7 +76,7 @@ final class LogReplay {
         }
         segment.replay(SegmentHeader.BYTES, (address, record) -> {
             if (record.type().isChange() && (isBefore || record.revision() <= snapshotHeader.revision())) {
-                if (!visitor.moved(address, record)) {
+                if (!visitor.onMoved(address, record)) {
                     segment.usage().release(record);
                 }
             } else if (isBefore) {
@@ -96,9 +96,9 @@ final class LogReplay {
 
     private void countRow(Segment segment, long address, StoredRecord record) {
         segment.usage().addRowBytes(record.totalBytes());
-        if (record.type() == RecordType.ROWS_BEGUN && hasLiveRows(segment)) {
+        if (record.type() == RecordType.ROWS_REWRITE_BEGIN && hasLiveRows(segment)) {
             rewriteStartAddress = address;
-        } else if (record.type() == RecordType.ROWS_RESET && rewriteStartAddress != 0) {
+        } else if (record.type() == RecordType.ROWS_REWRITE_END && rewriteStartAddress != 0) {
             liveRowsAddress.set(rewriteStartAddress);
         }
     }

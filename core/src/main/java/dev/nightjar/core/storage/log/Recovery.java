@@ -11,8 +11,8 @@ import dev.nightjar.common.fs.FileWindow;
 import dev.nightjar.core.storage.CorruptStoreException;
 import dev.nightjar.core.storage.FrameFormat;
 import dev.nightjar.core.storage.FrameInfo;
-import dev.nightjar.core.storage.ImageReader;
 import dev.nightjar.core.storage.IndexSnapshotFormat.SnapshotHeader;
+import dev.nightjar.core.storage.IndexSnapshotReader;
 import dev.nightjar.core.storage.RecordAddress;
 import dev.nightjar.core.storage.log.CheckResult.Finding;
 import dev.nightjar.core.storage.log.SegmentScanner.Flaw;
@@ -63,7 +63,7 @@ final class Recovery {
     /** False for a dry run. */
     private final boolean repairing;
 
-    private FrameInfo last = FrameInfo.FRESH;
+    private FrameInfo last = FrameInfo.INITIAL;
     private long syncedPosition;
     /** The torn write that a dry run would have truncated, if any. */
     private @Nullable Damage torn;
@@ -97,7 +97,8 @@ final class Recovery {
      *
      * @param helpers scans files in parallel with the caller
      */
-    static Result recover(FileSystem files, Path directory, @Nullable ImageReader indexSnapshot, Executor helpers)
+    static Result recover(
+            FileSystem files, Path directory, @Nullable IndexSnapshotReader indexSnapshot, Executor helpers)
             throws IOException {
         long durable = Math.max(
                 indexSnapshot == null ? 0 : indexSnapshot.footer().syncedPosition(),

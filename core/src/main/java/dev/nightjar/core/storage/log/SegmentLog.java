@@ -8,8 +8,8 @@ import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.core.storage.CorruptStoreException;
 import dev.nightjar.core.storage.Frame;
 import dev.nightjar.core.storage.FrameInfo;
-import dev.nightjar.core.storage.ImageReader;
-import dev.nightjar.core.storage.ImageWriter;
+import dev.nightjar.core.storage.IndexSnapshotReader;
+import dev.nightjar.core.storage.IndexSnapshotWriter;
 import dev.nightjar.core.storage.RecordStore;
 import dev.nightjar.core.storage.RecordStore.PendingCheckpoint;
 import dev.nightjar.core.storage.log.LogSyncer.Tail;
@@ -65,11 +65,11 @@ public final class SegmentLog implements RecordStore {
     private final SegmentMerger merger;
     private final IndexSnapshotManager indexSnapshots;
     /** The index snapshot found at startup, until it is replayed or rejected. */
-    private @Nullable ImageReader indexSnapshot;
+    private @Nullable IndexSnapshotReader indexSnapshot;
 
     private boolean appended;
 
-    /** Whether this log came from {@link #openLater} and is not yet current. Confined to the apply thread. */
+    /** Whether this log came from {@link #openReplacement} and is not yet current. Confined to the apply thread. */
     private boolean isPendingReplacement;
 
     /**
@@ -87,7 +87,7 @@ public final class SegmentLog implements RecordStore {
             StoreDirectory directory,
             Path data,
             Recovery.Result recovered,
-            @Nullable ImageReader indexSnapshot,
+            @Nullable IndexSnapshotReader indexSnapshot,
             CompletableFuture<CorruptStoreException> corruption) {
         this.corruption = corruption;
         this.options = options;
@@ -143,7 +143,7 @@ public final class SegmentLog implements RecordStore {
             throws IOException {
         FileSystem files = options.files;
         Recovery.Result recovered = null;
-        ImageReader indexSnapshot = null;
+        IndexSnapshotReader indexSnapshot = null;
         boolean opened = false;
         try {
             indexSnapshot = IndexSnapshotManager.open(files, data);
@@ -161,7 +161,7 @@ public final class SegmentLog implements RecordStore {
             return log;
         } finally {
             if (!opened) {
-                try (ImageReader _ = indexSnapshot) {
+                try (IndexSnapshotReader _ = indexSnapshot) {
                     if (recovered != null) {
                         recovered.close();
                     }
@@ -205,7 +205,7 @@ public final class SegmentLog implements RecordStore {
     }
 
     @Override
-    public long removedBytes() {
+    public long deletedBytes() {
         return segments.deletedBytes();
     }
 
@@ -250,7 +250,7 @@ public final class SegmentLog implements RecordStore {
     }
 
     @Override
-    public boolean packStep(Owner index) throws IOException {
+    public boolean mergeStep(MergeIndex index) throws IOException {
         syncs.checkNotFailed();
         return merger.step(index);
     }
@@ -269,27 +269,27 @@ public final class SegmentLog implements RecordStore {
     }
 
     @Override
-    public boolean isPacking() {
+    public boolean isMerging() {
         return merger.isRunning();
     }
 
     @Override
-    public void settle(Owner index) throws IOException {
+    public void finishOrAbortMerge(MergeIndex index) throws IOException {
         merger.finishOrAbort(index);
     }
 
     @Override
-    public boolean isImageDue() {
-        return !syncs.hasFailed() && bytesBehindImage() >= indexSnapshots.dueAfterBytes(options.segmentBytes);
+    public boolean isIndexSnapshotDue() {
+        return !syncs.hasFailed() && bytesSinceIndexSnapshot() >= indexSnapshots.dueAfterBytes(options.segmentBytes);
     }
 
     @Override
-    public long bytesBehindImage() {
+    public long bytesSinceIndexSnapshot() {
         return indexSnapshots.bytesSince(table());
     }
 
     @Override
-    public ImageWriter beginImage(long indexCompactedRevision) throws IOException {
+    public IndexSnapshotWriter beginIndexSnapshot(long indexCompactedRevision) throws IOException {
         Tail currentTail = tail;
         try (SegmentTable table = acquire()) {
             return indexSnapshots.begin(table, currentTail, indexCompactedRevision, liveRowsAddress.get(), syncs);
@@ -313,19 +313,19 @@ public final class SegmentLog implements RecordStore {
     // ---- startup, before the first frame
 
     @Override
-    public @Nullable ImageReader image() {
+    public @Nullable IndexSnapshotReader indexSnapshot() {
         return indexSnapshot;
     }
 
     @Override
-    public void rejectImage(CorruptStoreException cause) {
+    public void rejectIndexSnapshot(CorruptStoreException cause) {
         indexSnapshot = null;
         indexSnapshots.onRejected(cause);
     }
 
     @Override
-    public void replay(Replay visitor) {
-        ImageReader loaded = indexSnapshot;
+    public void replay(ReplayVisitor visitor) {
+        IndexSnapshotReader loaded = indexSnapshot;
         indexSnapshot = null;
         new LogReplay(segments.table(), loaded == null ? null : loaded.header(), visitor, liveRowsAddress).run();
         tail = Tail.of(tail.segment(), tail.info());
@@ -407,7 +407,7 @@ public final class SegmentLog implements RecordStore {
     }
 
     @Override
-    public void cut() {
+    public void rollSegment() {
         syncs.checkNotFailed();
         if (tail.segment().isEmpty() && segments.table().count() == 1) {
             append(begin(), tail.info());
@@ -418,7 +418,7 @@ public final class SegmentLog implements RecordStore {
     }
 
     @Override
-    public SegmentLog openLater(Path checkpoint) throws IOException {
+    public SegmentLog openReplacement(Path checkpoint) throws IOException {
         syncs.checkNotFailed();
         Path data = Checkpoint.linkInto(options.files, checkpoint, directory);
         SegmentLog replacement = null;
@@ -434,7 +434,7 @@ public final class SegmentLog implements RecordStore {
     }
 
     @Override
-    public void replaceBy(RecordStore replacement) {
+    public void replaceWith(RecordStore replacement) {
         SegmentLog next = (SegmentLog) replacement;
         syncs.lock.lock();
         try {
@@ -476,7 +476,7 @@ public final class SegmentLog implements RecordStore {
 
     @Override
     public void discard() throws IOException {
-        try (ImageReader _ = indexSnapshot) {
+        try (IndexSnapshotReader _ = indexSnapshot) {
             segments.close();
         }
     }

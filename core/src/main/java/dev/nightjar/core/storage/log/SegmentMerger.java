@@ -93,8 +93,8 @@ final class SegmentMerger {
     private int source;
     private long offset;
     private final Frame frame = new Frame();
-    private FrameInfo info = FrameInfo.FRESH;
-    private FrameInfo written = FrameInfo.FRESH;
+    private FrameInfo info = FrameInfo.INITIAL;
+    private FrameInfo written = FrameInfo.INITIAL;
     private boolean rowsAreObsolete;
     private long liveRowsAddress;
     private long newLiveRowsAddress;
@@ -123,7 +123,7 @@ final class SegmentMerger {
     }
 
     /** Runs one bounded step and returns whether there is more work. */
-    boolean step(RecordStore.Owner index) throws IOException {
+    boolean step(RecordStore.MergeIndex index) throws IOException {
         try {
             return switch (state) {
                 case IDLE -> begin(index);
@@ -141,7 +141,7 @@ final class SegmentMerger {
     }
 
     /** Completes a merge whose output is published, or aborts one that is still copying. */
-    void finishOrAbort(RecordStore.Owner index) throws IOException {
+    void finishOrAbort(RecordStore.MergeIndex index) throws IOException {
         while (state == State.MOVING) {
             step(index);
         }
@@ -167,12 +167,12 @@ final class SegmentMerger {
 
     // ---- IDLE
 
-    private boolean begin(RecordStore.Owner index) throws IOException {
+    private boolean begin(RecordStore.MergeIndex index) throws IOException {
         SegmentTable table = segments.table();
         liveRowsAddress = logLiveRowsAddress.get();
         newLiveRowsAddress = 0;
-        indexCompactedRevision = index.forgottenRevision();
-        defragmenting = index.isThorough();
+        indexCompactedRevision = index.indexCompactedRevision();
+        defragmenting = index.isDefragmenting();
         sources = chooseSources(table);
         if (sources.isEmpty()) {
             return false;
@@ -287,7 +287,7 @@ final class SegmentMerger {
 
     // ---- COPYING
 
-    private boolean copy(RecordStore.Owner index) throws IOException {
+    private boolean copy(RecordStore.MergeIndex index) throws IOException {
         Segment merged = target();
         for (long bytesRead = 0; bytesRead < COPY_STEP_BYTES; ) {
             if (offset == sources.get(source).end()) {
@@ -309,7 +309,7 @@ final class SegmentMerger {
         return true;
     }
 
-    private void copyFrame(RecordStore.Owner index) {
+    private void copyFrame(RecordStore.MergeIndex index) {
         Segment segment = sources.get(source);
         FrameFormat.Header header = segment.verifyFrame(offset);
         long end = offset + header.totalBytes();
@@ -320,7 +320,7 @@ final class SegmentMerger {
             pos += record.totalBytes();
             if (record.type().isChange()) {
                 if (index.isReachable(address, record)) {
-                    recordMove(address, frame.nextPlace());
+                    recordMove(address, frame.nextAddress());
                     frame.copy(record);
                 } else if (record.type() == RecordType.TOMBSTONE && record.revision() > cleanBefore) {
                     target().usage().release(record);
@@ -329,7 +329,7 @@ final class SegmentMerger {
             } else {
                 if (address == liveRowsAddress) {
                     rowsAreObsolete = false;
-                    newLiveRowsAddress = frame.nextPlace();
+                    newLiveRowsAddress = frame.nextAddress();
                 }
                 if (!rowsAreObsolete) {
                     frame.copy(record);
@@ -370,13 +370,13 @@ final class SegmentMerger {
 
     // ---- MOVING
 
-    private boolean move(RecordStore.Owner index) throws IOException {
+    private boolean move(RecordStore.MergeIndex index) throws IOException {
         Segment merged = target();
         int stop = Math.min(moveCount, movedCount + MOVE_STEP_RECORDS);
         for (; movedCount < stop; movedCount++) {
             long newAddress = moves[2 * movedCount + 1];
             StoredRecord record = merged.read(RecordAddress.offset(newAddress));
-            if (!index.moved(moves[2 * movedCount], newAddress, record)) {
+            if (!index.onMoved(moves[2 * movedCount], newAddress, record)) {
                 merged.usage().release(record);
             }
         }

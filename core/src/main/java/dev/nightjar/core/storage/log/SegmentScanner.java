@@ -121,7 +121,7 @@ final class SegmentScanner implements AutoCloseable {
     }
 
     private static SegmentScan invalidHeader(SegmentName name, Path path, String description) {
-        return new SegmentScan(name, path, null, FrameInfo.FRESH, 0, new Flaw(0, description));
+        return new SegmentScan(name, path, null, FrameInfo.INITIAL, 0, new Flaw(0, description));
     }
 
     /** Validates each frame. Only zeros may follow the last one. */

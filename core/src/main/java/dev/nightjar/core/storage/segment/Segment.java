@@ -469,7 +469,7 @@ public final class Segment implements StoredRecord.Verifier {
     }
 
     /** Visits every record from the frame at {@code from} on. */
-    public void replay(long from, RecordStore.Replay visitor) {
+    public void replay(long from, RecordStore.ReplayVisitor visitor) {
         MemorySegment source = memory;
         for (long offset = from; offset < end; ) {
             long frameEnd = offset + verifyFrame(offset).totalBytes();

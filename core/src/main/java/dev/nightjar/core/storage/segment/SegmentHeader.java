@@ -54,7 +54,7 @@ public record SegmentHeader(
 
     /** Returns the header of a new log's first segment. */
     public static SegmentHeader first(long storeId) {
-        return new SegmentHeader(storeId, 1, FIRST_SEQUENCE, FIRST_SEQUENCE, 0, 0, 0, 0, FrameInfo.FRESH);
+        return new SegmentHeader(storeId, 1, FIRST_SEQUENCE, FIRST_SEQUENCE, 0, 0, 0, 0, FrameInfo.INITIAL);
     }
 
     /** Returns the header of the successor of a full segment. */

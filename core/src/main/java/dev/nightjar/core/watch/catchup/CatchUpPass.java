@@ -64,7 +64,7 @@ public abstract sealed class CatchUpPass<W> permits HistoryScan, KeyLookup {
     /** Adds a watcher before the pass runs. */
     public final void add(W watcher, KeyRange range, long nextRevision, WatchOptions options) {
         entries.add(new Entry<>(watcher, range, nextRevision));
-        if (options.previous()) {
+        if (options.prevKv()) {
             minPrevKvRevision = Math.min(minPrevKvRevision, nextRevision);
         }
     }

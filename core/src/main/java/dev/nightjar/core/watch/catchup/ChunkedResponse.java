@@ -202,7 +202,7 @@ public final class ChunkedResponse {
         events.add(change);
         prevKvs.add(prevKv);
         bufferedBytes +=
-                EventBatch.eventBytes(change.delete(), change.keyValueBytes(), prevKv == null ? -1 : prevKv.length);
+                EventBatch.eventBytes(change.isDelete(), change.keyValueBytes(), prevKv == null ? -1 : prevKv.length);
     }
 
     private void finishChunk() {
@@ -211,7 +211,7 @@ public final class ChunkedResponse {
     }
 
     private EventBatch drainBuffer() {
-        byte @Nullable [] @Nullable [] previous = options.previous() ? prevKvs.toArray(new byte[0][]) : null;
+        byte @Nullable [] @Nullable [] previous = options.prevKv() ? prevKvs.toArray(new byte[0][]) : null;
         EventBatch batch = new EventBatch(events.toArray(new Change[0]), previous, 0, events.size());
         events.clear();
         prevKvs.clear();
@@ -221,11 +221,11 @@ public final class ChunkedResponse {
 
     private long sizeOf(Change change, RevisionChanges changes) {
         return EventBatch.eventBytes(
-                change.delete(), change.keyValueBytes(), needsPrevKv(change) ? changes.previousLength(change) : -1);
+                change.isDelete(), change.keyValueBytes(), needsPrevKv(change) ? changes.previousLength(change) : -1);
     }
 
     private boolean needsPrevKv(Change change) {
-        return options.previous() && change.revision() != noPrevKvRevision;
+        return options.prevKv() && change.revision() != noPrevKvRevision;
     }
 
     private boolean matches(Change change) {

@@ -48,7 +48,7 @@ public final class KeyLookup<W> extends CatchUpPass<W> {
         visitedRevision = 0;
         long end = history.store()
                 .scanKeys(range.key(), range.upperBound(), from, publishedRevision, change -> visit(range, change));
-        if (end == ChangeSource.MANY) {
+        if (end == ChangeSource.TOO_MANY_CHANGES) {
             denseRanges.add(range);
         } else if (end > from) {
             range.setMinRevision(end);

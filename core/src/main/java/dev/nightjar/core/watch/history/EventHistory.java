@@ -65,13 +65,13 @@ public class EventHistory {
      * Appends changes before the store publishes their revisions. Apply thread only. A revision that is too large for
      * the ring empties it.
      *
-     * @param changes consecutive whole revisions; an {@linkplain Change#isOmission omission} empties the ring
+     * @param changes consecutive whole revisions; an {@linkplain Change#isGap omission} empties the ring
      */
     public void append(List<Change> changes) {
         int from = 0;
         while (from < changes.size()) {
             long revision = changes.get(from).revision();
-            if (changes.get(from).isOmission()) {
+            if (changes.get(from).isGap()) {
                 reset(revision);
                 from++;
                 continue;
@@ -131,12 +131,12 @@ public class EventHistory {
 
     /** Returns the size of previous value that may be cached with a change. The ring charges for it in advance. */
     public static int previousAllowance(Change change) {
-        return change.previousPlace() == 0 ? 0 : Math.max(SMALL_PREVIOUS_BYTES, change.keyValueBytes());
+        return change.previousAddress() == 0 ? 0 : Math.max(SMALL_PREVIOUS_BYTES, change.keyValueBytes());
     }
 
     /** Returns the key-value that a change replaced, or null, and caches it if it fits the change's allowance. */
     public static byte @Nullable [] readPrevious(Change change, ChangeSource source) {
-        if (change.previousPlace() == 0) {
+        if (change.previousAddress() == 0) {
             return null;
         }
         byte[] cached = change.cachedPrevious();

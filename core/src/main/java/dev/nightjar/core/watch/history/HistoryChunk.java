@@ -22,7 +22,7 @@ public final class HistoryChunk {
     private final ChangeHistory source;
     private final long from;
     private final long to;
-    private final WatchLimits.Turn limits;
+    private final WatchLimits.Dispatch limits;
     private final WatchLimits.Revision revisionLimits;
     private final List<Change> changes = new ArrayList<>();
     private long bytes;

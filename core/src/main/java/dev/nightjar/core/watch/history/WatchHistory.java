@@ -30,7 +30,7 @@ public final class WatchHistory {
 
     private static final long GRACE_PERIOD_NANOS = TimeUnit.SECONDS.toNanos(10);
 
-    private record PinnedView(ChangeSource.Kept history, long deadlineNanos) {}
+    private record PinnedView(ChangeSource.RetainedHistory history, long deadlineNanos) {}
 
     private final ChangeSource store;
     private final EventHistory recent;
@@ -94,7 +94,7 @@ public final class WatchHistory {
     /** Pins the store's history before a compaction takes effect. Apply thread only. */
     public void pin(long nowNanos) {
         if (pinned.size() < MAX_PINNED) {
-            pinned.add(new PinnedView(store.kept(), nowNanos + GRACE_PERIOD_NANOS));
+            pinned.add(new PinnedView(store.retainHistory(), nowNanos + GRACE_PERIOD_NANOS));
         }
     }
 

@@ -132,7 +132,7 @@ public final class Matches {
 
     private @Nullable EventBatch build(int from, WatchOptions options, long noPrevKvRevision, BatchConfig config) {
         Change[] events = new Change[size - from];
-        byte @Nullable [] @Nullable [] previous = options.previous() ? new byte[size - from][] : null;
+        byte @Nullable [] @Nullable [] previous = options.prevKv() ? new byte[size - from][] : null;
         int count = 0;
         long bytes = 0;
         int countBeforeRevision = 0;

@@ -54,7 +54,7 @@ public final class EventBatch {
     }
 
     /** Returns the encoded {@code prev_kv} of an event, or null if it was not requested or does not exist. */
-    public byte @Nullable [] previous(int index) {
+    public byte @Nullable [] prevKv(int index) {
         return prevKv == null ? null : prevKv[from + Objects.checkIndex(index, size())];
     }
 
@@ -74,7 +74,7 @@ public final class EventBatch {
         return encodedBytes;
     }
 
-    /** Returns the bytes cached by {@link #keepEncoded}, or null. */
+    /** Returns the bytes cached by {@link #cacheEncoded}, or null. */
     public byte @Nullable [] encoded() {
         return encoded;
     }
@@ -82,7 +82,7 @@ public final class EventBatch {
     /**
      * Offers the encoded events for reuse. They are copied on the second call, as most batches have only one watcher.
      */
-    public void keepEncoded(byte[] source, int begin, int end) {
+    public void cacheEncoded(byte[] source, int begin, int end) {
         if (encodedBefore) {
             encoded = Arrays.copyOfRange(source, begin, end);
         }
@@ -138,8 +138,8 @@ public final class EventBatch {
 
     private long eventBytes(int index) {
         Change change = change(index);
-        byte[] prevKv = previous(index);
-        return eventBytes(change.delete(), change.keyValueBytes(), prevKv == null ? -1 : prevKv.length);
+        byte[] prevKv = prevKv(index);
+        return eventBytes(change.isDelete(), change.keyValueBytes(), prevKv == null ? -1 : prevKv.length);
     }
 
     private static long fieldBytes(long contentBytes) {

@@ -17,7 +17,7 @@ import java.time.Duration;
  */
 public record WatchLimits(
         long historyBytes,
-        Turn dispatch,
+        Dispatch dispatch,
         CatchUp catchUp,
         Revision revision,
         Stream stream,
@@ -25,7 +25,7 @@ public record WatchLimits(
         Duration maxThrottleDelay) {
     public static final WatchLimits DEFAULT = new WatchLimits(
             32L << 20,
-            Turn.DEFAULT,
+            Dispatch.DEFAULT,
             CatchUp.DEFAULT,
             Revision.DEFAULT,
             Stream.DEFAULT,
@@ -39,8 +39,8 @@ public record WatchLimits(
      * @param bytes size of those changes
      * @param responses responses written
      */
-    public record Turn(int changes, long bytes, int responses) {
-        public static final Turn DEFAULT = new Turn(1000, 1 << 20, 250);
+    public record Dispatch(int changes, long bytes, int responses) {
+        public static final Dispatch DEFAULT = new Dispatch(1000, 1 << 20, 250);
     }
 
     /**

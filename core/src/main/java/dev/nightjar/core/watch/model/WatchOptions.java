@@ -17,22 +17,21 @@ import java.util.concurrent.ConcurrentHashMap;
  * @param progressNotify send periodic progress notifications
  * @param noPut drop PUT events
  * @param noDelete drop DELETE events
- * @param previous attach the previous key-value to each event
+ * @param prevKv attach the previous key-value to each event
  * @param fragment allow a large response to be split into several messages
  */
-public record WatchOptions(
-        boolean progressNotify, boolean noPut, boolean noDelete, boolean previous, boolean fragment) {
+public record WatchOptions(boolean progressNotify, boolean noPut, boolean noDelete, boolean prevKv, boolean fragment) {
     /** Bounded by the 32 combinations of the flags. A filter with an argument must not be interned here. */
     private static final Map<WatchOptions, WatchOptions> INTERNED = new ConcurrentHashMap<>();
 
     /** Returns whether a change in the watched range passes the filters. */
     public boolean accepts(Change change) {
-        return change.delete() ? !noDelete : !noPut;
+        return change.isDelete() ? !noDelete : !noPut;
     }
 
     /** Returns whether watchers with these and the other options can share an {@link EventBatch}. */
     public boolean producesSameEvents(WatchOptions other) {
-        return noPut == other.noPut && noDelete == other.noDelete && previous == other.previous;
+        return noPut == other.noPut && noDelete == other.noDelete && prevKv == other.prevKv;
     }
 
     /** Returns the canonical instance, so that options take no memory per watcher. */

@@ -24,9 +24,9 @@ import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.RangeQuery;
 import dev.nightjar.core.mvcc.StoreTestUtil;
 import dev.nightjar.core.mvcc.WriteTxn;
-import dev.nightjar.core.storage.HostileFileSystem;
-import dev.nightjar.core.storage.ImageReader;
-import dev.nightjar.core.storage.ImageWriter;
+import dev.nightjar.core.storage.FaultyFileSystem;
+import dev.nightjar.core.storage.IndexSnapshotReader;
+import dev.nightjar.core.storage.IndexSnapshotWriter;
 import dev.nightjar.core.storage.RecordStore;
 import dev.nightjar.core.storage.log.SegmentLog;
 import java.io.IOException;
@@ -41,22 +41,22 @@ class IndexSnapshotTest {
     private static final Path DATA = Path.of("/store/data-00000001");
     private static final Path SNAPSHOT = DATA.resolve("index");
 
-    private final HostileFileSystem files = new HostileFileSystem();
+    private final FaultyFileSystem files = new FaultyFileSystem();
 
     @Test
     void startup_loads_the_snapshot_and_replays_only_later_records() throws IOException {
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             putMany(store, 3000, "v");
-            assertThat(store.compaction().isImageDue()).isTrue();
+            assertThat(store.compaction().isIndexSnapshotDue()).isTrue();
             writeSnapshot(store);
-            assertThat(store.compaction().isImageDue()).isFalse();
+            assertThat(store.compaction().isIndexSnapshotDue()).isFalse();
             put(store, "later", "1");
         }
         try (SegmentLog log = log(files, "/store");
-                ImageReader snapshot = snapshot(log)) {
+                IndexSnapshotReader snapshot = snapshot(log)) {
             int[] replayed = {0};
             log.replay((address, record) -> replayed[0]++);
-            assertThat(snapshot.forgottenRevision()).isEqualTo(-1);
+            assertThat(snapshot.indexCompactedRevision()).isEqualTo(-1);
             assertThat(replayed[0]).isEqualTo(1);
         }
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
@@ -65,8 +65,8 @@ class IndexSnapshotTest {
         }
     }
 
-    private static ImageReader snapshot(SegmentLog log) {
-        ImageReader snapshot = log.image();
+    private static IndexSnapshotReader snapshot(SegmentLog log) {
+        IndexSnapshotReader snapshot = log.indexSnapshot();
         if (snapshot == null) {
             throw new AssertionError("no index snapshot");
         }
@@ -87,18 +87,18 @@ class IndexSnapshotTest {
         }
         int size = files.content(SNAPSHOT).length;
         for (int offset = 0; offset < size; offset++) {
-            HostileFileSystem damaged = files.copy();
+            FaultyFileSystem damaged = files.copy();
             damaged.flip(SNAPSHOT, offset, 0x20);
             assertState(damaged, state);
         }
         for (int length = 0; length < size; length += 7) {
-            HostileFileSystem truncated = files.copy();
+            FaultyFileSystem truncated = files.copy();
             truncated.truncate(SNAPSHOT, length);
             assertState(truncated, state);
         }
     }
 
-    private static void assertState(HostileFileSystem disk, List<String> state) throws IOException {
+    private static void assertState(FaultyFileSystem disk, List<String> state) throws IOException {
         try (MvccStore store = MvccStore.open(log(disk, "/store"))) {
             assertThat(range(store, all())).isEqualTo(state);
             assertThat(StoreTestUtil.rows(store, 1)).containsExactly("id=body");
@@ -110,13 +110,13 @@ class IndexSnapshotTest {
     void malformed_snapshot_with_valid_checksums_is_ignored() throws IOException {
         for (int size : new int[] {2, 40, 8000}) {
             for (int kind : new int[] {IndexSnapshot.PAGES, IndexSnapshot.HISTORY, IndexSnapshot.ROWS, 77}) {
-                HostileFileSystem disk = new HostileFileSystem();
+                FaultyFileSystem disk = new FaultyFileSystem();
                 try (MvccStore store = MvccStore.open(log(disk, "/store"))) {
                     putMany(store, 20, "v");
                 }
                 try (SegmentLog log = log(disk, "/store")) {
                     log.replay((address, record) -> {});
-                    ImageWriter writer = log.beginImage(-1);
+                    IndexSnapshotWriter writer = log.beginIndexSnapshot(-1);
                     byte[] garbage = new byte[size];
                     new Random(size + kind).nextBytes(garbage);
                     writer.write(kind, ByteBuffer.wrap(garbage));
@@ -150,7 +150,7 @@ class IndexSnapshotTest {
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             putMany(store, 10, "common");
         }
-        HostileFileSystem copy = files.copy();
+        FaultyFileSystem copy = files.copy();
         try (MvccStore store = MvccStore.open(log(copy, "/store"))) {
             put(store, "000003", "theirs");
             writeSnapshot(store);
@@ -211,7 +211,7 @@ class IndexSnapshotTest {
     @Test
     void keys_of_any_length_are_found_after_loading_many_pages() throws IOException {
         for (int width : new int[] {6, 24, 25, 80}) {
-            HostileFileSystem disk = new HostileFileSystem();
+            FaultyFileSystem disk = new FaultyFileSystem();
             String form = "%0" + width + "d";
             try (MvccStore store = MvccStore.open(log(disk, "/store"))) {
                 WriteTxn txn = store.begin();
@@ -241,10 +241,10 @@ class IndexSnapshotTest {
     void writes_during_a_snapshot_are_applied_exactly_once() throws IOException {
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             putMany(store, 60_000, "v");
-            boolean more = store.compaction().imageStep();
+            boolean more = store.compaction().indexSnapshotStep();
             for (int i = 0; more; i++) {
                 put(store, "%06d".formatted(i * 97 % 60_000), "new" + i);
-                more = store.compaction().imageStep();
+                more = store.compaction().indexSnapshotStep();
             }
             assertThat(range(store, RangeQuery.of(bytes("000000")))).containsExactly("000000=new0");
         }
@@ -261,10 +261,10 @@ class IndexSnapshotTest {
     void page_splits_during_a_snapshot_lose_no_keys() throws IOException {
         int keys = 60_000;
         int added = 0;
-        HostileFileSystem killed;
+        FaultyFileSystem killed;
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             putMany(store, keys, "v");
-            while (store.compaction().imageStep()) {
+            while (store.compaction().indexSnapshotStep()) {
                 for (int i = 0; i < 3000; i++, added++) {
                     put(store, "%06d+%d".formatted(added * 7L % keys, added), "w" + added);
                 }
@@ -292,12 +292,12 @@ class IndexSnapshotTest {
             WriteTxn open = store.begin();
             open.put(bytes("b"), ByteBuffer.wrap(bytes("2")), 0);
             for (int i = 0; i < 10; i++) {
-                assertThat(store.compaction().imageStep()).isTrue();
+                assertThat(store.compaction().indexSnapshotStep()).isTrue();
             }
             assertThat(files.exists(SNAPSHOT)).isFalse();
             open.end();
             commit(store);
-            assertThat(store.compaction().imageStep()).isFalse();
+            assertThat(store.compaction().indexSnapshotStep()).isFalse();
             assertThat(files.exists(SNAPSHOT)).isTrue();
         }
     }
@@ -310,10 +310,10 @@ class IndexSnapshotTest {
             }
             store.compact(store.currentRevision());
             commit(store);
-            assertThat(store.compaction().imageStep()).isTrue();
-            assertThat(store.compaction().forgetStep(Long.MAX_VALUE)).isTrue();
-            assertThat(store.compaction().packStep(false)).isTrue();
-            assertThat(store.compaction().forgottenRevision()).isEqualTo(-1);
+            assertThat(store.compaction().indexSnapshotStep()).isTrue();
+            assertThat(store.compaction().compactIndexStep(Long.MAX_VALUE)).isTrue();
+            assertThat(store.compaction().mergeStep(false)).isTrue();
+            assertThat(store.compaction().indexCompactedRevision()).isEqualTo(-1);
             writeSnapshot(store);
             assertThat(compactAll(store)).isEqualTo(store.compactedRevision());
         }
@@ -326,12 +326,12 @@ class IndexSnapshotTest {
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             putMany(store, 300, "v");
             writeSnapshot(store);
-            store.cut();
+            store.rollSegment();
             store.checkpoint(copy);
         }
         SegmentLog.restore(options(files, "/restored"), copy);
         try (SegmentLog log = log(files, "/restored");
-                ImageReader snapshot = snapshot(log)) {
+                IndexSnapshotReader snapshot = snapshot(log)) {
             log.replay((address, record) -> assertThat(record.type().isChange()).isFalse());
             assertThat(snapshot.next()).isNotNull();
         }
@@ -368,7 +368,7 @@ class IndexSnapshotTest {
             RecordStore records = log;
             int[] replayed = {0};
             records.replay((address, record) -> replayed[0]++);
-            assertThat(records.image()).isNull();
+            assertThat(records.indexSnapshot()).isNull();
             assertThat(replayed[0]).isEqualTo(10);
         }
     }

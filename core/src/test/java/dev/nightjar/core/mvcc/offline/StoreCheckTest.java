@@ -22,7 +22,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.nightjar.common.fs.FileHandle;
 import dev.nightjar.common.fs.FileSystem.OpenMode;
 import dev.nightjar.core.mvcc.MvccStore;
-import dev.nightjar.core.storage.HostileFileSystem;
+import dev.nightjar.core.storage.FaultyFileSystem;
 import dev.nightjar.core.storage.StoreFailedException;
 import dev.nightjar.core.storage.log.CheckResult;
 import dev.nightjar.core.storage.log.CheckResult.Finding;
@@ -39,7 +39,7 @@ class StoreCheckTest {
     private static final Path COPY = Path.of("/copy");
 
     private final long seed = Long.getLong("nightjar.seed", System.nanoTime());
-    private final HostileFileSystem files = new HostileFileSystem();
+    private final FaultyFileSystem files = new FaultyFileSystem();
 
     @Test
     void intact_store_has_a_result_per_file_and_no_findings() throws IOException {
@@ -77,7 +77,7 @@ class StoreCheckTest {
             compacted = store.compactedRevision();
         }
         files.stopAfter(0);
-        StoreFigures stats = StoreFigures.read(files, STORE);
+        StoreStats stats = StoreStats.read(files, STORE);
         assertThat(stats.keys()).isEqualTo(keys).isEqualTo(59);
         assertThat(stats.last().revision()).isEqualTo(revision);
         assertThat(stats.last().compactedRevision()).isEqualTo(compacted);
@@ -88,12 +88,12 @@ class StoreCheckTest {
                         .mapToLong(path -> files.content(path).length)
                         .sum());
         assertThat(stats.rows()).isEqualTo(4);
-        assertThat(stats.imageRevision()).isEqualTo(revision - 3);
-        assertThat(stats.imageBytes()).isEqualTo(files.content(SNAPSHOT).length);
+        assertThat(stats.indexSnapshotRevision()).isEqualTo(revision - 3);
+        assertThat(stats.indexSnapshotBytes()).isEqualTo(files.content(SNAPSHOT).length);
         files.stopAfter(Long.MAX_VALUE);
         files.lose(SNAPSHOT);
-        assertThat(StoreFigures.read(files, STORE))
-                .isEqualTo(new StoreFigures(keys, stats.last(), stats.segments(), stats.bytes(), inUse, 4, -1, 0));
+        assertThat(StoreStats.read(files, STORE))
+                .isEqualTo(new StoreStats(keys, stats.last(), stats.segments(), stats.bytes(), inUse, 4, -1, 0));
     }
 
     @Test
@@ -103,7 +103,7 @@ class StoreCheckTest {
         for (Path segment : segments(files)) {
             int size = files.content(segment).length;
             for (int offset = 0; offset < size; offset += offset < 200 || offset > size - 200 ? 1 : 31) {
-                HostileFileSystem damaged = files.copy();
+                FaultyFileSystem damaged = files.copy();
                 damaged.flip(segment, offset, 0x04);
                 List<Finding> found = findings(damaged);
                 long at = offset;
@@ -141,7 +141,7 @@ class StoreCheckTest {
             put(store, "last", "words");
             assertThat(findings(files.copy())).isEmpty();
             for (int cut = 1; cut < 20; cut++) {
-                HostileFileSystem torn = files.copy();
+                FaultyFileSystem torn = files.copy();
                 Path last = segments(torn).getLast();
                 torn.truncate(last, lastByte(torn.content(last)) - cut);
                 assertThat(findings(torn))
@@ -167,17 +167,17 @@ class StoreCheckTest {
         List<Path> segments = segments(files);
         assertThat(segments).hasSizeGreaterThan(2);
         for (Path segment : segments.subList(0, segments.size() - 1)) {
-            HostileFileSystem disk = files.copy();
+            FaultyFileSystem disk = files.copy();
             disk.lose(segment);
             assertThat(corruptions(disk)).as("without %s", segment).isNotEmpty();
             assertThat(isRejected(disk)).isTrue();
         }
-        HostileFileSystem swapped = files.copy();
+        FaultyFileSystem swapped = files.copy();
         swapped.lose(segments.getFirst());
         swapped.rename(segments.get(1), segments.getFirst());
         assertThat(corruptions(swapped))
                 .anyMatch(finding -> finding.file().equals(segments.getFirst().toString())
-                        && finding.what().contains("belongs to"));
+                        && finding.description().contains("belongs to"));
     }
 
     @Test
@@ -185,7 +185,7 @@ class StoreCheckTest {
         createStore(files);
         Path format = STORE.resolve("format");
         for (int offset = 0; offset < files.content(format).length; offset++) {
-            HostileFileSystem disk = files.copy();
+            FaultyFileSystem disk = files.copy();
             disk.flip(format, offset, 1);
             assertThat(corruptions(disk))
                     .singleElement()
@@ -194,7 +194,7 @@ class StoreCheckTest {
         files.lose(format);
         assertThat(corruptions(files))
                 .singleElement()
-                .matches(finding -> finding.what().contains("the file is missing"));
+                .matches(finding -> finding.description().contains("the file is missing"));
     }
 
     @Test
@@ -220,26 +220,26 @@ class StoreCheckTest {
         files.createDirectories(COPY);
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             fill(store);
-            store.cut();
+            store.rollSegment();
             store.checkpoint(COPY);
         }
         assertThat(checkCopy(files)).isEmpty();
         for (String name : files.list(COPY)) {
-            HostileFileSystem damaged = files.copy();
+            FaultyFileSystem damaged = files.copy();
             Path file = COPY.resolve(name);
             damaged.flip(file, damaged.content(file).length / 2, 1);
             assertThat(checkCopy(damaged))
                     .as(name)
                     .anyMatch(finding -> finding.isDamage() && finding.file().equals(file.toString()));
             if (!name.equals("index")) {
-                HostileFileSystem without = files.copy();
+                FaultyFileSystem without = files.copy();
                 without.lose(file);
                 assertThat(checkCopy(without)).as("without " + name).anyMatch(Finding::isDamage);
             }
         }
     }
 
-    private static List<Finding> checkCopy(HostileFileSystem disk) throws IOException {
+    private static List<Finding> checkCopy(FaultyFileSystem disk) throws IOException {
         return runReadOnly(disk, COPY, StoreCheck::checkCheckpoint).stream()
                 .flatMap(result -> result.findings().stream())
                 .toList();
@@ -250,7 +250,7 @@ class StoreCheckTest {
     void store_passes_the_check_after_any_crash() throws IOException {
         Random random = new Random(seed);
         for (int round = 0; round < 60; round++) {
-            HostileFileSystem disk = new HostileFileSystem();
+            FaultyFileSystem disk = new FaultyFileSystem();
             disk.stopAfter(20 + random.nextInt(400));
             try (MvccStore store = MvccStore.open(log(disk, "/store"))) {
                 while (true) {
@@ -260,7 +260,7 @@ class StoreCheckTest {
             } catch (StoreFailedException | IOException e) {
                 // Expected: the injected disk failure.
             }
-            HostileFileSystem crashed = disk.crash(random);
+            FaultyFileSystem crashed = disk.crash(random);
             assertThat(corruptions(crashed))
                     .as("seed %d, round %d", seed, round)
                     .isEmpty();

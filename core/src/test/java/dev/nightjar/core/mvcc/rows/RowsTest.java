@@ -14,7 +14,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.StoreTestUtil;
-import dev.nightjar.core.storage.HostileFileSystem;
+import dev.nightjar.core.storage.FaultyFileSystem;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Iterator;
@@ -28,7 +28,7 @@ class RowsTest {
     private static final int ROWS = 20_000;
     private static final int BATCH = 1000;
 
-    private final HostileFileSystem files = new HostileFileSystem();
+    private final FaultyFileSystem files = new FaultyFileSystem();
 
     private static byte[] id(int number) {
         return bytes("row%05d".formatted(number));

@@ -12,8 +12,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.common.fs.FileHandle;
 import dev.nightjar.common.fs.FileSystem.OpenMode;
+import dev.nightjar.core.storage.FaultyFileSystem;
 import dev.nightjar.core.storage.FrameInfo;
-import dev.nightjar.core.storage.HostileFileSystem;
 import dev.nightjar.core.storage.segment.SegmentHeader;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -23,7 +23,7 @@ import org.junit.jupiter.api.Test;
 
 class CheckpointTest {
 
-    private final HostileFileSystem files = new HostileFileSystem();
+    private final FaultyFileSystem files = new FaultyFileSystem();
 
     @Test
     void restored_checkpoint_equals_the_log_and_is_isolated_from_later_writes() throws IOException {
@@ -35,7 +35,7 @@ class CheckpointTest {
                 append(log, revision, "k" + revision, "value");
             }
             before = readAll(log);
-            log.cut();
+            log.rollSegment();
             log.checkpoint(copy);
             for (int revision = 100; revision < 200; revision++) {
                 append(log, revision, "k" + revision, "value");
@@ -59,13 +59,13 @@ class CheckpointTest {
         Path copy = Path.of("/copy");
         files.createDirectories(copy);
         try (SegmentLog log = open()) {
-            log.cut();
+            log.rollSegment();
             log.checkpoint(copy);
         }
         SegmentLog.restore(options(), copy);
         try (SegmentLog log = open()) {
             assertThat(readAll(log)).isEmpty();
-            assertThat(log.last()).isEqualTo(FrameInfo.FRESH);
+            assertThat(log.last()).isEqualTo(FrameInfo.INITIAL);
         }
     }
 
@@ -77,7 +77,7 @@ class CheckpointTest {
             for (int revision = 2; revision < 20; revision++) {
                 append(log, revision, "k" + revision, "value");
             }
-            log.cut();
+            log.rollSegment();
             log.checkpoint(copy);
         }
         try (SegmentLog other = SegmentLog.open(other(files))) {
@@ -85,24 +85,24 @@ class CheckpointTest {
         }
         Path segment = copy.resolve(files.list(copy).getFirst());
         int length = files.content(segment).length;
-        HostileFileSystem cut = files.copy();
+        FaultyFileSystem cut = files.copy();
         cut.truncate(segment, length - 1);
         assertRestoreFails(cut, copy);
-        HostileFileSystem cutAtFrame = files.copy();
+        FaultyFileSystem cutAtFrame = files.copy();
         cutAtFrame.truncate(segment, SegmentHeader.BYTES);
         assertRestoreFails(cutAtFrame, copy);
-        HostileFileSystem lost = files.copy();
+        FaultyFileSystem lost = files.copy();
         lost.lose(segment);
         assertRestoreFails(lost, copy);
-        HostileFileSystem incomplete = files.copy();
+        FaultyFileSystem incomplete = files.copy();
         incomplete.lose(copy.resolve("checkpoint"));
         assertRestoreFails(incomplete, copy);
         for (int pos = 0; pos < length; pos++) {
-            HostileFileSystem flipped = files.copy();
+            FaultyFileSystem flipped = files.copy();
             flipped.flip(segment, pos, 1);
             assertRestoreFails(flipped, copy);
         }
-        HostileFileSystem longer = files.copy();
+        FaultyFileSystem longer = files.copy();
         try (FileHandle file = longer.open(segment, OpenMode.READ_WRITE)) {
             var _ = file.write(ByteBuffer.wrap(new byte[] {1}), length);
         }
@@ -110,11 +110,11 @@ class CheckpointTest {
         assertThat(longer.content(segment)).as("checkpoint is not repaired").hasSize(length + 1);
     }
 
-    private static SegmentLog.Options other(HostileFileSystem files) {
+    private static SegmentLog.Options other(FaultyFileSystem files) {
         return new SegmentLog.Options(files, Path.of("/other"), 2048, 8, Runnable::run);
     }
 
-    private static void assertRestoreFails(HostileFileSystem files, Path copy) throws IOException {
+    private static void assertRestoreFails(FaultyFileSystem files, Path copy) throws IOException {
         assertThatThrownBy(() -> SegmentLog.restore(other(files), copy)).isInstanceOf(IOException.class);
         try (SegmentLog log = SegmentLog.open(other(files))) {
             assertThat(readAll(log)).containsExactly("2 other 1");

@@ -14,8 +14,8 @@ import static org.assertj.core.api.Assertions.catchThrowableOfType;
 import dev.nightjar.common.fs.FileHandle;
 import dev.nightjar.common.fs.FileSystem.OpenMode;
 import dev.nightjar.core.storage.CorruptStoreException;
+import dev.nightjar.core.storage.FaultyFileSystem;
 import dev.nightjar.core.storage.FrameFormat;
-import dev.nightjar.core.storage.HostileFileSystem;
 import dev.nightjar.core.storage.StoreFailedException;
 import dev.nightjar.core.storage.segment.Segment;
 import dev.nightjar.core.storage.segment.SegmentHeader;
@@ -35,7 +35,7 @@ class RecoveryTest {
     private static final int TORN_SEGMENT_BYTES = 2048;
 
     private final long seed = Long.getLong("nightjar.seed", System.nanoTime());
-    private final HostileFileSystem files = new HostileFileSystem();
+    private final FaultyFileSystem files = new FaultyFileSystem();
 
     @Test
     void last_frame_torn_at_any_byte_is_truncated() throws IOException {
@@ -47,23 +47,23 @@ class RecoveryTest {
         long end = log.sizeBytes();
         Path segment = DATA.resolve(files.list(DATA).getFirst());
         for (long cut = start; cut < end; cut++) {
-            HostileFileSystem torn = files.copy();
+            FaultyFileSystem torn = files.copy();
             torn.truncate(segment, cut);
             assertTruncatedBeforeRevision4(torn);
-            HostileFileSystem zeroed = files.copy();
+            FaultyFileSystem zeroed = files.copy();
             zeroed.truncate(segment, cut);
             try (FileHandle file = zeroed.open(segment, OpenMode.READ_WRITE)) {
                 file.setSize(TORN_SEGMENT_BYTES);
             }
             assertTruncatedBeforeRevision4(zeroed);
-            HostileFileSystem flipped = files.copy();
+            FaultyFileSystem flipped = files.copy();
             flipped.flip(segment, cut, 0x10);
             assertTruncatedBeforeRevision4(flipped);
         }
         log.close();
     }
 
-    private static void assertTruncatedBeforeRevision4(HostileFileSystem files) throws IOException {
+    private static void assertTruncatedBeforeRevision4(FaultyFileSystem files) throws IOException {
         try (SegmentLog log = open(files, TORN_SEGMENT_BYTES)) {
             assertThat(readAll(log)).containsExactly("2 a one", "3 b two");
             assertThat(log.last().appliedIndex()).isEqualTo(3);
@@ -80,7 +80,7 @@ class RecoveryTest {
         SegmentLog log = open(files, 1 << 20);
         append(log, 2, "a", "one");
         Path segment = DATA.resolve(files.list(DATA).getFirst());
-        HostileFileSystem killed = files.copy();
+        FaultyFileSystem killed = files.copy();
         try (FileHandle file = killed.open(segment, OpenMode.READ_WRITE)) {
             file.setSize(8 << 20);
         }
@@ -96,7 +96,7 @@ class RecoveryTest {
     void log_recovers_on_a_full_disk_and_fails_at_the_next_write() throws IOException {
         SegmentLog log = open(files, 64 << 20);
         append(log, 2, "a", "one");
-        HostileFileSystem full = files.copy();
+        FaultyFileSystem full = files.copy();
         full.setFreeBytes(0);
         try (SegmentLog restarted = open(full, 64 << 20)) {
             assertThat(readAll(restarted)).containsExactly("2 a one");
@@ -141,7 +141,7 @@ class RecoveryTest {
             // The last frame only records the synced position, so losing it loses no data.
             int length = files.content(segment).length - (last ? FrameFormat.HEADER_BYTES : 0);
             for (int pos = 0; pos < length; pos++) {
-                HostileFileSystem damaged = files.copy();
+                FaultyFileSystem damaged = files.copy();
                 damaged.flip(segment, pos, 1 << (pos % 8));
                 CorruptStoreException failure =
                         catchThrowableOfType(CorruptStoreException.class, () -> open(damaged, 600));
@@ -162,15 +162,15 @@ class RecoveryTest {
         }
         List<String> names = files.list(DATA);
         for (String name : names.subList(0, names.size() - 1)) {
-            HostileFileSystem lost = files.copy();
+            FaultyFileSystem lost = files.copy();
             lost.lose(DATA.resolve(name));
             assertThatThrownBy(() -> open(lost, 600)).isInstanceOf(CorruptStoreException.class);
-            HostileFileSystem empty = files.copy();
+            FaultyFileSystem empty = files.copy();
             empty.truncate(DATA.resolve(name), SegmentHeader.BYTES);
             assertThatThrownBy(() -> open(empty, 600))
                     .isInstanceOf(CorruptStoreException.class)
                     .hasMessageContaining("end of the segment is missing");
-            HostileFileSystem nothing = files.copy();
+            FaultyFileSystem nothing = files.copy();
             nothing.truncate(DATA.resolve(name), 0);
             assertThatThrownBy(() -> open(nothing, 600)).isInstanceOf(CorruptStoreException.class);
         }
@@ -178,7 +178,7 @@ class RecoveryTest {
 
     @Test
     void frame_embedded_in_a_value_is_ignored() throws IOException {
-        HostileFileSystem other = new HostileFileSystem();
+        FaultyFileSystem other = new FaultyFileSystem();
         byte[] frameBytes;
         try (SegmentLog log = open(other, TORN_SEGMENT_BYTES)) {
             append(log, 2, "a", "one");
@@ -192,7 +192,7 @@ class RecoveryTest {
         long torn = log.sizeBytes();
         append(log, 3, "evil", new String(frameBytes, 0, 600, ISO_8859_1));
         Path segment = DATA.resolve(files.list(DATA).getFirst());
-        HostileFileSystem damaged = files.copy();
+        FaultyFileSystem damaged = files.copy();
         damaged.flip(segment, torn + 20, 1);
         try (SegmentLog again = open(damaged, TORN_SEGMENT_BYTES)) {
             assertThat(readAll(again)).containsExactly("2 k kept");
@@ -213,7 +213,7 @@ class RecoveryTest {
     }
 
     private static void powerLoss(Random random) throws IOException {
-        HostileFileSystem disk = new HostileFileSystem();
+        FaultyFileSystem disk = new FaultyFileSystem();
         long revision = 1;
         for (int restart = 0; restart < 4; restart++) {
             Queue<Runnable> background = new ArrayDeque<>();
@@ -235,7 +235,7 @@ class RecoveryTest {
                     default -> append(log, ++revision, "key" + revision, "v".repeat(random.nextInt(200)));
                 }
             }
-            HostileFileSystem after = disk.crash(random);
+            FaultyFileSystem after = disk.crash(random);
             try (SegmentLog recovered = open(after, 1500)) {
                 long applied = recovered.last().appliedIndex();
                 assertThat(applied).isBetween(durable, revision == 1 ? 0 : revision);
@@ -250,15 +250,15 @@ class RecoveryTest {
         Random random = new Random(seed);
         Path copy = Path.of("/copy");
         for (int run = 0; run < 100; run++) {
-            HostileFileSystem disk = new HostileFileSystem();
+            FaultyFileSystem disk = new FaultyFileSystem();
             disk.createDirectories(copy);
             SegmentLog log = open(disk, 1500);
             for (int revision = 2; revision < 10; revision++) {
                 append(log, revision, "key" + revision, "value");
             }
-            log.cut();
+            log.rollSegment();
             log.checkpoint(copy);
-            HostileFileSystem after = disk.crash(random);
+            FaultyFileSystem after = disk.crash(random);
             try (SegmentLog again = open(after, 1500)) {
                 assertThat(readAll(again)).hasSize(8);
                 append(again, 10, "more", "value");
@@ -278,12 +278,12 @@ class RecoveryTest {
         files.createDirectories(copy);
         try (SegmentLog log = open(files, 1500)) {
             append(log, 2, "old", "1");
-            log.cut();
+            log.rollSegment();
             log.checkpoint(copy);
             append(log, 3, "new", "2");
         }
         for (int budget = 0; budget < 1200; budget += 9) {
-            HostileFileSystem disk = files.copy();
+            FaultyFileSystem disk = files.copy();
             disk.setFreeBytes(budget);
             boolean restored = false;
             try {
@@ -306,7 +306,7 @@ class RecoveryTest {
     void power_loss_during_creation_leaves_an_empty_store() throws IOException {
         Random random = new Random(seed);
         for (int budget = 0; budget < 400; budget += 3) {
-            HostileFileSystem disk = new HostileFileSystem();
+            FaultyFileSystem disk = new FaultyFileSystem();
             disk.setFreeBytes(budget);
             try {
                 open(disk, 1500).close();
@@ -320,7 +320,7 @@ class RecoveryTest {
         }
     }
 
-    private static SegmentLog open(HostileFileSystem files, long segmentBytes) throws IOException {
+    private static SegmentLog open(FaultyFileSystem files, long segmentBytes) throws IOException {
         return SegmentLog.open(new SegmentLog.Options(files, STORE, segmentBytes, 7, Runnable::run));
     }
 }

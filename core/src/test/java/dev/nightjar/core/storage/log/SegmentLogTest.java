@@ -17,8 +17,8 @@ import dev.nightjar.common.fs.FileHandle;
 import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.common.fs.FileSystem.OpenMode;
 import dev.nightjar.core.storage.CorruptStoreException;
+import dev.nightjar.core.storage.FaultyFileSystem;
 import dev.nightjar.core.storage.Frame;
-import dev.nightjar.core.storage.HostileFileSystem;
 import dev.nightjar.core.storage.StoreFailedException;
 import dev.nightjar.core.storage.StoredRecord;
 import java.io.IOException;
@@ -40,7 +40,7 @@ class SegmentLogTest {
     private static final Path STORE = Path.of("/store");
     private static final Path DATA = STORE.resolve("data-00000001");
 
-    private final HostileFileSystem files = new HostileFileSystem();
+    private final FaultyFileSystem files = new FaultyFileSystem();
 
     @Test
     void records_are_readable_by_address() throws IOException {
@@ -208,7 +208,7 @@ class SegmentLogTest {
     @Test
     void newer_format_is_rejected_with_both_versions() throws IOException {
         open().close();
-        HostileFileSystem newerStore = files.copy();
+        FaultyFileSystem newerStore = files.copy();
         newerStore.lose(STORE.resolve("format"));
         String text = "nightjar store\nformat 2\ndata data-00000001\n";
         try (FileHandle file = newerStore.open(STORE.resolve("format"), OpenMode.CREATE_NEW)) {
@@ -226,12 +226,12 @@ class SegmentLogTest {
     void foreign_files_are_rejected() throws IOException {
         open().close();
         Path segment = DATA.resolve(files.list(DATA).getFirst());
-        HostileFileSystem foreignSegment = files.copy();
+        FaultyFileSystem foreignSegment = files.copy();
         foreignSegment.flip(segment, 0, 0x40);
         assertThatThrownBy(() -> SegmentLog.open(new SegmentLog.Options(foreignSegment, STORE, 2048, 7, Runnable::run)))
                 .isInstanceOf(CorruptStoreException.class)
                 .hasMessageContaining("damaged or foreign");
-        HostileFileSystem foreignStore = files.copy();
+        FaultyFileSystem foreignStore = files.copy();
         foreignStore.flip(STORE.resolve("format"), 0, 0x40);
         assertThatThrownBy(() -> SegmentLog.open(new SegmentLog.Options(foreignStore, STORE, 2048, 7, Runnable::run)))
                 .isInstanceOf(CorruptStoreException.class)

@@ -14,8 +14,8 @@ import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.common.fs.FileSystem.OpenMode;
 import dev.nightjar.common.fs.ForwardingFileSystem;
 import dev.nightjar.core.storage.CorruptStoreException;
+import dev.nightjar.core.storage.FaultyFileSystem;
 import dev.nightjar.core.storage.FrameFormat;
-import dev.nightjar.core.storage.HostileFileSystem;
 import dev.nightjar.core.storage.segment.SegmentHeader;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -36,7 +36,7 @@ class SegmentScannerTest {
     private static final int SEGMENT_BYTES = 1024;
     private static final int RECORDS = 60;
 
-    private final HostileFileSystem sequential = new HostileFileSystem();
+    private final FaultyFileSystem sequential = new FaultyFileSystem();
     private final ParallelFileSystem parallel = new ParallelFileSystem(sequential);
 
     private final ExecutorService helpers = Executors.newFixedThreadPool(2);

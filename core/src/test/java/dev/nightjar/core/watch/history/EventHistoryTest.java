@@ -145,7 +145,7 @@ class EventHistoryTest {
         history.append(revision(2, 1));
         assertThatThrownBy(() -> history.append(revision(4, 1))).isInstanceOf(IllegalStateException.class);
         assertThatThrownBy(() -> history.append(revision(2, 1))).isInstanceOf(IllegalStateException.class);
-        history.append(List.of(Change.omission(40)));
+        history.append(List.of(Change.gap(40)));
         assertThat(read(history, 2, 2)).containsExactly(EventHistory.EVICTED);
         assertThat(read(history, 40, 40)).containsExactly(EventHistory.EVICTED);
         history.append(revision(41, 1));

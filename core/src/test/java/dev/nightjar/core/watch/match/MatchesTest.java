@@ -40,9 +40,9 @@ class MatchesTest {
         put("3");
         EventBatch batch = batch(0, PLAIN, 1000);
         byte[] encoded = "encoded".getBytes(StandardCharsets.UTF_8);
-        batch.keepEncoded(encoded, 2, 4);
+        batch.cacheEncoded(encoded, 2, 4);
         assertThat(batch.encoded()).as("for the only watcher").isNull();
-        batch.keepEncoded(encoded, 2, 4);
+        batch.cacheEncoded(encoded, 2, 4);
         assertThat(batch.encoded()).isEqualTo("co".getBytes(StandardCharsets.UTF_8));
         assertThat(batch(0, new WatchOptions(true, false, false, false, true), 1000))
                 .isSameAs(batch);
@@ -71,8 +71,8 @@ class MatchesTest {
         put("small");
         put("smaller");
         EventBatch batch = batch(0, PREV_KV, 1000);
-        assertThat(batch.previous(0)).isNull();
-        assertThat(batch.previous(1)).isEqualTo(batch.change(0).keyValue());
+        assertThat(batch.prevKv(0)).isNull();
+        assertThat(batch.prevKv(1)).isEqualTo(batch.change(0).keyValue());
         assertThat(batch.change(1).cachedPrevious())
                 .as("larger than what was charged")
                 .isNull();

@@ -14,7 +14,7 @@ import java.util.stream.Stream;
 /** The IDs of a member and its cluster, fixed when its data directory is initialized. */
 public record Identity(long clusterId, MemberId memberId) {
     /** Returns whether the data directory has been initialized. */
-    public static boolean isIn(Path directory) {
+    public static boolean existsIn(Path directory) {
         return Files.exists(directory.resolve(DataDirectory.FORMAT_FILE));
     }
 

@@ -220,7 +220,7 @@ public final class IdentityCheck implements Handshake {
             LOG.atWarn()
                     .addKeyValue("local-member-id", self.toString())
                     .addKeyValue("remote-peer-id", peer.toString())
-                    .addKeyValue("error", MemberLostException.withInstructions(reason))
+                    .addKeyValue("error", MemberLostException.withRemedy(reason))
                     .log("rejected peer with lost or foreign data");
         }
         return rejection(reason);

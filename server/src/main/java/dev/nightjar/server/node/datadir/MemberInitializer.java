@@ -16,7 +16,7 @@ import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.MemberChange;
 import dev.nightjar.core.apply.Registries;
 import dev.nightjar.core.auth.Caller;
-import dev.nightjar.core.auth.LoginObserver;
+import dev.nightjar.core.auth.LoginListener;
 import dev.nightjar.core.backup.StoreRestore;
 import dev.nightjar.core.backup.StoreRestore.RestoredState;
 import dev.nightjar.core.lease.LeaseTable;
@@ -183,15 +183,15 @@ public final class MemberInitializer {
             try (MvccStore store = MvccStore.open(SegmentLog.open(options), syncExecutor, leases)) {
                 RestoredState state = new RestoredState(
                         store,
-                        new Registries(store, leases, LoginObserver.NONE),
+                        new Registries(store, leases, LoginListener.NONE),
                         RaftFiles.BOOTSTRAP_INDEX,
                         RaftFiles.BOOTSTRAP_TERM);
                 if (backup != null) {
-                    backup.writeRest(state);
+                    backup.writeMetadata(state);
                 }
-                members.forEach(state::member);
+                members.forEach(state::addMember);
                 state.commit();
-                store.cut();
+                store.rollSegment();
                 List<MemberId> voters = members.stream()
                         .map(member -> new MemberId(member.getID()))
                         .toList();
@@ -236,10 +236,10 @@ public final class MemberInitializer {
     private static ByteBuffer keepOnly(MemberId self) {
         Member member = Member.newBuilder().setID(self.value()).build();
         byte[] change = new MemberChange(MemberChange.Kind.KEEP_ONLY, member, 0).encode();
-        ByteBuffer entry =
-                ByteBuffer.allocate(CommandCodec.ENTRY_HEADER_BYTES + CommandCodec.bytes(Caller.ANONYMOUS, change));
-        CommandCodec.putEntryHeader(entry, EntryOrigin.NONE, 1);
-        CommandCodec.putCommand(entry, CommandType.MEMBER_CHANGE, Caller.ANONYMOUS, change);
+        ByteBuffer entry = ByteBuffer.allocate(
+                CommandCodec.ENTRY_HEADER_BYTES + CommandCodec.encodedSize(Caller.ANONYMOUS, change));
+        CommandCodec.writeEntryHeader(entry, EntryOrigin.NONE, 1);
+        CommandCodec.writeCommand(entry, CommandType.MEMBER_CHANGE, Caller.ANONYMOUS, change);
         return entry.flip();
     }
 

@@ -18,11 +18,11 @@ public final class MemberLostException extends Exception {
             + " snapshot or start an intact member with --force-new-cluster";
 
     MemberLostException(String reason, @Nullable Throwable cause) {
-        super(withInstructions(reason), cause);
+        super(withRemedy(reason), cause);
     }
 
     /** Appends the remedy to the description of a data loss. */
-    public static String withInstructions(String reason) {
+    public static String withRemedy(String reason) {
         return reason + REMEDY;
     }
 

@@ -191,7 +191,7 @@ public final class NodeFiles implements AutoCloseable {
     /** A removed member may still start while the Raft configuration needs its vote. */
     private void requireNotRemoved(Membership membership, MemberRegistry registry) throws UnusableFilesException {
         MemberId self = identity().memberId();
-        if (registry.removed().containsKey(self.value()) && !membership.needs(self)) {
+        if (registry.removed().containsKey(self.value()) && !membership.isRequired(self)) {
             MemberRemovedException removed = new MemberRemovedException();
             throw new UnusableFilesException(
                     removed.getMessage() + ": its files in " + directory.store() + " can no longer be used", removed);

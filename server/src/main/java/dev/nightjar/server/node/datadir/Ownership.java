@@ -107,7 +107,7 @@ final class Ownership implements Closeable {
     }
 
     private static UnusableFilesException dataLoss(String reason) {
-        return new UnusableFilesException(MemberLostException.withInstructions(reason));
+        return new UnusableFilesException(MemberLostException.withRemedy(reason));
     }
 
     /** Rejects a {@code --wal-dir} that a new member cannot use. */
@@ -129,7 +129,7 @@ final class Ownership implements Closeable {
 
     /** Returns whether a directory holds a log, complete or not. */
     static boolean hasLog(Path wal) throws IOException {
-        return SegmentedLog.existsAmong(content(wal));
+        return SegmentedLog.containsLog(content(wal));
     }
 
     private static Set<String> content(Path directory) throws IOException {

@@ -73,7 +73,7 @@ public final class Defragmenter {
         long startNanos = System.nanoTime();
         long startBytes = files.store().sizeBytes();
         long startBytesInUse = files.store().sizeInUseBytes();
-        observer.defragmenting();
+        observer.onDefragmentStarted();
         LOG.atInfo()
                 .addKeyValue("path", files.storeDirectory())
                 .addKeyValue("current-db-size-bytes", startBytes)
@@ -84,7 +84,7 @@ public final class Defragmenter {
             if (failure == null) {
                 logFinished(startBytes, startBytesInUse, tookNanos);
             }
-            observer.defragmented(tookNanos);
+            observer.onDefragmentFinished(tookNanos);
             callback.accept(failure);
         };
         if (!hasLeader) {

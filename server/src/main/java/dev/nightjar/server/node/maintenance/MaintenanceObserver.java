@@ -9,34 +9,34 @@ public interface MaintenanceObserver {
     MaintenanceObserver NONE = new MaintenanceObserver() {};
 
     /** The whole replicated state was hashed ({@code Hash}). */
-    default void hashed(long nanos) {}
+    default void onHash(long nanos) {}
 
     /** The keys were hashed up to a revision ({@code HashKV}). */
-    default void hashedRevision(long nanos) {}
+    default void onHashKv(long nanos) {}
 
     /** Applied entries were committed to the store as one frame. */
-    default void committed(long nanos) {}
+    default void onCommit(long nanos) {}
 
-    default void compactionStep(long nanos) {}
+    default void onCompactionSlice(long nanos) {}
 
     /** A compaction has finished in the index; segment merges reclaim its disk space later. */
-    default void compacted(long nanos) {}
+    default void onCompactionFinished(long nanos) {}
 
-    default void packingStep(long nanos) {}
+    default void onMergeSlice(long nanos) {}
 
-    default void snapshotSaved(long nanos) {}
+    default void onSnapshotSaved(long nanos) {}
 
     /** A snapshot from the leader is about to replace the store. */
-    default void installing() {}
+    default void onSnapshotInstallStarted() {}
 
     /** The installation has succeeded or failed. */
-    default void installed(long nanos) {}
+    default void onSnapshotInstallFinished(long nanos) {}
 
     /** A backup was sent to a client. */
-    default void snapshotSent(long nanos) {}
+    default void onBackupSent(long nanos) {}
 
-    default void defragmenting() {}
+    default void onDefragmentStarted() {}
 
     /** A defragmentation has succeeded or failed. */
-    default void defragmented(long nanos) {}
+    default void onDefragmentFinished(long nanos) {}
 }

@@ -78,7 +78,7 @@ public final class StoreMaintenance {
     /** Confined to the apply thread. */
     private long scheduledRevision;
 
-    private final List<PhysicalCompaction> compactionWaiters = new ArrayList<>();
+    private final List<CompactionWaiter> compactionWaiters = new ArrayList<>();
     private final List<Consumer<@Nullable Exception>> mergeWaiters = new ArrayList<>();
 
     private CompactionState compactionState = CompactionState.IDLE;
@@ -137,7 +137,7 @@ public final class StoreMaintenance {
     public void onApplied() {
         CompletableFuture<Void> request = sealRequests.poll();
         if (request != null) {
-            store.cut();
+            store.rollSegment();
         }
         while (request != null) {
             request.complete(null);
@@ -171,12 +171,12 @@ public final class StoreMaintenance {
     }
 
     /** Reserves a waiter that calls back on the given event loop; returns null if there are too many. */
-    public @Nullable PhysicalCompaction newCompactionWaiter(Executor eventLoop) {
+    public @Nullable CompactionWaiter newCompactionWaiter(Executor eventLoop) {
         if (reservedWaiters.incrementAndGet() > MAX_COMPACTION_WAITERS) {
             reservedWaiters.decrementAndGet();
             return null;
         }
-        return new PhysicalCompaction(eventLoop);
+        return new CompactionWaiter(eventLoop);
     }
 
     /**
@@ -229,7 +229,7 @@ public final class StoreMaintenance {
 
     /** Returns the revision up to which compaction has finished, etcd's {@code finishedCompactRev}. */
     private long finishedRevision() {
-        return store.compaction().forgottenRevision();
+        return store.compaction().indexCompactedRevision();
     }
 
     private void compactSlice() {
@@ -238,11 +238,11 @@ public final class StoreMaintenance {
         }
         try {
             long startNanos = nanoTime.getAsLong();
-            boolean hasMore = store.compaction().forgetStep(settings.batchLimit());
+            boolean hasMore = store.compaction().compactIndexStep(settings.batchLimit());
             long endNanos = nanoTime.getAsLong();
             boolean finishedOne = finishedRevision() > reportedRevision;
             if (hasMore || finishedOne) {
-                observer.compactionStep(endNanos - startNanos);
+                observer.onCompactionSlice(endNanos - startNanos);
             }
             if (finishedOne) {
                 onCompactionFinished(endNanos);
@@ -267,7 +267,7 @@ public final class StoreMaintenance {
 
     private void onCompactionFinished(long nowNanos) {
         reportedRevision = finishedRevision();
-        observer.compacted(nowNanos - compactionStartNanos);
+        observer.onCompactionFinished(nowNanos - compactionStartNanos);
         compactionStartNanos = nowNanos; // another compaction may follow directly
         KvHash hash = store.compaction().hash(reportedRevision);
         var event = LOG.atInfo().addKeyValue("compact-revision", reportedRevision);
@@ -280,7 +280,7 @@ public final class StoreMaintenance {
 
     private void completeCompactionWaiters() {
         long revision = finishedRevision();
-        List<PhysicalCompaction> ready = compactionWaiters.stream()
+        List<CompactionWaiter> ready = compactionWaiters.stream()
                 .filter(waiter -> waiter.revision <= revision)
                 .toList();
         if (!ready.isEmpty() && sync()) {
@@ -310,9 +310,9 @@ public final class StoreMaintenance {
             saveIndexIfDue();
             boolean defragmenting = !mergeWaiters.isEmpty();
             long startNanos = nanoTime.getAsLong();
-            if (store.compaction().packStep(defragmenting)) {
+            if (store.compaction().mergeStep(defragmenting)) {
                 long endNanos = nanoTime.getAsLong();
-                observer.packingStep(endNanos - startNanos);
+                observer.onMergeSlice(endNanos - startNanos);
                 schedule(this::mergeSlice, delayNanos(startNanos, endNanos, defragmenting));
                 return;
             }
@@ -348,7 +348,7 @@ public final class StoreMaintenance {
             long nowNanos = nanoTime.getAsLong();
             if (!savingIndex
                     && nowNanos - nextIndexSnapshotNanos >= 0
-                    && store.compaction().isImageDue()) {
+                    && store.compaction().isIndexSnapshotDue()) {
                 indexSnapshotStartNanos = nowNanos;
                 saveIndexSlice();
             }
@@ -363,7 +363,7 @@ public final class StoreMaintenance {
         }
         try {
             boolean started = savingIndex;
-            savingIndex = store.compaction().imageStep();
+            savingIndex = store.compaction().indexSnapshotStep();
             if (savingIndex) {
                 schedule(this::saveIndexSlice, INDEX_SNAPSHOT_SLICE_GAP_NANOS);
             } else if (started) { // otherwise a merge in progress prevented the start
@@ -417,13 +417,13 @@ public final class StoreMaintenance {
      * A client's wait for a compaction with {@code physical=true}. It is reserved before the compaction is proposed and
      * released when it completes or is cancelled. Thread-safe.
      */
-    public final class PhysicalCompaction {
+    public final class CompactionWaiter {
         private final Executor eventLoop;
         private long revision;
         private Consumer<@Nullable ApiError> callback = _ -> {};
         private boolean released;
 
-        private PhysicalCompaction(Executor eventLoop) {
+        private CompactionWaiter(Executor eventLoop) {
             this.eventLoop = eventLoop;
         }
 
@@ -452,7 +452,7 @@ public final class StoreMaintenance {
         }
 
         /** Cancels the wait without calling back. Idempotent. */
-        public void leave() {
+        public void cancel() {
             tryExecute(() -> {
                 if (!released) {
                     release();

@@ -75,7 +75,7 @@ public final class MemberLifecycle {
     /** Returns whether this member is a learner. Thread-safe. */
     public boolean isLearner() {
         Member member = registry.find(self.value());
-        return member == null ? consensus.status().learner() : member.getIsLearner();
+        return member == null ? consensus.status().isLearner() : member.getIsLearner();
     }
 
     /**
@@ -113,8 +113,8 @@ public final class MemberLifecycle {
         }
         // An older leader records a removal before it changes the Raft configuration, and needs this vote until then.
         boolean removed = registry.removed().containsKey(self.value())
-                && !consensus.membership().needs(self);
-        if (!stopping && (removed || network.isExpelled())) {
+                && !consensus.membership().isRequired(self);
+        if (!stopping && (removed || network.isLocalMemberRemoved())) {
             stopping = true;
             schedule(() -> onRemoved.accept(new MemberRemovedException()), STOP_DELAY_MILLIS);
         }
@@ -163,7 +163,7 @@ public final class MemberLifecycle {
      * election. Blocks for at most the timeout; called by the thread that stops the member.
      */
     public void tryTransferLeadership(Duration timeout) {
-        if (!consensus.status().leading()) {
+        if (!consensus.status().isLeader()) {
             return;
         }
         long nowNanos = System.nanoTime();

@@ -146,7 +146,7 @@ public final class MembershipReconciler {
 
     private Result run(VoterChange change) {
         try {
-            if (!consensus.status().leading()) {
+            if (!consensus.status().isLeader()) {
                 return RETRY;
             }
             var _ = consensus.readBarrier(electionTimeout).join();
@@ -257,7 +257,7 @@ public final class MembershipReconciler {
     private void transferLeadership() {
         MemberId successor = membership.members().voters().stream()
                 .filter(voter -> !voter.equals(self) && isAlive(voter) && !failedSuccessors.contains(voter))
-                .max(Comparator.comparingLong(membership::logEnd))
+                .max(Comparator.comparingLong(membership::lastLogIndex))
                 .orElse(null);
         if (successor != null) {
             failedSuccessors.add(successor); // cleared below if the transfer succeeds
@@ -271,7 +271,7 @@ public final class MembershipReconciler {
      * Called periodically.
      */
     public void tick() {
-        boolean due = consensus.status().leading() && System.nanoTime() - nextRepairNanos >= 0;
+        boolean due = consensus.status().isLeader() && System.nanoTime() - nextRepairNanos >= 0;
         if (!due || pendingSteps().isEmpty() || !repairing.compareAndSet(false, true)) {
             return;
         }
@@ -356,8 +356,8 @@ public final class MembershipReconciler {
 
     /** Returns whether this member is the leader and the learner has nearly all of its log. */
     boolean isInSync(MemberId learner) {
-        return consensus.status().leading()
-                && membership.logEnd(learner)
+        return consensus.status().isLeader()
+                && membership.lastLogIndex(learner)
                         >= READY_FRACTION * consensus.status().committedIndex();
     }
 
@@ -369,12 +369,12 @@ public final class MembershipReconciler {
     public boolean isLogNeededByFollower() {
         ConsensusStatus status = consensus.status();
         // Unlike the Raft configuration, the registry includes a new voter that is still catching up.
-        return status.leading()
+        return status.isLeader()
                 && status.snapshotIndex() > 0
                 && registry.all().stream()
                         .map(member -> new MemberId(member.getID()))
                         .filter(member -> !member.equals(status.leader()) && isConnected(member))
-                        .anyMatch(member -> membership.logEnd(member) <= status.snapshotIndex());
+                        .anyMatch(member -> membership.lastLogIndex(member) <= status.snapshotIndex());
     }
 
     private boolean isConnected(MemberId member) {
@@ -389,7 +389,7 @@ public final class MembershipReconciler {
     private boolean await(BooleanSupplier condition) {
         long deadlineNanos = System.nanoTime() + electionTimeout.toNanos();
         while (!condition.getAsBoolean()) {
-            if (!consensus.status().leading()) {
+            if (!consensus.status().isLeader()) {
                 throw new CompletionException(new MembershipException(MembershipFailure.NOT_LEADER, "not the leader"));
             }
             if (System.nanoTime() - deadlineNanos > 0) {

@@ -128,7 +128,9 @@ public final class MembershipRequests {
             } else if (!result.equals(RETRY)) {
                 return result;
             }
-            if (network.isExpelled()) { // peers expel a member only after its removal, which may cut off the response
+            if (network
+                    .isLocalMemberRemoved()) { // peers expel a member only after its removal, which may cut off the
+                                               // response
                 return !change.promote() && change.member().equals(self)
                         ? new Result.MembersChanged(registry.all().stream()
                                 .filter(other -> other.getID() != self.value())
@@ -147,9 +149,9 @@ public final class MembershipRequests {
         if (leader == null) {
             return RETRY;
         }
-        CompletableFuture<Result> response = status.leading()
+        CompletableFuture<Result> response = status.isLeader()
                 ? reconciler.change(change, timeout)
-                : queries.ask(leader, PeerQueries.Topic.VOTER_CHANGE, change.encode(), timeout)
+                : queries.send(leader, PeerQueries.Topic.VOTER_CHANGE, change.encode(), timeout)
                         .handle((bytes, failure) ->
                                 bytes == null ? failureResult(failure) : VoterChange.decodeResult(bytes));
         while (!response.isDone() && !closed && System.nanoTime() - deadlineNanos < 0 && !isReplaced(leader)) {
@@ -195,7 +197,7 @@ public final class MembershipRequests {
     private CompletableFuture<Boolean> passBarrier(MemberId member) {
         return member.equals(self)
                 ? consensus.readBarrier(timeout).handle((_, failure) -> failure == null)
-                : queries.ask(member, PeerQueries.Topic.READ_BARRIER, ByteBuffer.allocate(0), timeout)
+                : queries.send(member, PeerQueries.Topic.READ_BARRIER, ByteBuffer.allocate(0), timeout)
                         .handle((response, failure) -> response == null
                                 ? reasonOf(failure) == PeerException.Reason.REFUSED
                                 : response.get() == 1);

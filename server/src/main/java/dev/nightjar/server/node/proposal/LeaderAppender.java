@@ -44,7 +44,7 @@ final class LeaderAppender {
         }
 
         @Override
-        public void failed(ProposalFailure failure) {
+        public void onFailure(ProposalFailure failure) {
             ApiError error = switch (failure) {
                 case NOT_LEADER -> ApiError.NOT_LEADER;
                 case OVERLOADED -> ApiError.TOO_MANY_REQUESTS;
@@ -92,6 +92,6 @@ final class LeaderAppender {
 
     /** Calls back on another thread, as {@link Consensus} does, so that the callback cannot delay the queue. */
     private void reject(Proposal proposal) {
-        callbackExecutor.execute(() -> proposal.failed(ProposalFailure.NOT_LEADER));
+        callbackExecutor.execute(() -> proposal.onFailure(ProposalFailure.NOT_LEADER));
     }
 }

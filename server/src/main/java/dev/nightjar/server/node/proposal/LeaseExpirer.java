@@ -56,7 +56,7 @@ public final class LeaseExpirer {
     /** Proposes the commands that are due. Called several times per second. */
     public void tick() {
         proposeExpiries();
-        if (!timestampInFlight && lessor.isClockDue()) {
+        if (!timestampInFlight && lessor.isTimestampDue()) {
             timestampInFlight = true;
             byte[] command = new LeaseCommand(0, 0, Lessor.NO_TIME).encode();
             proposer.accept(
@@ -93,7 +93,7 @@ public final class LeaseExpirer {
             if (error != ApiError.LEASE_NOT_FOUND) { // that error only means it was revoked or renewed meanwhile
                 backoffEndNanos = nanoTime.getAsLong() + BACKOFF_NANOS;
             }
-            lessor.expireAgain(lease);
+            lessor.requeue(lease);
         } else {
             expiredCount.increment();
         }

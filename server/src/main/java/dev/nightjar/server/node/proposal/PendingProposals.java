@@ -113,7 +113,7 @@ public final class PendingProposals {
         completions.forEach((eventLoop, results) -> eventLoop.execute(() -> {
             for (Completion completion : results) {
                 completion.write.finish(completion.result);
-                responseBudget.release(completion.result.heldBytes());
+                responseBudget.release(completion.result.reservedBytes());
             }
         }));
         completions = new IdentityHashMap<>();

@@ -66,18 +66,18 @@ public abstract class PendingWrite {
     protected abstract void complete(Result result);
 
     /** Sets the user whose permissions are checked at apply time. Must be called before the write is submitted. */
-    public final PendingWrite by(Caller caller) {
+    public final PendingWrite withCaller(Caller caller) {
         this.caller = caller;
         return this;
     }
 
     /** Enables tracing. Must be called before the write is submitted. */
-    public final void trace(Tracer tracer) {
+    public final void setTracer(Tracer tracer) {
         this.tracer = tracer;
     }
 
     /** Reports the commit and apply phases, if the write is traced and was applied. */
-    protected final void tellSteps() {
+    protected final void reportPhases() {
         if (tracer != null && applyEndNanos != 0) {
             tracer.onPhase("commit", submittedNanos, applyStartNanos);
             tracer.onPhase("apply", applyStartNanos, applyEndNanos);
@@ -101,7 +101,7 @@ public abstract class PendingWrite {
     }
 
     final int encodedBytes() {
-        return CommandCodec.bytes(caller, body);
+        return CommandCodec.encodedSize(caller, body);
     }
 
     final void setSpaceGuard(SpaceGuard spaceGuard) {
@@ -125,7 +125,7 @@ public abstract class PendingWrite {
      */
     final void finish(Result result) {
         if (finished) {
-            result.drop();
+            result.discard();
             return;
         }
         finished = true;
@@ -159,9 +159,9 @@ public abstract class PendingWrite {
             bytes += write.encodedBytes();
         }
         ByteBuffer entry = ByteBuffer.allocate(bytes);
-        CommandCodec.putEntryHeader(entry, origin, writes.size());
+        CommandCodec.writeEntryHeader(entry, origin, writes.size());
         for (PendingWrite write : writes) {
-            CommandCodec.putCommand(entry, write.type, write.caller, write.body);
+            CommandCodec.writeCommand(entry, write.type, write.caller, write.body);
         }
         return entry.flip();
     }

@@ -152,7 +152,7 @@ final class ProposalBatcher implements ProposalBatch.Listener {
         long latencyNanos = nanoTime.getAsLong() - batch.proposedNanos();
         synchronized (window) {
             entriesInFlight--;
-            window.acknowledged(batch.bytes(), latencyNanos);
+            window.onAcknowledged(batch.bytes(), latencyNanos);
         }
         drain();
     }
@@ -252,7 +252,7 @@ final class ProposalBatcher implements ProposalBatch.Listener {
         synchronized (window) {
             entriesInFlight++;
             lastSentNanos = batch.proposedNanos();
-            window.sent(bytes);
+            window.onSent(bytes);
         }
         proposals.add(batch);
         router.accept(batch);

@@ -13,8 +13,8 @@ import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.CommandCodec;
 import dev.nightjar.server.node.proposal.ProposalBatch.State;
 import dev.nightjar.server.node.proposal.ProposalBatch.State.Kind;
+import dev.nightjar.server.peer.PeerChannel;
 import dev.nightjar.server.peer.PeerException;
-import dev.nightjar.server.peer.PeerLane;
 import dev.nightjar.server.peer.PeerNetwork;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -143,23 +143,23 @@ final class ProposalRouter {
         if (leader == null || !batch.transition(State.UNSENT, sent)) {
             return;
         }
-        if (status.leading()) {
+        if (status.isLeader()) {
             appender.append(batch.encode(), sent.term(), new LocalProposal(batch, sent));
         } else {
-            forward(batch, sent, leader, batch.isUrgent() ? PeerLane.URGENT : PeerLane.WRITES);
+            forward(batch, sent, leader, batch.isUrgent() ? PeerChannel.URGENT : PeerChannel.WRITES);
         }
     }
 
-    private void forward(ProposalBatch batch, State sent, MemberId leader, PeerLane channel) {
+    private void forward(ProposalBatch batch, State sent, MemberId leader, PeerChannel channel) {
         var _ = network.send(leader, channel, encodeRequest(sent.term(), batch.encode()), timeout)
                 .whenComplete((response, failure) -> {
                     boolean neverSent = response == null && isUnreachable(failure);
-                    if (neverSent && channel == PeerLane.URGENT) {
+                    if (neverSent && channel == PeerChannel.URGENT) {
                         forward(
                                 batch,
                                 sent,
                                 leader,
-                                PeerLane.WRITES); // an older leader does not serve the urgent channel
+                                PeerChannel.WRITES); // an older leader does not serve the urgent channel
                     } else if (neverSent || (response != null && response.get(response.position()) == NOT_APPENDED)) {
                         markUnsent(batch, sent);
                     } else {
@@ -214,7 +214,7 @@ final class ProposalRouter {
     private ApiError timeoutError(ProposalBatch batch, State state) {
         ConsensusStatus status = consensus.status();
         MemberId leader = status.leader();
-        if (leader == null || status.leading()) {
+        if (leader == null || status.isLeader()) {
             return ApiError.TIMEOUT;
         }
         if (isSentBefore(state, status.term())) {
@@ -240,7 +240,7 @@ final class ProposalRouter {
         }
 
         @Override
-        public void failed(ProposalFailure failure) {
+        public void onFailure(ProposalFailure failure) {
             switch (failure) {
                 case NOT_LEADER, OVERLOADED -> markUnsent(batch, sent);
                 case LEADERSHIP_LOST -> markInDoubt(batch, sent);
@@ -256,7 +256,7 @@ final class ProposalRouter {
         }
 
         @Override
-        public void failed(ProposalFailure failure) {
+        public void onFailure(ProposalFailure failure) {
             respond(
                     switch (failure) {
                         case NOT_LEADER, OVERLOADED -> NOT_APPENDED;

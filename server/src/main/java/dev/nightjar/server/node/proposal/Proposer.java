@@ -9,7 +9,7 @@ import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.CommandCodec.EntryOrigin;
 import dev.nightjar.server.node.proposal.LeaderAppender.LeaderProposal;
 import dev.nightjar.server.node.proposal.ProposalBatch.ProposalClass;
-import dev.nightjar.server.peer.PeerLane;
+import dev.nightjar.server.peer.PeerChannel;
 import dev.nightjar.server.peer.PeerNetwork;
 import java.time.Duration;
 import java.util.EnumMap;
@@ -87,8 +87,8 @@ public final class Proposer {
                             maxBytes,
                             timeouts.election()));
         }
-        network.serve(PeerLane.WRITES, (from, request) -> router.onForwarded(from, request, false));
-        network.serve(PeerLane.URGENT, (from, request) -> router.onForwarded(from, request, true));
+        network.serve(PeerChannel.WRITES, (from, request) -> router.onForwarded(from, request, false));
+        network.serve(PeerChannel.URGENT, (from, request) -> router.onForwarded(from, request, true));
     }
 
     /** Queues a write. Must be called on the write's event loop; a rejection is reported as the write's result. */

@@ -56,7 +56,7 @@ public final class RenewalRouter {
 
     /** Records lease renewals in the Raft log. Confined to one event loop. */
     @FunctionalInterface
-    public interface Renewals {
+    public interface LeaseRenewer {
         /** Calls back on the event loop when the renewal has been applied or has failed. */
         void renew(long leaseId, Callback callback);
 
@@ -93,9 +93,9 @@ public final class RenewalRouter {
     }
 
     /** Creates the renewer for one event loop. All streams on that event loop should share it. */
-    public Renewals newRenewer(Executor eventLoop) {
-        Renewals direct = new Batcher((leases, callback) -> sendToLeader(leases, eventLoop, callback), eventLoop);
-        Renewals fallback =
+    public LeaseRenewer newRenewer(Executor eventLoop) {
+        LeaseRenewer direct = new Batcher((leases, callback) -> sendToLeader(leases, eventLoop, callback), eventLoop);
+        LeaseRenewer fallback =
                 new Batcher((leases, callback) -> proposer.submit(toWrite(leases, eventLoop, callback)), eventLoop);
         return (leaseId, callback) -> direct.renew(leaseId, (ttlSeconds, error) -> {
             if (error == null) {
@@ -114,9 +114,9 @@ public final class RenewalRouter {
     private void sendToLeader(long[] leases, Executor eventLoop, Consumer<Result> callback) {
         ConsensusStatus status = consensus.status();
         MemberId leader = status.leader();
-        CompletableFuture<long[]> ttls = leader == null || status.leading()
+        CompletableFuture<long[]> ttls = leader == null || status.isLeader()
                 ? append(leases)
-                : queries.ask(leader, PeerQueries.Topic.RENEWALS, encode(leases), timeout)
+                : queries.send(leader, PeerQueries.Topic.RENEWALS, encode(leases), timeout)
                         .thenApply(RenewalRouter::decode);
         var _ = tasks.orTimeout(ttls, timeout).whenComplete((ttlSeconds, failure) -> {
             boolean renewed = failure == null && ttlSeconds.length == leases.length;
@@ -167,7 +167,7 @@ public final class RenewalRouter {
     }
 
     /** Keeps one batch in flight; renewals that arrive meanwhile form the next. Confined to its event loop. */
-    static final class Batcher implements Renewals {
+    static final class Batcher implements LeaseRenewer {
         private final BiConsumer<long[], Consumer<Result>> sender;
         private final Executor eventLoop;
         private final ArrayDeque<Renewal> waiting = new ArrayDeque<>();

@@ -137,7 +137,7 @@ final class SnapshotCall extends ServerStreamCall<SnapshotRequest> {
             readers.execute(() -> {
                 Runnable next = runStep(step);
                 try {
-                    call.loop().execute(() -> resume(next));
+                    call.eventLoop().execute(() -> resume(next));
                 } catch (RejectedExecutionException e) { // the server has stopped
                     closeBackup();
                 }
@@ -200,12 +200,12 @@ final class SnapshotCall extends ServerStreamCall<SnapshotRequest> {
     private Runnable measure() {
         StoreBackup open = Objects.requireNonNull(backup);
         long deadlineNanos = System.nanoTime() + MEASURE_SLICE_NANOS;
-        while (open.image().measure()) {
+        while (open.encoder().measure()) {
             if (System.nanoTime() > deadlineNanos) {
                 return () -> offload(this::measure);
             }
         }
-        remainingBytes = open.image().sizeBytes();
+        remainingBytes = open.encoder().sizeBytes();
         String version = open.version();
         return () -> {
             LOG.atInfo()
@@ -223,7 +223,7 @@ final class SnapshotCall extends ServerStreamCall<SnapshotRequest> {
         List<ByteBuf> messages = new ArrayList<>(BLOBS_PER_STEP);
         for (int i = 0; i < BLOBS_PER_STEP && remainingBytes > 0; i++) {
             byte[] blob = new byte[(int) Math.min(BLOB_BYTES, remainingBytes)];
-            open.image().read(ByteBuffer.wrap(blob));
+            open.encoder().read(ByteBuffer.wrap(blob));
             remainingBytes -= blob.length;
             digest.update(blob);
             messages.add(encode(blob, open.version()));
@@ -260,7 +260,7 @@ final class SnapshotCall extends ServerStreamCall<SnapshotRequest> {
         long nowNanos = System.nanoTime();
         throttle.record(sliceNanos, revision.getAsLong(), nowNanos);
         busy = true;
-        var _ = call.loop()
+        var _ = call.eventLoop()
                 .schedule(() -> resume(this::advance), throttle.remainingNanos(nowNanos), TimeUnit.NANOSECONDS);
     }
 
@@ -277,7 +277,7 @@ final class SnapshotCall extends ServerStreamCall<SnapshotRequest> {
     }
 
     private void scheduleRateCheck() {
-        var _ = call.loop().schedule(this::checkReadRate, minReadRate.periodNanos(), TimeUnit.NANOSECONDS);
+        var _ = call.eventLoop().schedule(this::checkReadRate, minReadRate.periodNanos(), TimeUnit.NANOSECONDS);
     }
 
     private void checkReadRate() {
@@ -287,7 +287,7 @@ final class SnapshotCall extends ServerStreamCall<SnapshotRequest> {
         long consumedBytes = sentBytes - call.queuedBytes();
         // While a step is pending, the server is the bottleneck and not the client.
         if (!busy && consumedBytes - lastConsumedBytes < minReadRate.bytes()) {
-            if (backup != null && backup.holdsSpace()) {
+            if (backup != null && backup.blocksCompaction()) {
                 finish(ChunkedResponse.TOO_SLOW);
                 return;
             }

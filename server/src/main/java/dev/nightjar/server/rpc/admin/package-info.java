@@ -4,7 +4,7 @@
  */
 /**
  * The services for operating a cluster: Auth, Cluster and Maintenance, and gRPC's standard health and reflection
- * services. They are independent of each other; {@link dev.nightjar.server.rpc.admin.MaintenanceService} is a typical
+ * services. They are independent of each other; {@link dev.nightjar.server.rpc.admin.MaintenanceServer} is a typical
  * one to start with.
  */
 @org.jspecify.annotations.NullMarked

@@ -6,8 +6,8 @@ package dev.nightjar.server.rpc.kv;
 
 import dev.nightjar.api.etcdserverpb.RangeResponse;
 import dev.nightjar.core.apply.Result;
+import dev.nightjar.core.mvcc.ChunkedRead;
 import dev.nightjar.core.mvcc.KvView;
-import dev.nightjar.core.mvcc.LongRead;
 import dev.nightjar.core.mvcc.RangeCursor;
 import dev.nightjar.core.mvcc.RangeResult;
 import dev.nightjar.server.rpc.ChunkedResponse.Envelope;
@@ -111,12 +111,12 @@ final class KvEncoder {
     }
 
     /** Returns the header of a response whose other fields all come from {@code body}. */
-    Envelope envelope(long revision, LongRead body) {
+    Envelope envelope(long revision, ChunkedRead body) {
         return new Envelope(encodeHeader(revision), EMPTY, body.bytes());
     }
 
     /** Returns an envelope and its body in one buffer. */
-    static ByteBuf encodeUnchunked(RawCall call, Envelope envelope, LongRead body) {
+    static ByteBuf encodeUnchunked(RawCall call, Envelope envelope, ChunkedRead body) {
         ByteBuf out = call.buffer(Math.toIntExact(FIXED_BYTES + envelope.messageBytes()));
         releaseOnFailure(out, () -> envelope.writeChunk(out, body, true));
         return out;

@@ -5,7 +5,7 @@
 package dev.nightjar.server.rpc.kv;
 
 import dev.nightjar.core.apply.Result;
-import dev.nightjar.core.mvcc.LongRead;
+import dev.nightjar.core.mvcc.ChunkedRead;
 import dev.nightjar.core.mvcc.RangeCursor.ReadTooLargeException;
 import dev.nightjar.core.mvcc.ResponseBudget;
 import dev.nightjar.server.rpc.CallTasks;
@@ -58,7 +58,7 @@ final class LargeResponseSender {
     }
 
     /** Runs on a reader thread and returns the step that sends the response. Takes ownership of {@code body}. */
-    Runnable prepare(UnaryCall call, Envelope envelope, LongRead body) {
+    Runnable prepare(UnaryCall call, Envelope envelope, ChunkedRead body) {
         boolean transferred = false;
         try {
             RawCall raw = call.raw();
@@ -70,7 +70,7 @@ final class LargeResponseSender {
                 ByteBuf response = KvEncoder.encodeUnchunked(raw, envelope, body);
                 return () -> call.respond(response);
             }
-            if (raw.compresses() && bytes <= MAX_COMPRESSED_BYTES && raw.hasMemoryFor(2 * bytes)) {
+            if (raw.isCompressionEnabled() && bytes <= MAX_COMPRESSED_BYTES && raw.hasMemoryFor(2 * bytes)) {
                 ByteBuf response = raw.compress(KvEncoder.encodeUnchunked(raw, envelope, body));
                 return () -> call.respond(response);
             }
@@ -93,7 +93,7 @@ final class LargeResponseSender {
 
     private void respond(UnaryCall call, Result.Deferred result, int retries) {
         if (call.isClosed()) {
-            result.drop();
+            result.discard();
             call.release();
         } else if (!CallTasks.tryOffload(call.raw(), readers, () -> measure(call, result, retries))) {
             CallTasks.retryLater(call.raw(), () -> respond(call, result, retries));
@@ -103,17 +103,17 @@ final class LargeResponseSender {
     /** Runs on a reader thread and returns the next step for the event loop. */
     private Runnable measure(UnaryCall call, Result.Deferred result, int retries) {
         try {
-            LongRead body = result.response().measure(budget);
+            ChunkedRead body = result.response().measure(budget);
             Runnable send = prepare(call, encoder.envelope(result.revision(), body), body);
             return () -> call.runFinalStep(send);
         } catch (ReadTooLargeException e) {
             if (retries > 0) {
                 return () -> CallTasks.retryLater(call.raw(), () -> respond(call, result, retries - 1));
             }
-            result.drop();
+            result.discard();
             return () -> call.runFinalStep(() -> call.finish(NO_MEMORY));
         } catch (RuntimeException | Error e) {
-            result.drop();
+            result.discard();
             return () -> call.runFinalStep(() -> call.failInternal(e));
         }
     }

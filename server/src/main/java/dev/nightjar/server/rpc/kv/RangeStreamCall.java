@@ -79,7 +79,7 @@ final class RangeStreamCall extends ServerStreamCall<RangeRequest> {
         } else if (request.getSerializable()) {
             start(request);
         } else {
-            node.afterReadBarrier(call.loop(), error -> {
+            node.afterReadBarrier(call.eventLoop(), error -> {
                 if (error != null) {
                     fail(error);
                 } else {
@@ -122,8 +122,8 @@ final class RangeStreamCall extends ServerStreamCall<RangeRequest> {
             });
             return;
         }
-        call.whenRoom(targetBytes, () -> {
-            if (!CallTasks.tryOffload(call, node.readers(), () -> readChunk(current))) {
+        call.reserveResponse(targetBytes, () -> {
+            if (!CallTasks.tryOffload(call, node.readExecutor(), () -> readChunk(current))) {
                 fail(ApiError.TOO_MANY_REQUESTS);
             }
         });
@@ -133,7 +133,7 @@ final class RangeStreamCall extends ServerStreamCall<RangeRequest> {
     private Runnable readChunk(Position current) {
         long limit = current.query.limit();
         RangeQuery query = current.query.withLimit(limit > 0 ? Math.min(limit, current.maxKeys) : current.maxKeys);
-        try (RangeCursor cursor = node.store().piece(query, targetBytes, current.isFirst())) {
+        try (RangeCursor cursor = node.store().chunkCursor(query, targetBytes, current.isFirst())) {
             return encodeChunk(current, cursor);
         } catch (RevisionCompactedException e) {
             return () -> fail(ApiError.COMPACTED);

@@ -58,7 +58,7 @@ final class ResponseAdmission {
 
     /** Runs the task on the call's event loop once the connection and the server have capacity for its response. */
     void admit(UnaryCall call, Estimate estimate, Runnable task) {
-        call.raw().whenRoom(estimate.responseBytes, () -> acquire(call, estimate.memoryBytes, task));
+        call.raw().reserveResponse(estimate.responseBytes, () -> acquire(call, estimate.memoryBytes, task));
     }
 
     /**
@@ -114,7 +114,7 @@ final class ResponseAdmission {
         for (Waiter next = waiters.peek(); next != null && hasCapacity(next.call, next.bytes); next = waiters.peek()) {
             waiters.remove();
             admittedBytes += next.bytes;
-            next.call.loop().execute(next.task);
+            next.call.eventLoop().execute(next.task);
         }
     }
 

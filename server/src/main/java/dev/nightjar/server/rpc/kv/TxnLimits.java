@@ -79,7 +79,7 @@ final class TxnLimits {
         return bulk.scans.size() + bulk.copies.size() > MAX_BULK_OPS
                 || bulk.sortsByValue
                 || scansTooMuch(bulk.scans, bulk.writes)
-                || bulk.copies.stream().mapToLong(estimate::heldBytes).sum() > MAX_COPIED_BYTES;
+                || bulk.copies.stream().mapToLong(estimate::valueBytes).sum() > MAX_COPIED_BYTES;
     }
 
     /** @param writes the number of writes in the same transaction, which each scan may have to visit */

@@ -4,7 +4,7 @@
  */
 /**
  * The KV service: Range, RangeStream, Put, DeleteRange, Txn and Compact, with the limits on transactions and on
- * response memory. Start with {@link dev.nightjar.server.rpc.kv.KvService}.
+ * response memory. Start with {@link dev.nightjar.server.rpc.kv.KvServer}.
  */
 @org.jspecify.annotations.NullMarked
 package dev.nightjar.server.rpc.kv;

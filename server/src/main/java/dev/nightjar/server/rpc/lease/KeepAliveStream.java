@@ -12,7 +12,7 @@ import dev.nightjar.core.auth.Access;
 import dev.nightjar.core.lease.Lease;
 import dev.nightjar.core.lease.Lessor;
 import dev.nightjar.server.node.Node;
-import dev.nightjar.server.node.proposal.RenewalRouter.Renewals;
+import dev.nightjar.server.node.proposal.RenewalRouter.LeaseRenewer;
 import dev.nightjar.server.rpc.Authorization;
 import dev.nightjar.server.rpc.CallTasks;
 import dev.nightjar.server.rpc.Errors;
@@ -45,7 +45,7 @@ final class KeepAliveStream implements RawCall.Listener {
     private final RawCall call;
     private final Node node;
     private final Lessor lessor;
-    private final Renewals renewals;
+    private final LeaseRenewer renewals;
     private final HeaderWriter headers;
     private final RequestObserver observer;
     private final Authorization authorization;
@@ -77,7 +77,7 @@ final class KeepAliveStream implements RawCall.Listener {
     KeepAliveStream(
             RawCall call,
             Node node,
-            Renewals renewals,
+            LeaseRenewer renewals,
             HeaderWriter headers,
             RequestObserver observer,
             Authorization authorization) {
@@ -144,7 +144,7 @@ final class KeepAliveStream implements RawCall.Listener {
 
     /** Precedes a renewal from memory: this member may have been deposed, or may not have applied a revocation yet. */
     private void confirmWithBarrier(Renewal renewal) {
-        node.afterReadBarrier(call.loop(), BARRIER_TIMEOUT, error -> {
+        node.afterReadBarrier(call.eventLoop(), BARRIER_TIMEOUT, error -> {
             if (error == null) {
                 renewal.afterBarrier = true;
                 retry(renewal);
@@ -161,7 +161,7 @@ final class KeepAliveStream implements RawCall.Listener {
             return;
         }
         renewal.afterBarrier = true;
-        node.afterReadBarrier(call.loop(), error -> {
+        node.afterReadBarrier(call.eventLoop(), error -> {
             if (error == null) {
                 retry(renewal);
             } else {
@@ -173,7 +173,7 @@ final class KeepAliveStream implements RawCall.Listener {
     private void complete(Renewal renewal, long ttlSeconds) {
         renewal.ttlSeconds = ttlSeconds;
         if (ttlSeconds > 0) {
-            observer.leaseRenewed();
+            observer.onLeaseRenewed();
         }
     }
 
@@ -192,7 +192,7 @@ final class KeepAliveStream implements RawCall.Listener {
 
     /** Maps a timeout to etcd's "no leader" error if this member has no leader. */
     static Status leaderErrorStatus(Node node, ApiError error) {
-        return Errors.status(error == ApiError.TIMEOUT && !node.leaderKnown() ? ApiError.NO_LEADER : error);
+        return Errors.status(error == ApiError.TIMEOUT && !node.hasLeader() ? ApiError.NO_LEADER : error);
     }
 
     private void retry(Renewal renewal) {
@@ -230,7 +230,7 @@ final class KeepAliveStream implements RawCall.Listener {
     }
 
     private void updateReading() {
-        call.read(!closed && pending.size() < MAX_PENDING && call.isWritable());
+        call.setAutoRead(!closed && pending.size() < MAX_PENDING && call.isWritable());
     }
 
     @Override

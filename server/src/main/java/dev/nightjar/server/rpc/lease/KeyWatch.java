@@ -38,7 +38,7 @@ final class KeyWatch implements WatchSink {
         this.writable = writable;
         this.until = until;
         this.onDone = onDone;
-        this.stream = node.shardOf(loop).openStream(this, new WatcherQuota(1));
+        this.stream = node.watchShard(loop).openStream(this, new WatcherQuota(1));
     }
 
     void start(RangeQuery range, long startRevision) {
@@ -47,7 +47,7 @@ final class KeyWatch implements WatchSink {
     }
 
     void onWritable() {
-        stream.writable();
+        stream.onWritable();
     }
 
     /** Stops the watch; no further callbacks run. */
@@ -76,7 +76,7 @@ final class KeyWatch implements WatchSink {
     }
 
     @Override
-    public void part(EventBatch batch, boolean last) {
+    public void chunk(EventBatch batch, boolean last) {
         events(0, 0, batch, !last);
     }
 
@@ -101,7 +101,7 @@ final class KeyWatch implements WatchSink {
     }
 
     @Override
-    public boolean takesPart() {
+    public boolean acceptsChunk() {
         return writable.getAsBoolean();
     }
 
@@ -120,7 +120,7 @@ final class KeyWatch implements WatchSink {
     public void progress(long watchId, long revision) {}
 
     @Override
-    public void beginLong(long watchId, long headerRevision, boolean fragment, long eventBytes) {}
+    public void beginChunked(long watchId, long headerRevision, boolean fragment, long eventBytes) {}
 
     @Override
     public void flush() {}

@@ -30,7 +30,7 @@ import dev.nightjar.core.mvcc.RangeResult;
 import dev.nightjar.server.node.Node;
 import dev.nightjar.server.node.proposal.PendingWrite;
 import dev.nightjar.server.rpc.Authorization;
-import dev.nightjar.server.rpc.SizeLimit;
+import dev.nightjar.server.rpc.RequestSizeLimit;
 import dev.nightjar.server.rpc.UnaryCall;
 import dev.nightjar.wire.RequestBudget;
 import io.grpc.Status;
@@ -95,10 +95,10 @@ final class LockQueue {
     }
 
     private final Node node;
-    private final LeaseService leases;
-    private final SizeLimit maxSize;
+    private final LeaseServer leases;
+    private final RequestSizeLimit maxSize;
 
-    LockQueue(Node node, LeaseService leases, SizeLimit maxSize) {
+    LockQueue(Node node, LeaseServer leases, RequestSizeLimit maxSize) {
         this.node = node;
         this.leases = leases;
         this.maxSize = maxSize;
@@ -200,9 +200,9 @@ final class LockQueue {
      * own name, because the caller's credentials may have expired.
      */
     private void dequeue(UnaryCall call, Entry entry) {
-        Caller server = node.registries().auth().view().server();
+        Caller server = node.registries().auth().view().rootCaller();
         node.submit(PendingWrite.of(CommandType.TXN, entry.delete().toByteArray(), call.loop(), _ -> {})
-                .by(server));
+                .withCaller(server));
     }
 
     /** Waits for the deletion of each predecessor in turn, like etcd's {@code waitDeletes}. */
@@ -212,7 +212,7 @@ final class LockQueue {
                 .withFilter(new RevisionFilter(0, 0, 0, entry.createRevision - 1))
                 .withSort(SortTarget.CREATE, SortOrder.DESCEND)
                 .withLimit(1);
-        call.offload(node.readers(), () -> {
+        call.offload(node.readExecutor(), () -> {
             RangeResult found = node.store().range(predecessorQuery);
             byte[] predecessor =
                     found.kvs().isEmpty() ? null : found.kvs().getFirst().key();
@@ -225,7 +225,7 @@ final class LockQueue {
                     return;
                 }
                 Runnable retry = () -> awaitHead(call, name, entry, onHead);
-                KeyWatch watch = new KeyWatch(node, call.loop(), () -> true, Change::delete, retry);
+                KeyWatch watch = new KeyWatch(node, call.loop(), () -> true, Change::isDelete, retry);
                 watch.start(RangeQuery.of(predecessor), found.revision() + 1);
                 call.onAbort(() -> {
                     watch.close();
@@ -255,7 +255,7 @@ final class LockQueue {
     private boolean admit(UnaryCall call, TxnRequest request) {
         return validate(call, request, RequestChecks.check(request, MAX_TXN_OPS))
                 && call.authorizeWrite(permissions -> permissions.check(request))
-                && !node.rejectsForSpace(RequestChecks.cost(request), call.loop(), error -> fail(call, error.text()));
+                && !node.rejectIfNoSpace(RequestChecks.cost(request), call.loop(), error -> fail(call, error.text()));
     }
 
     /** Fails the call if the request is invalid or too large; such requests must not enter the log. */

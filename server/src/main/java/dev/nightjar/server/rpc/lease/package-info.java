@@ -4,7 +4,7 @@
  */
 /**
  * The Lease service, and the Lock and Election services that are built on leases. Start with
- * {@link dev.nightjar.server.rpc.lease.LeaseService} for leases, and with
+ * {@link dev.nightjar.server.rpc.lease.LeaseServer} for leases, and with
  * {@link dev.nightjar.server.rpc.lease.LockQueue} for locks and elections.
  */
 @org.jspecify.annotations.NullMarked

@@ -119,7 +119,7 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink {
         try {
             request = ProtoParser.parseRequest(WatchRequest.parser(), message.nioBuffer());
         } catch (InvalidProtocolBufferException e) {
-            observer.watchRequestFailed();
+            observer.onWatchRequestFailed();
             finish(Errors.malformed(e));
             return;
         }
@@ -131,7 +131,7 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink {
         }
         flush();
         if (!isWritable()) {
-            call.read(false);
+            call.setAutoRead(false);
         }
     }
 
@@ -141,7 +141,7 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink {
         if (denied == null) {
             stream.create(create);
         } else if (!authorization.retryAfterBarrier(false)) {
-            stream.refuse(Errors.text(denied));
+            stream.reject(Errors.text(denied));
         }
     }
 
@@ -155,7 +155,7 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink {
         boolean byClient =
                 status.getCode() == Status.Code.CANCELLED || status.getCode() == Status.Code.DEADLINE_EXCEEDED;
         if (!byClient) {
-            observer.watchRequestFailed();
+            observer.onWatchRequestFailed();
         }
         close();
     }
@@ -163,9 +163,9 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink {
     @Override
     public void onWritable() {
         if (chunked == null) {
-            call.read(true);
+            call.setAutoRead(true);
         }
-        stream.writable();
+        stream.onWritable();
         flush();
     }
 
@@ -207,7 +207,7 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink {
     }
 
     @Override
-    public boolean prefersParts() {
+    public boolean prefersChunks() {
         return call.prefersParts();
     }
 
@@ -264,14 +264,14 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink {
 
     /** Pauses reading until the last chunk, because responses to further requests would have to wait. */
     @Override
-    public void beginLong(long watchId, long headerRevision, boolean fragment, long eventBytes) {
+    public void beginChunked(long watchId, long headerRevision, boolean fragment, long eventBytes) {
         flush();
         chunked = new ChunkedEvents(watchId, head(headerRevision), fragment, Math.toIntExact(eventBytes), false);
-        call.read(false);
+        call.setAutoRead(false);
     }
 
     @Override
-    public boolean takesPart() {
+    public boolean acceptsChunk() {
         if (!call.isWritable()) {
             return false;
         }
@@ -282,7 +282,7 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink {
             retryScheduled = true;
             CallTasks.retryLater(call, () -> {
                 retryScheduled = false;
-                stream.writable();
+                stream.onWritable();
                 flush();
             });
         }
@@ -290,7 +290,7 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink {
     }
 
     @Override
-    public void part(EventBatch batch, boolean last) {
+    public void chunk(EventBatch batch, boolean last) {
         ChunkedEvents current = Objects.requireNonNull(chunked);
         if (current.fragment) {
             flush();
@@ -314,7 +314,7 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink {
             }
         }
         if (last && call.isWritable()) {
-            call.read(true);
+            call.setAutoRead(true);
         }
     }
 
@@ -329,7 +329,7 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink {
     }
 
     @Override
-    public String client() {
+    public String clientAddress() {
         SocketAddress address = call.remoteAddress();
         return address instanceof InetSocketAddress inet ? NetUtil.toSocketAddressString(inet) : address.toString();
     }
@@ -338,7 +338,7 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink {
     public void fail(Throwable cause) {
         if (cause instanceof StalledClientException) {
             LOG.atWarn()
-                    .addKeyValue("client", client())
+                    .addKeyValue("client", clientAddress())
                     .log("closing watch stream; the client stalled in the middle of a chunked response");
             finish(Status.UNAVAILABLE.withDescription(cause.getMessage())); // so that the client reconnects
             return;

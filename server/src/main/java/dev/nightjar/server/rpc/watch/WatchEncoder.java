@@ -99,7 +99,7 @@ final class WatchEncoder {
         } else {
             put(bytes, begin, batch);
             if (eventBytes <= MAX_CACHED_BYTES) {
-                batch.keepEncoded(bytes, begin, begin + eventBytes);
+                batch.cacheEncoded(bytes, begin, begin + eventBytes);
             }
         }
         out.add(begin + eventBytes);
@@ -122,7 +122,7 @@ final class WatchEncoder {
         int end = offset;
         for (int i = 0; i < batch.size(); i++) {
             Change change = batch.change(i);
-            byte[] previous = batch.previous(i);
+            byte[] previous = batch.prevKv(i);
             end = putEventHead(out, end, change, previous);
             change.copyKeyValue(out, end);
             end += change.keyValueBytes();
@@ -135,12 +135,12 @@ final class WatchEncoder {
     /** Writes the fields that precede the KeyValue of an event, and returns the next offset. */
     private static int putEventHead(byte[] out, int offset, Change change, byte @Nullable [] previous) {
         int keyValueBytes = change.keyValueBytes();
-        int size = (change.delete() ? 2 : 0)
+        int size = (change.isDelete() ? 2 : 0)
                 + ProtoEncoding.bytesFieldSize(keyValueBytes)
                 + (previous == null ? 0 : ProtoEncoding.bytesFieldSize(previous.length));
         out[offset] = TAG_EVENT;
         int end = ProtoEncoding.putVarint(out, offset + 1, size);
-        end = ProtoEncoding.putVarintField(out, end, TAG_EVENT_TYPE, change.delete() ? TYPE_DELETE : 0);
+        end = ProtoEncoding.putVarintField(out, end, TAG_EVENT_TYPE, change.isDelete() ? TYPE_DELETE : 0);
         out[end] = TAG_EVENT_KV;
         return ProtoEncoding.putVarint(out, end + 1, keyValueBytes);
     }

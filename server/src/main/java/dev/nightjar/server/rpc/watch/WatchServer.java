@@ -10,14 +10,14 @@ import dev.nightjar.server.node.Node;
 import dev.nightjar.server.rpc.Authorization;
 import dev.nightjar.server.rpc.HeaderWriter;
 import dev.nightjar.server.rpc.RequestObserver;
-import dev.nightjar.server.rpc.Services;
+import dev.nightjar.server.rpc.ServiceRegistry;
 import dev.nightjar.server.rpc.watch.WatchEncoder.ResponseBuffer;
 import dev.nightjar.wire.RawCall;
 import io.netty.util.AttributeKey;
 import io.netty.util.concurrent.FastThreadLocal;
 
 /** The Watch service. Opens a {@link ServerWatchStream} for each call, on the watch shard of the call's event loop. */
-public final class WatchServer implements Services.Service {
+public final class WatchServer implements ServiceRegistry.Service {
     /** The watcher quota that all streams of a connection share. */
     private static final AttributeKey<WatcherQuota> WATCHERS = AttributeKey.valueOf(WatchServer.class, "watchers");
 
@@ -39,13 +39,13 @@ public final class WatchServer implements Services.Service {
     }
 
     @Override
-    public void register(Services registry) {
+    public void register(ServiceRegistry registry) {
         registry.bidirectional(WatchGrpc.getWatchMethod(), this::watch);
     }
 
     RawCall.Listener watch(RawCall call, Authorization authorization) {
-        WatcherQuota quota = call.ofConnection(WATCHERS, () -> new WatcherQuota(node.watchersPerConnection()));
+        WatcherQuota quota = call.connectionAttribute(WATCHERS, () -> new WatcherQuota(node.watchersPerConnection()));
         return new ServerWatchStream(
-                call, encoder, buffers.get(), node.shardOf(call.loop()), quota, observer, authorization);
+                call, encoder, buffers.get(), node.watchShard(call.eventLoop()), quota, observer, authorization);
     }
 }

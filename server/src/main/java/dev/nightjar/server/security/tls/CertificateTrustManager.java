@@ -40,7 +40,7 @@ final class CertificateTrustManager extends X509ExtendedTrustManager implements 
 
     private final ChainVerifier verifier;
     private final Set<BigInteger> revoked;
-    private final TlsConfig.Clients rules;
+    private final TlsConfig.Verification rules;
     private final String serverName;
 
     /**
@@ -61,7 +61,7 @@ final class CertificateTrustManager extends X509ExtendedTrustManager implements 
     CertificateTrustManager(
             List<X509Certificate> authorities,
             Set<BigInteger> revoked,
-            TlsConfig.Clients rules,
+            TlsConfig.Verification rules,
             String serverName,
             InstantSource clock)
             throws GeneralSecurityException {
@@ -134,7 +134,7 @@ final class CertificateTrustManager extends X509ExtendedTrustManager implements 
      */
     private @Nullable Peer peerNeedingDns(X509Certificate leaf, SSLEngine engine) {
         String address = engine.getPeerHost();
-        return rules.fromTheirAddress() && address != null && !matchesWithoutDns(leaf, address)
+        return rules.verifyRemoteAddress() && address != null && !matchesWithoutDns(leaf, address)
                 ? new Peer(leaf, address)
                 : null;
     }

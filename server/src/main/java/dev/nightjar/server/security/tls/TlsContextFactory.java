@@ -61,8 +61,8 @@ final class TlsContextFactory {
         files = Stream.of(
                         config.certFile(),
                         config.keyFile(),
-                        config.clients().trustedCaFile(),
-                        config.clients().crlFile())
+                        config.verification().trustedCaFile(),
+                        config.verification().crlFile())
                 .filter(name -> !name.isEmpty())
                 .map(Path::of)
                 .toList();
@@ -95,7 +95,7 @@ final class TlsContextFactory {
                 keyMaterial.chain(),
                 authorities,
                 builder -> {
-                    if (config.clients().certificatesDemanded()) {
+                    if (config.verification().isCertificateRequired()) {
                         builder.clientAuth(ClientAuth.REQUIRE).trustManager(trustManager(authorities, ""));
                     }
                 });
@@ -119,7 +119,7 @@ final class TlsContextFactory {
         }
         List<X509Certificate> authorities = authorities();
         return build(client, chain, authorities, builder -> {
-            if (config.auto()) {
+            if (config.autoTls()) {
                 builder.trustManager(InsecureTrustManagerFactory.INSTANCE).endpointIdentificationAlgorithm(null);
             } else {
                 builder.trustManager(trustManager(authorities, serverName));
@@ -144,7 +144,7 @@ final class TlsContextFactory {
     }
 
     private List<X509Certificate> authorities() throws TlsFilesException {
-        String file = config.clients().trustedCaFile();
+        String file = config.verification().trustedCaFile();
         return file.isEmpty() ? List.of() : readCertificates(file);
     }
 
@@ -162,7 +162,7 @@ final class TlsContextFactory {
             throws TlsFilesException {
         try {
             builder.applicationProtocolConfig(WireTls.alpn())
-                    .protocols(config.terms().protocols())
+                    .protocols(config.options().protocols())
                     .ciphers(cipherSuites(), SupportedCipherSuiteFilter.INSTANCE)
                     .sessionTimeout(SESSION_TIMEOUT_SECONDS);
             // Peer keys are not known yet, but usually have the same type as their CA's.
@@ -180,7 +180,7 @@ final class TlsContextFactory {
     }
 
     private List<String> cipherSuites() {
-        List<String> configured = config.terms().cipherSuites();
+        List<String> configured = config.options().cipherSuites();
         return configured.isEmpty()
                 ? WireTls.ciphers()
                 : Stream.concat(TLS13_CIPHER_SUITES.stream(), configured.stream())
@@ -190,7 +190,7 @@ final class TlsContextFactory {
 
     private CertificateTrustManager trustManager(List<X509Certificate> authorities, String serverName)
             throws TlsFilesException, GeneralSecurityException {
-        TlsConfig.Clients clients = config.clients();
+        TlsConfig.Verification clients = config.verification();
         return new CertificateTrustManager(
                 authorities,
                 clients.crlFile().isEmpty() ? Set.of() : readRevokedSerials(clients.crlFile()),

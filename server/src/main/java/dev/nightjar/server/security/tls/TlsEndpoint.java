@@ -6,7 +6,7 @@ package dev.nightjar.server.security.tls;
 
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.TlsConfig;
-import dev.nightjar.server.logging.RareLines;
+import dev.nightjar.server.logging.LogRateLimiter;
 import dev.nightjar.server.security.tls.CertificateTrustManager.CertificateRejectedException;
 import dev.nightjar.wire.WireTls;
 import io.netty.buffer.ByteBufAllocator;
@@ -61,7 +61,7 @@ public final class TlsEndpoint implements WireTls {
     private final TlsContextFactory factory;
     private final ContextLoader loader;
     private final Side side;
-    private final RareLines rejectionLogLimiter = new RareLines(System::nanoTime);
+    private final LogRateLimiter rejectionLogLimiter = new LogRateLimiter(System::nanoTime);
 
     /** Whether certificate verification may block on DNS. */
     private final boolean usesDns;
@@ -75,7 +75,7 @@ public final class TlsEndpoint implements WireTls {
             throws TlsFilesException {
         factory = new TlsContextFactory(config, clock);
         this.loader = loader;
-        usesDns = config.clients().fromTheirAddress();
+        usesDns = config.verification().verifyRemoteAddress();
         this.side = side;
         List<?> version = factory.version();
         current = new LoadedContext(version, loader.load(factory));
@@ -99,7 +99,7 @@ public final class TlsEndpoint implements WireTls {
      *
      * @throws TlsFilesException if the files are missing or invalid
      */
-    public static TlsEndpoint openForCalls(ServerConfig.Links links) throws TlsFilesException {
+    public static TlsEndpoint openForPeerRpc(ServerConfig.PeerClient links) throws TlsFilesException {
         return new TlsEndpoint(
                 links.tls(),
                 factory -> factory.clientContext(links.serverName(), WireTls.alpn()),
@@ -112,7 +112,7 @@ public final class TlsEndpoint implements WireTls {
      *
      * @throws TlsFilesException if the files are missing or invalid
      */
-    public static TlsEndpoint openForPages(ServerConfig.Links links) throws TlsFilesException {
+    public static TlsEndpoint openForPeerHttp(ServerConfig.PeerClient links) throws TlsFilesException {
         return new TlsEndpoint(
                 links.tls(),
                 factory -> factory.clientContext(links.serverName(), ApplicationProtocolConfig.DISABLED),
@@ -127,7 +127,7 @@ public final class TlsEndpoint implements WireTls {
     }
 
     @Override
-    public SslHandler handler(ByteBufAllocator alloc, SocketAddress client) {
+    public SslHandler newHandler(ByteBufAllocator alloc, SocketAddress client) {
         return usesDns && client instanceof InetSocketAddress inet
                 ? context().newHandler(alloc, inet.getAddress().getHostAddress(), inet.getPort(), handshakes)
                 : context().newHandler(alloc);
@@ -165,12 +165,12 @@ public final class TlsEndpoint implements WireTls {
     }
 
     @Override
-    public void refused(SocketAddress client, String serverName, Throwable cause) {
+    public void onHandshakeFailed(SocketAddress client, String serverName, Throwable cause) {
         Throwable reason = cause;
         while (reason.getCause() != null && !(reason instanceof CertificateRejectedException)) {
             reason = reason.getCause();
         }
-        if (side == Side.PEER && !rejectionLogLimiter.mayTell(host(client) + " " + reason.getMessage())) {
+        if (side == Side.PEER && !rejectionLogLimiter.tryAcquire(host(client) + " " + reason.getMessage())) {
             return; // peers retry several times per second
         }
         var line = LOG.atWarn().addKeyValue("remote-addr", text(client)).addKeyValue("server-name", serverName);

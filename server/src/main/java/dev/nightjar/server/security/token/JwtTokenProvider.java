@@ -41,7 +41,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p>Verifying a signature takes up to a millisecond, so verified tokens are cached until the keys change.
  */
-final class JwtTokenProvider implements Tokens {
+final class JwtTokenProvider implements TokenProvider {
     /** An entry takes about 1 KB. The cache is cleared when it is full. */
     static final int MAX_CACHED_TOKENS = 10_000;
 
@@ -117,7 +117,7 @@ final class JwtTokenProvider implements Tokens {
     }
 
     @Override
-    public @Nullable ApiError refusal() {
+    public @Nullable ApiError checkCanIssue() {
         return keyState.keys.canSign() ? null : ApiError.VERIFY_ONLY_KEY;
     }
 
@@ -141,7 +141,7 @@ final class JwtTokenProvider implements Tokens {
     }
 
     @Override
-    public @Nullable Caller caller(String token, long authRevision) {
+    public @Nullable Caller verify(String token, long authRevision) {
         KeyState state = keyState;
         Claims cached = state.verified.get(token);
         if (cached == null) {

@@ -24,7 +24,7 @@ import org.slf4j.LoggerFactory;
  * <p>A token expires when it has not been used for the TTL; each member tracks only the uses that it has seen. Tokens
  * carry no auth revision, so they always authenticate at the current one. A restart drops all tokens.
  */
-final class SimpleTokenProvider implements Tokens {
+final class SimpleTokenProvider implements TokenProvider {
     /** About 10 MB. At the limit the least recently used token is evicted, and its client logs in again. */
     static final int MAX_TOKENS = 50_000;
 
@@ -55,7 +55,7 @@ final class SimpleTokenProvider implements Tokens {
     }
 
     @Override
-    public @Nullable ApiError refusal() {
+    public @Nullable ApiError checkCanIssue() {
         return null;
     }
 
@@ -100,7 +100,7 @@ final class SimpleTokenProvider implements Tokens {
     }
 
     @Override
-    public @Nullable Caller caller(String token, long authRevision) {
+    public @Nullable Caller verify(String token, long authRevision) {
         Session session = sessions.get(token);
         long now = nanoTime.getAsLong();
         if (session == null || now - session.lastUsedNanos > ttlNanos) {

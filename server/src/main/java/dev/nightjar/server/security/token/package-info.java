@@ -6,8 +6,9 @@
  * Authentication: password hashing and the providers of auth tokens (simple and JWT). Authorization is in
  * {@code core.auth}.
  *
- * <p>Start with {@link dev.nightjar.server.security.token.Tokens}. The package starts no threads; executors, clocks and
- * random sources are injected. Passwords, tokens and keys never appear in log lines, exceptions or {@code toString}.
+ * <p>Start with {@link dev.nightjar.server.security.token.TokenProvider}. The package starts no threads; executors,
+ * clocks and random sources are injected. Passwords, tokens and keys never appear in log lines, exceptions or
+ * {@code toString}.
  */
 @org.jspecify.annotations.NullMarked
 package dev.nightjar.server.security.token;

@@ -11,7 +11,7 @@ import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.core.watch.model.WatchLimits;
 import dev.nightjar.server.node.Node;
-import dev.nightjar.server.node.Node.NodeObservers;
+import dev.nightjar.server.node.Node.Observers;
 import dev.nightjar.server.node.NodeSettings;
 import dev.nightjar.server.node.maintenance.CompactionSettings;
 import dev.nightjar.server.peer.PeerNetwork;
@@ -60,10 +60,10 @@ final class MemberInitializerTest {
                         loops.all(),
                         PeerNetwork.none(),
                         MemberDisk.REAL,
-                        NodeObservers.NONE)) {
+                        Observers.NONE)) {
             assertThat(node.identity()).isEqualTo(SELF);
             assertThat(node.members().all()).containsAll(MEMBERS);
-            node.publishSelf(List.of()).get();
+            node.publish(List.of()).get();
             assertThat(node.members().all()).isEqualTo(MEMBERS);
         }
     }

@@ -12,7 +12,7 @@ import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.WriteTxn;
 import dev.nightjar.core.storage.log.SegmentLog;
 import dev.nightjar.server.TestStore;
-import dev.nightjar.server.node.maintenance.StoreMaintenance.PhysicalCompaction;
+import dev.nightjar.server.node.maintenance.StoreMaintenance.CompactionWaiter;
 import dev.nightjar.server.node.proposal.ManualScheduler;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -104,7 +104,7 @@ final class StoreMaintenanceTest {
         compact(2000);
         maintenance.scheduleCompaction();
         scheduler.advance(1000);
-        assertThat(store.compaction().forgottenRevision()).isEqualTo(2000);
+        assertThat(store.compaction().indexCompactedRevision()).isEqualTo(2000);
         assertThat(store.sizeInUseBytes()).isLessThan(before);
         assertThat(scheduler.nextMillis()).isEqualTo(-1);
     }
@@ -132,7 +132,7 @@ final class StoreMaintenanceTest {
         compact(3);
         maintenance.scheduleCompaction();
         scheduler.advance(1000);
-        assertThat(store.compaction().forgottenRevision()).isEqualTo(3);
+        assertThat(store.compaction().indexCompactedRevision()).isEqualTo(3);
         assertThat(scheduler.nextMillis()).isEqualTo(-1);
     }
 
@@ -153,29 +153,31 @@ final class StoreMaintenanceTest {
         scheduler.advance(0);
         putUntilIndexSnapshotIsDue();
         scheduler.advance(999);
-        assertThat(store.compaction().isImageDue()).isTrue();
+        assertThat(store.compaction().isIndexSnapshotDue()).isTrue();
         scheduler.advance(1);
         nanos += 300_000_000;
         scheduler.advance(100);
-        assertThat(store.compaction().isImageDue()).isFalse();
+        assertThat(store.compaction().isIndexSnapshotDue()).isFalse();
 
         putUntilIndexSnapshotIsDue();
         scheduler.advance(1000);
-        assertThat(store.compaction().isImageDue()).as("during the backoff").isTrue();
+        assertThat(store.compaction().isIndexSnapshotDue())
+                .as("during the backoff")
+                .isTrue();
         nanos += 1_500_000_000;
         scheduler.advance(1100);
-        assertThat(store.compaction().isImageDue()).isFalse();
+        assertThat(store.compaction().isIndexSnapshotDue()).isFalse();
         assertThat(failures).isEmpty();
     }
 
     private void putUntilIndexSnapshotIsDue() {
-        while (!store.compaction().isImageDue()) {
+        while (!store.compaction().isIndexSnapshotDue()) {
             put("k" + index);
         }
     }
 
     private List<String> waitFor(long revision) {
-        PhysicalCompaction waiter = Objects.requireNonNull(maintenance.newCompactionWaiter(Runnable::run));
+        CompactionWaiter waiter = Objects.requireNonNull(maintenance.newCompactionWaiter(Runnable::run));
         List<String> results = new ArrayList<>();
         waiter.await(revision, error -> results.add(error == null ? "done" : error.name()));
         return results;
@@ -195,7 +197,7 @@ final class StoreMaintenanceTest {
         List<String> first = waitFor(2000);
         List<String> second = waitFor(2000);
         scheduler.advance(0);
-        assertThat(store.compaction().forgottenRevision()).isLessThan(2000);
+        assertThat(store.compaction().indexCompactedRevision()).isLessThan(2000);
         assertThat(first).isEmpty();
         scheduler.advance(10_000);
         assertThat(first).containsExactly("done");
@@ -228,29 +230,29 @@ final class StoreMaintenanceTest {
         maintenance.scheduleCompaction();
         List<String> results = waitFor(2000);
         scheduler.advance(0);
-        assertThat(store.compaction().forgottenRevision()).isLessThan(2000);
+        assertThat(store.compaction().indexCompactedRevision()).isLessThan(2000);
         maintenance.failCompactionWaiters();
         scheduler.advance(0);
         assertThat(results).containsExactly("STOPPED");
         scheduler.advance(10_000);
-        assertThat(store.compaction().forgottenRevision()).isEqualTo(2000);
+        assertThat(store.compaction().indexCompactedRevision()).isEqualTo(2000);
     }
 
     @Test
     void waiters_are_bounded_and_cancelling_releases_one() {
-        List<PhysicalCompaction> waiters = new ArrayList<>();
+        List<CompactionWaiter> waiters = new ArrayList<>();
         for (int i = 0; i < StoreMaintenance.MAX_COMPACTION_WAITERS; i++) {
             waiters.add(Objects.requireNonNull(maintenance.newCompactionWaiter(Runnable::run)));
         }
         assertThat(maintenance.newCompactionWaiter(Runnable::run)).isNull();
-        waiters.getFirst().leave();
-        waiters.getFirst().leave();
+        waiters.getFirst().cancel();
+        waiters.getFirst().cancel();
         scheduler.advance(0);
         assertThat(maintenance.newCompactionWaiter(Runnable::run)).isNotNull();
         assertThat(maintenance.newCompactionWaiter(Runnable::run)).isNull();
         waiters.get(1).await(5, error -> failures.add(new AssertionError("called back after cancellation")));
         scheduler.advance(0);
-        waiters.get(1).leave();
+        waiters.get(1).cancel();
         scheduler.advance(0);
         for (int i = 0; i < 5; i++) {
             put("k");
@@ -272,9 +274,9 @@ final class StoreMaintenanceTest {
         scheduler.advance(0);
         assertThat(scheduler.nextMillis()).isEqualTo(50);
         scheduler.advance(100);
-        assertThat(store.compaction().forgottenRevision()).isLessThan(2000);
+        assertThat(store.compaction().indexCompactedRevision()).isLessThan(2000);
         scheduler.advance(10_000);
-        assertThat(store.compaction().forgottenRevision()).isEqualTo(2000);
+        assertThat(store.compaction().indexCompactedRevision()).isEqualTo(2000);
     }
 
     @ParameterizedTest
@@ -327,7 +329,7 @@ final class StoreMaintenanceTest {
         scheduler.advance(1000);
         assertThat(results).containsExactly("merged true");
         assertThat(store.sizeBytes()).isEqualTo(before);
-        store.cut();
+        store.rollSegment();
         store.sync();
         maintenance.mergeAll(failure -> results.add("merged " + (failure == null)));
         maintenance.mergeAll(failure -> results.add("again " + (failure == null)));

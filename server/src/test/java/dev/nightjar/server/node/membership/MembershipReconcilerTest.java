@@ -39,7 +39,7 @@ final class MembershipReconcilerTest {
             assertThat(result.get()).isInstanceOf(Result.MembersChanged.class);
 
             Node successor = cluster.node(cluster.awaitLeader(removed));
-            ThreeNodeCluster.await(() -> !successor.needs(removed));
+            ThreeNodeCluster.await(() -> !successor.isRequired(removed));
         }
     }
 }

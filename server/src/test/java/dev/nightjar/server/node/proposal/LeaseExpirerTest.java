@@ -43,7 +43,7 @@ class LeaseExpirerTest {
         LeaseTable leases = new LeaseTable();
         store = TestStore.open(directory, leases);
         lessor = new Lessor(store, leases);
-        lessor.lead(1, () -> nanos);
+        lessor.promote(1, () -> nanos);
         expirer = new LeaseExpirer(lessor, () -> nanos, this::propose, Runnable::run);
         for (long id = 1; id <= LEASES; id++) {
             lessor.grant(id, 2, 0);
@@ -77,7 +77,7 @@ class LeaseExpirerTest {
         for (PendingWrite write : List.copyOf(log)) {
             if (write.type() == CommandType.LEASE_CLOCK) {
                 log.remove(write);
-                lessor.clock(timestamp);
+                lessor.applyTimestamp(timestamp);
                 write.finish(new Result.Leased(1, 0));
             }
         }
@@ -127,9 +127,9 @@ class LeaseExpirerTest {
     @Test
     void commands_carry_the_term_in_which_they_were_decided() {
         advance(600);
-        lessor.follow();
+        lessor.demote();
         advance(5000);
-        lessor.lead(4, () -> nanos);
+        lessor.promote(4, () -> nanos);
         advance(5000);
         assertThat(terms).containsExactly(1L, 4L, 4L);
     }
@@ -154,7 +154,7 @@ class LeaseExpirerTest {
         advance(5000);
         List<PendingWrite> late = List.copyOf(log);
         log.clear();
-        lessor.all().forEach(lease -> lessor.recorded(lease, 5000));
+        lessor.all().forEach(lease -> lessor.recordRenewal(lease, 5000));
         late.forEach(write -> write.fail(ApiError.CORRUPT));
         advance(1500);
         assertThat(expiriesInFlight()).isZero();

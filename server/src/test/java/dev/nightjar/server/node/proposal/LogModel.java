@@ -109,7 +109,7 @@ final class LogModel {
                 Entry entry = log.get(i);
                 if (entry.proposal != null) {
                     log.set(i, new Entry(entry.term, entry.command, null));
-                    defer.accept(() -> entry.proposal.failed(ProposalFailure.LEADERSHIP_LOST));
+                    defer.accept(() -> entry.proposal.onFailure(ProposalFailure.LEADERSHIP_LOST));
                 }
             }
         }
@@ -166,7 +166,7 @@ final class LogModel {
             if (isLeader() && term == expectedTerm) {
                 log.add(new Entry(term, command.slice(), proposal));
             } else {
-                defer.accept(() -> proposal.failed(ProposalFailure.NOT_LEADER));
+                defer.accept(() -> proposal.onFailure(ProposalFailure.NOT_LEADER));
             }
         }
 

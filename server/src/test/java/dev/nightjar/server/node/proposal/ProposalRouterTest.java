@@ -14,8 +14,8 @@ import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.auth.Caller;
 import dev.nightjar.core.mvcc.ResponseBudget;
+import dev.nightjar.server.peer.PeerChannel;
 import dev.nightjar.server.peer.PeerException;
-import dev.nightjar.server.peer.PeerLane;
 import dev.nightjar.server.peer.PeerNetwork;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -45,7 +45,7 @@ final class ProposalRouterTest {
     private int lossPercent;
 
     private long nowNanos;
-    private final List<PeerLane> channels = new ArrayList<>();
+    private final List<PeerChannel> channels = new ArrayList<>();
     private boolean servesUrgentChannel = true;
 
     /** One member, from its batcher to its applied entries. */
@@ -98,11 +98,11 @@ final class ProposalRouterTest {
 
         @Override
         public CompletableFuture<ByteBuffer> send(
-                MemberId target, PeerLane channel, ByteBuffer request, Duration timeout) {
+                MemberId target, PeerChannel channel, ByteBuffer request, Duration timeout) {
             CompletableFuture<ByteBuffer> response = new CompletableFuture<>();
             deferred.add(() -> {
                 channels.add(channel);
-                if (channel == PeerLane.URGENT && !servesUrgentChannel) {
+                if (channel == PeerChannel.URGENT && !servesUrgentChannel) {
                     fail(response, PeerException.Reason.UNREACHABLE);
                     return;
                 }
@@ -112,7 +112,7 @@ final class ProposalRouterTest {
                 }
                 var _ = members.get((int) target.value() - 1)
                         .router
-                        .onForwarded(log.id(), request, channel == PeerLane.URGENT)
+                        .onForwarded(log.id(), request, channel == PeerChannel.URGENT)
                         .thenAccept(bytes -> deferred.add(() -> {
                             if (isLost()) {
                                 fail(response, PeerException.Reason.LOST);
@@ -125,7 +125,7 @@ final class ProposalRouterTest {
         }
 
         @Override
-        public void serve(PeerLane channel, PeerHandler handler) {}
+        public void serve(PeerChannel channel, PeerHandler handler) {}
 
         @Override
         public long connectedSinceNanos(MemberId member) {
@@ -211,7 +211,7 @@ final class ProposalRouterTest {
                     < candidate.log.status().committedIndex()) {
                 candidate.apply();
             }
-            if (candidate.log.status().leading()) {
+            if (candidate.log.status().isLeader()) {
                 return candidate;
             }
         }
@@ -296,12 +296,12 @@ final class ProposalRouterTest {
         Member member = members.get(leader == members.getFirst() ? 1 : 0);
         member.write(CommandType.ALARM);
         settle(leader);
-        assertThat(channels).containsExactly(PeerLane.URGENT);
+        assertThat(channels).containsExactly(PeerChannel.URGENT);
 
         servesUrgentChannel = false;
         member.write(CommandType.ALARM);
         settle(leader);
-        assertThat(channels).containsExactly(PeerLane.URGENT, PeerLane.URGENT, PeerLane.WRITES);
+        assertThat(channels).containsExactly(PeerChannel.URGENT, PeerChannel.URGENT, PeerChannel.WRITES);
         assertThat(member.outcomes).containsExactly(DONE, DONE);
     }
 
@@ -319,9 +319,9 @@ final class ProposalRouterTest {
     /** Returns an entry of member 2 with one put. */
     private static ByteBuffer entry() {
         ByteBuffer entry =
-                ByteBuffer.allocate(CommandCodec.ENTRY_HEADER_BYTES + CommandCodec.bytes(Caller.ANONYMOUS, PUT));
-        CommandCodec.putEntryHeader(entry, new EntryOrigin(2, 1), 1);
-        CommandCodec.putCommand(entry, CommandType.PUT, Caller.ANONYMOUS, PUT);
+                ByteBuffer.allocate(CommandCodec.ENTRY_HEADER_BYTES + CommandCodec.encodedSize(Caller.ANONYMOUS, PUT));
+        CommandCodec.writeEntryHeader(entry, new EntryOrigin(2, 1), 1);
+        CommandCodec.writeCommand(entry, CommandType.PUT, Caller.ANONYMOUS, PUT);
         return entry.flip();
     }
 

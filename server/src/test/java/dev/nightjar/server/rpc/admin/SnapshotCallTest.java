@@ -9,9 +9,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.nightjar.api.etcdserverpb.SnapshotResponse;
 import dev.nightjar.common.Throttle;
 import dev.nightjar.core.apply.Registries;
-import dev.nightjar.core.auth.LoginObserver;
-import dev.nightjar.core.backup.SnapshotFigures;
+import dev.nightjar.core.auth.LoginListener;
 import dev.nightjar.core.backup.SnapshotFile;
+import dev.nightjar.core.backup.SnapshotStatus;
 import dev.nightjar.core.backup.StoreBackup;
 import dev.nightjar.core.bbolt.Database;
 import dev.nightjar.core.lease.LeaseTable;
@@ -96,7 +96,7 @@ final class SnapshotCallTest {
                     }
                     work.add(task);
                 },
-                () -> StoreBackup.take(store, new Registries(store, leases, LoginObserver.NONE)),
+                () -> StoreBackup.take(store, new Registries(store, leases, LoginListener.NONE)),
                 minReadRate,
                 permit,
                 Throttle.DEFAULT_MAX_DELAY,
@@ -134,8 +134,8 @@ final class SnapshotCallTest {
         for (byte[] message : fake.messages) {
             SnapshotResponse.parseFrom(message).getBlob().writeTo(file);
         }
-        MemorySegment database = SnapshotFile.checked(MemorySegment.ofArray(file.toByteArray()));
-        return SnapshotFigures.read(Database.open(database)).keys();
+        MemorySegment database = SnapshotFile.verifyChecksum(MemorySegment.ofArray(file.toByteArray()));
+        return SnapshotStatus.read(Database.open(database)).keys();
     }
 
     @Test

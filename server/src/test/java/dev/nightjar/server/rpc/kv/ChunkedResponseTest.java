@@ -34,7 +34,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(value = 300, unit = TimeUnit.SECONDS)
 final class ChunkedResponseTest {
     /** More keys than a cursor caches addresses for, so that it pins its revision. */
-    private static final int KEYS = RangeCursor.KEPT_PLACES + 1000;
+    private static final int KEYS = RangeCursor.MAX_BUFFERED_KEYS + 1000;
 
     private static final byte[] ALL = {0};
     private static final ChunkedResponse.MinReadRate STRICT =

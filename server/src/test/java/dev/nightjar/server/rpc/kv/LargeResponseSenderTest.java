@@ -23,7 +23,7 @@ import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.Registries;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.auth.Caller;
-import dev.nightjar.core.auth.LoginObserver;
+import dev.nightjar.core.auth.LoginListener;
 import dev.nightjar.core.lease.LeaseTable;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.ResponseBudget;
@@ -76,7 +76,7 @@ final class LargeResponseSenderTest {
         applier = new Applier(
                 store,
                 new WatchableStore(store.changes(), WatchLimits.DEFAULT, WatchObserver.NONE),
-                new Registries(store, new LeaseTable(), LoginObserver.NONE),
+                new Registries(store, new LeaseTable(), LoginListener.NONE),
                 budget,
                 Applier.ApplyObserver.NONE);
         TxnRequest.Builder txn = TxnRequest.newBuilder();
@@ -108,12 +108,12 @@ final class LargeResponseSenderTest {
         byte[] body = request.toByteArray();
         ByteBuffer entry =
                 ByteBuffer.allocate(CommandCodec.ENTRY_HEADER_BYTES + CommandCodec.COMMAND_HEADER_BYTES + body.length);
-        CommandCodec.putEntryHeader(entry, EntryOrigin.NONE, 1);
-        CommandCodec.putCommand(entry, type, Caller.ANONYMOUS, body);
+        CommandCodec.writeEntryHeader(entry, EntryOrigin.NONE, 1);
+        CommandCodec.writeCommand(entry, type, Caller.ANONYMOUS, body);
         List<Result> results = new ArrayList<>();
         applier.apply(index + 1, entry.flip(), results::add);
         applier.commit(++index, 1);
-        budget.release(results.getFirst().heldBytes());
+        budget.release(results.getFirst().reservedBytes());
         return results.getFirst();
     }
 
@@ -165,10 +165,10 @@ final class LargeResponseSenderTest {
                 CommandType.PUT, PutRequest.newBuilder().setKey(bytes("k00000")).build());
         store.compact(store.currentRevision());
         applier.commit(++index, 1);
-        while (store.compaction().forgetStep(Long.MAX_VALUE)) {
+        while (store.compaction().compactIndexStep(Long.MAX_VALUE)) {
             assertThat(store.compactedRevision()).isPositive();
         }
-        return store.compaction().forgottenRevision() < store.compactedRevision();
+        return store.compaction().indexCompactedRevision() < store.compactedRevision();
     }
 
     @Test

@@ -151,9 +151,9 @@ final class TxnLimitsTest {
     void estimating_a_response_does_not_scan_all_deleted_keys() {
         ReadEstimate estimate = new ReadEstimate(store);
 
-        assertThat(estimate.heldBytes(RangeQuery.range(bytes("a"), bytes("z")).withLimit(1)))
+        assertThat(estimate.valueBytes(RangeQuery.range(bytes("a"), bytes("z")).withLimit(1)))
                 .isBetween(1L, 100L);
-        assertThat(estimate.heldBytes(RangeQuery.range(bytes("d"), bytes("z")).withLimit(1)))
+        assertThat(estimate.valueBytes(RangeQuery.range(bytes("d"), bytes("z")).withLimit(1)))
                 .isEqualTo(Integer.MAX_VALUE);
     }
 }

@@ -149,17 +149,17 @@ final class WatchEncoderTest {
         }
 
         @Override
-        public void beginLong(long watchId, long headerRevision, boolean fragment, long eventBytes) {
+        public void beginChunked(long watchId, long headerRevision, boolean fragment, long eventBytes) {
             throw new AssertionError("unexpected chunked response");
         }
 
         @Override
-        public boolean takesPart() {
+        public boolean acceptsChunk() {
             throw new AssertionError("unexpected chunked response");
         }
 
         @Override
-        public void part(EventBatch batch, boolean last) {
+        public void chunk(EventBatch batch, boolean last) {
             throw new AssertionError("unexpected chunked response");
         }
 

@@ -16,7 +16,7 @@ import dev.nightjar.api.etcdserverpb.WatchResponse;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.core.watch.model.WatchLimits;
 import dev.nightjar.server.node.Node;
-import dev.nightjar.server.node.Node.NodeObservers;
+import dev.nightjar.server.node.Node.Observers;
 import dev.nightjar.server.node.NodeSettings;
 import dev.nightjar.server.node.datadir.Identity;
 import dev.nightjar.server.node.datadir.MemberDisk;
@@ -62,7 +62,7 @@ final class WatcherQuotaTest {
         WatchLimits.Stream stream = WatchLimits.Stream.DEFAULT;
         WatchLimits limits = new WatchLimits(
                 WatchLimits.DEFAULT.historyBytes(),
-                WatchLimits.Turn.DEFAULT,
+                WatchLimits.Dispatch.DEFAULT,
                 WatchLimits.CatchUp.DEFAULT,
                 WatchLimits.Revision.DEFAULT,
                 new WatchLimits.Stream(
@@ -90,12 +90,12 @@ final class WatcherQuotaTest {
                 loops.all(),
                 PeerNetwork.none(),
                 MemberDisk.REAL,
-                NodeObservers.NONE);
+                Observers.NONE);
         HeaderWriter headers = new HeaderWriter(3, 5, node::term);
         WatchServer watches = new WatchServer(node, headers, new NoopRequestObserver());
         port = WireServer.builder(loops)
                 .listen(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0))
-                .raw(
+                .addMethod(
                         WatchGrpc.getWatchMethod().getFullMethodName(),
                         (call, metadata) -> watches.watch(call, NoAuth.INSTANCE))
                 .start();

@@ -66,8 +66,8 @@ final class CertificateNamesTest {
     })
     void certificate_is_valid_only_for_its_alternative_names(String host, boolean valid) throws Exception {
         List<String> listed = List.of("etcd.example", "*.wild.example", "10.0.0.1", "::1");
-        byte[] pem = Files.readAllBytes(
-                CertificateMaker.provide(directory, listed, Instant.EPOCH, 1).certificate());
+        byte[] pem = Files.readAllBytes(SelfSignedCertificates.loadOrGenerate(directory, listed, Instant.EPOCH, 1)
+                .certificate());
         X509Certificate certificate = Pem.certificates(pem).getFirst();
         assertThat(CertificateNames.isValidFor(certificate, host)).isEqualTo(valid);
     }

@@ -93,7 +93,7 @@ public final class Certificates {
     }
 
     /** Returns a DER-encoded CRL with a dummy signature, which the server does not verify. */
-    public static byte[] revoking(X509Certificate... certificates) {
+    public static byte[] crl(X509Certificate... certificates) {
         byte[] algorithm = Der.sequence(Der.oid("2a8648ce3d040302"));
         byte[] time = Der.value(Der.UTC_TIME, "250101000000Z".getBytes(StandardCharsets.US_ASCII));
         byte[][] entries = new byte[certificates.length][];

@@ -22,15 +22,15 @@ final class SelfSignedCertificatesTest {
     @TempDir
     Path directory;
 
-    private static X509Certificate read(CertificateMaker.Pair pair) throws Exception {
+    private static X509Certificate read(SelfSignedCertificates.CertificateFiles pair) throws Exception {
         return Pem.certificates(Files.readAllBytes(pair.certificate())).getFirst();
     }
 
     @Test
     void certificate_is_self_signed_and_valid_for_the_given_hosts() throws Exception {
         Path fixtures = directory.resolve("fixtures", "client");
-        CertificateMaker.Pair pair =
-                CertificateMaker.provide(fixtures, List.of("localhost", "127.0.0.1", "::1"), NOW, 1);
+        SelfSignedCertificates.CertificateFiles pair =
+                SelfSignedCertificates.loadOrGenerate(fixtures, List.of("localhost", "127.0.0.1", "::1"), NOW, 1);
         X509Certificate certificate = read(pair);
         certificate.verify(certificate.getPublicKey());
         certificate.checkValidity(java.util.Date.from(NOW));
@@ -50,14 +50,15 @@ final class SelfSignedCertificatesTest {
 
     @Test
     void existing_certificate_is_kept() throws Exception {
-        X509Certificate first = read(CertificateMaker.provide(directory, List.of("localhost"), NOW, 1));
-        assertThat(read(CertificateMaker.provide(directory, List.of("other"), NOW, 1)))
+        X509Certificate first = read(SelfSignedCertificates.loadOrGenerate(directory, List.of("localhost"), NOW, 1));
+        assertThat(read(SelfSignedCertificates.loadOrGenerate(directory, List.of("other"), NOW, 1)))
                 .isEqualTo(first);
     }
 
     @Test
     void validity_can_extend_beyond_2050() throws Exception {
-        X509Certificate certificate = read(CertificateMaker.provide(directory, List.of("localhost"), NOW, 292));
+        X509Certificate certificate =
+                read(SelfSignedCertificates.loadOrGenerate(directory, List.of("localhost"), NOW, 292));
         assertThat(certificate.getNotAfter().toInstant()).isEqualTo(NOW.plus(Duration.ofDays(292 * 365)));
     }
 }

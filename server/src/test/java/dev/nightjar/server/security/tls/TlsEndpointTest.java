@@ -13,7 +13,7 @@ import ch.qos.logback.core.AppenderBase;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.TlsConfig;
 import dev.nightjar.wire.EventLoops;
-import dev.nightjar.wire.client.PageClient;
+import dev.nightjar.wire.client.SimpleHttpClient;
 import dev.nightjar.wire.server.WireServer;
 import dev.nightjar.wire.server.WireServer.Encryption;
 import io.netty.handler.ssl.SslContext;
@@ -281,8 +281,8 @@ final class TlsEndpointTest {
         flags.put("tls-max-version", version);
         ServerConfig config = ServerConfig.of(flags);
         serve(config.peer().tls());
-        SslContext tls = TlsEndpoint.openForPages(config.peer().links()).context();
-        PageClient client = new PageClient(loops, Runnable::run, 1024);
+        SslContext tls = TlsEndpoint.openForPeerHttp(config.peer().outbound()).context();
+        SimpleHttpClient client = new SimpleHttpClient(loops, Runnable::run, 1024);
         for (int i = 0; i < 4; i++) {
             assertThat(client.get(address(), tls, "/").get().body()).isEqualTo("server");
         }
@@ -329,14 +329,14 @@ final class TlsEndpointTest {
     void revocation_takes_effect_when_the_crl_changes() throws Exception {
         X509Bundle alice = Certificates.client(authority, "alice");
         X509Bundle bob = Certificates.client(authority, "bob");
-        Path list = Certificates.write(directory.resolve("crl"), Certificates.revoking(alice.getCertificate()));
+        Path list = Certificates.write(directory.resolve("crl"), Certificates.crl(alice.getCertificate()));
         flags.put("trusted-ca-file", file("ca.pem", authority.getCertificatePEM()));
         flags.put("client-crl-file", list.toString());
         serve();
         String serial = alice.getCertificate().getSerialNumber().toString(16);
         assertRejected(alice, "dns-names=[alice.example] error=transport: certificate serial " + serial + " revoked");
         assertThat(request(bob, "TLSv1.2")).isEqualTo("bob");
-        Certificates.write(list, Certificates.revoking(alice.getCertificate(), bob.getCertificate()));
+        Certificates.write(list, Certificates.crl(alice.getCertificate(), bob.getCertificate()));
         assertThatThrownBy(() -> request(bob, "TLSv1.2")).isInstanceOf(IOException.class);
         assertThat(log.take()).startsWith("reloaded TLS files");
     }
@@ -412,7 +412,8 @@ final class TlsEndpointTest {
     void peer_listener_logs_its_own_rejection_message() throws Exception {
         writeCertificate(Certificates.server(authority));
         TlsEndpoint.open(config(), TlsEndpoint.Side.PEER)
-                .refused(new InetSocketAddress(InetAddress.getLoopbackAddress(), 1), "", new IOException("no"));
+                .onHandshakeFailed(
+                        new InetSocketAddress(InetAddress.getLoopbackAddress(), 1), "", new IOException("no"));
         assertThat(log.take()).isEqualTo("rejected connection on peer endpoint server-name= error=no");
     }
 

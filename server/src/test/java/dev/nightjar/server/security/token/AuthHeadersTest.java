@@ -30,11 +30,11 @@ class AuthHeadersTest {
             })
     void token_header_takes_precedence_and_bearer_scheme_is_stripped(
             @Nullable String token, @Nullable String authorization, @Nullable String expected) {
-        assertThat(Credentials.token(token, authorization)).isEqualTo(expected);
+        assertThat(AuthHeaders.token(token, authorization)).isEqualTo(expected);
     }
 
     @Test
     void fingerprint_is_a_truncated_sha256() {
-        assertThat(Credentials.fingerprint("abc")).isEqualTo("ba7816bf8f01");
+        assertThat(AuthHeaders.fingerprint("abc")).isEqualTo("ba7816bf8f01");
     }
 }

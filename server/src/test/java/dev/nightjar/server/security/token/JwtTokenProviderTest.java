@@ -38,42 +38,42 @@ class JwtTokenProviderTest {
 
     private final ManualClock clock = new ManualClock();
 
-    private Tokens open(String flag) throws ConfigException {
-        return Tokens.open(
+    private TokenProvider open(String flag) throws ConfigException {
+        return TokenProvider.create(
                 new ServerConfig.Auth(flag, Duration.ofMinutes(5), 10), SecureRandom::new, clock::nanoTime, clock);
     }
 
-    private Tokens signing(JwtAlgorithm algorithm) throws IOException, ConfigException {
+    private TokenProvider signing(JwtAlgorithm algorithm) throws IOException, ConfigException {
         return open(new KeyFiles(directory).forSigning(algorithm));
     }
 
     @ParameterizedTest
     @EnumSource
     void token_is_valid_until_it_expires(JwtAlgorithm algorithm) throws IOException, ConfigException {
-        Tokens tokens = signing(algorithm);
-        assertThat(tokens.refusal()).isNull();
+        TokenProvider tokens = signing(algorithm);
+        assertThat(tokens.checkCanIssue()).isNull();
         assertThat(tokens.newPrefix()).isEmpty();
         String token = tokens.issue("ü", 7, "");
-        assertThat(tokens.caller(token, 9)).isEqualTo(new Caller("ü", 7));
+        assertThat(tokens.verify(token, 9)).isEqualTo(new Caller("ü", 7));
         tokens.onUserInvalidated("ü");
         tokens.onAllInvalidated();
         clock.advance(Duration.ofMinutes(5).minusNanos(1));
-        assertThat(tokens.caller(token, 9)).as("members do not track it").isNotNull();
+        assertThat(tokens.verify(token, 9)).as("members do not track it").isNotNull();
         clock.advance(Duration.ofNanos(1));
-        assertThat(tokens.caller(token, 9)).isNull();
-        assertThat(signing(algorithm).caller(token, 9)).isNull();
+        assertThat(tokens.verify(token, 9)).isNull();
+        assertThat(signing(algorithm).verify(token, 9)).isNull();
     }
 
     @ParameterizedTest
     @EnumSource
     void signed_token_with_missing_or_invalid_claims_is_rejected(JwtAlgorithm algorithm) throws Exception {
-        Tokens tokens = signing(algorithm);
+        TokenProvider tokens = signing(algorithm);
         long now = clock.instant().getEpochSecond();
         for (String valid : List.of(
                 "{'username':'u','revision':7}",
                 "{'username':'u','revision':7.0,'more':{'a':[1]}}",
                 "{'username':'u','revision':7,'exp':" + (now + 1) + ",'nbf':" + now + "}")) {
-            assertThat(tokens.caller(sign(algorithm, algorithm.label(), valid), 9))
+            assertThat(tokens.verify(sign(algorithm, algorithm.label(), valid), 9))
                     .as(valid)
                     .isEqualTo(new Caller("u", 7));
         }
@@ -91,7 +91,7 @@ class JwtTokenProviderTest {
                 "[]",
                 "text",
                 "")) {
-            assertThat(tokens.caller(sign(algorithm, algorithm.label(), invalid), 9))
+            assertThat(tokens.verify(sign(algorithm, algorithm.label(), invalid), 9))
                     .as(invalid)
                     .isNull();
         }
@@ -100,10 +100,10 @@ class JwtTokenProviderTest {
     @ParameterizedTest
     @EnumSource
     void token_not_signed_with_the_configured_algorithm_is_rejected(JwtAlgorithm algorithm) throws Exception {
-        Tokens tokens = signing(algorithm);
+        TokenProvider tokens = signing(algorithm);
         String claims = "{'username':'root','revision':7}";
         String valid = sign(algorithm, algorithm.label(), claims);
-        assertThat(tokens.caller(valid, 9)).isNotNull();
+        assertThat(tokens.verify(valid, 9)).isNotNull();
         String unsigned = valid.substring(0, valid.lastIndexOf('.') + 1);
         String none = sign(algorithm, "none", claims);
         for (String invalid : List.of(
@@ -126,17 +126,17 @@ class JwtTokenProviderTest {
                 "garbage",
                 "a.b.c",
                 "abcdefghijklmnop.12")) {
-            assertThat(tokens.caller(invalid, 9)).as(invalid).isNull();
+            assertThat(tokens.verify(invalid, 9)).as(invalid).isNull();
         }
     }
 
     @ParameterizedTest
     @EnumSource(names = {"HS256", "RS256", "PS256", "ES256", "EDDSA"})
     void modified_token_is_rejected(JwtAlgorithm algorithm) throws IOException, ConfigException {
-        Tokens tokens = signing(algorithm);
+        TokenProvider tokens = signing(algorithm);
         char[] token = tokens.issue("u", 7, "").toCharArray();
-        assertThat(tokens.caller(new String(token) + "=", 9)).isNull();
-        assertThat(tokens.caller(new String(token) + "==", 9)).isNull();
+        assertThat(tokens.verify(new String(token) + "=", 9)).isNull();
+        assertThat(tokens.verify(new String(token) + "==", 9)).isNull();
         long seed = Long.getLong("nightjar.seed", System.nanoTime());
         Random random = new Random(seed);
         for (int i = 0; i < 500; i++) {
@@ -144,7 +144,7 @@ class JwtTokenProviderTest {
             // The last character has unused bits.
             changed[random.nextInt(token.length - 1)] = (char) random.nextInt(' ', 0x7f);
             if (!new String(changed).equals(new String(token))) {
-                assertThat(tokens.caller(new String(changed), 9))
+                assertThat(tokens.verify(new String(changed), 9))
                         .as("%s, -Dnightjar.seed=%d", new String(changed), seed)
                         .isNull();
             }
@@ -156,10 +156,10 @@ class JwtTokenProviderTest {
         KeyPair pair = KeyFiles.pair(KeyType.RSA);
         Path file = new KeyFiles(directory)
                 .write("pub-key", "PUBLIC KEY", pair.getPublic().getEncoded());
-        Tokens tokens = open("jwt,sign-method=RS256,pub-key=" + file);
+        TokenProvider tokens = open("jwt,sign-method=RS256,pub-key=" + file);
         String input = input("HS256", "{'username':'root','revision':7}");
         Key publicKeyAsSecret = new SecretKeySpec(Files.readAllBytes(file), "HS256");
-        assertThat(tokens.caller(
+        assertThat(tokens.verify(
                         input + "." + base64(JwtAlgorithm.HS256.sign(publicKeyAsSecret, input.getBytes(UTF_8))), 9))
                 .isNull();
     }
@@ -169,9 +169,9 @@ class JwtTokenProviderTest {
         KeyFiles files = new KeyFiles(directory);
         KeyPair pair = KeyFiles.pair(KeyType.P256);
         Path file = files.write("pub-key", "PUBLIC KEY", pair.getPublic().getEncoded());
-        Tokens tokens = open("jwt,sign-method=ES256,pub-key=" + file);
-        assertThat(tokens.refusal()).isEqualTo(ApiError.VERIFY_ONLY_KEY);
-        assertThat(tokens.caller(signing(JwtAlgorithm.ES256).issue("u", 7, ""), 9))
+        TokenProvider tokens = open("jwt,sign-method=ES256,pub-key=" + file);
+        assertThat(tokens.checkCanIssue()).isEqualTo(ApiError.VERIFY_ONLY_KEY);
+        assertThat(tokens.verify(signing(JwtAlgorithm.ES256).issue("u", 7, ""), 9))
                 .isEqualTo(new Caller("u", 7));
     }
 
@@ -189,7 +189,7 @@ class JwtTokenProviderTest {
                 case EDDSA -> "pub-key=" + RECORDED.resolve("ed.pub");
                 case null -> throw new AssertionError(label);
             };
-            assertThat(open("jwt,sign-method=" + label + "," + key).caller(line.substring(line.indexOf(' ') + 1), 9))
+            assertThat(open("jwt,sign-method=" + label + "," + key).verify(line.substring(line.indexOf(' ') + 1), 9))
                     .as(label)
                     .isEqualTo(new Caller("root", 3));
         }
@@ -198,38 +198,38 @@ class JwtTokenProviderTest {
     @Test
     void keys_are_reloaded_when_the_files_change() throws IOException, ConfigException {
         KeyFiles files = new KeyFiles(directory);
-        Tokens tokens = signing(JwtAlgorithm.ES256);
+        TokenProvider tokens = signing(JwtAlgorithm.ES256);
         String old = tokens.issue("u", 7, "");
         tokens.maintain();
-        assertThat(tokens.caller(old, 9)).isNotNull();
+        assertThat(tokens.verify(old, 9)).isNotNull();
 
         for (byte[] invalid : List.of(new byte[0], "-----BEGIN PRIV".getBytes(ISO_8859_1))) {
             files.write("priv-key", invalid);
             tokens.maintain();
-            assertThat(tokens.caller(old, 9)).isNotNull();
-            assertThat(tokens.refusal()).isNull();
+            assertThat(tokens.verify(old, 9)).isNotNull();
+            assertThat(tokens.checkCanIssue()).isNull();
         }
         Files.delete(directory.resolve("priv-key"));
         tokens.maintain();
-        assertThat(tokens.caller(old, 9)).isNotNull();
+        assertThat(tokens.verify(old, 9)).isNotNull();
 
         files.write(
                 "priv-key",
                 "PRIVATE KEY",
                 KeyFiles.newPair(KeyType.P256).getPrivate().getEncoded());
         tokens.maintain();
-        assertThat(tokens.caller(old, 9)).isNull();
-        assertThat(tokens.caller(tokens.issue("u", 7, ""), 9)).isNotNull();
+        assertThat(tokens.verify(old, 9)).isNull();
+        assertThat(tokens.verify(tokens.issue("u", 7, ""), 9)).isNotNull();
     }
 
     @Test
     void tokens_stay_valid_after_the_cache_overflows() throws IOException, ConfigException {
-        Tokens tokens = signing(JwtAlgorithm.HS256);
+        TokenProvider tokens = signing(JwtAlgorithm.HS256);
         String first = tokens.issue("u", 0, "");
         for (int i = 0; i <= JwtTokenProvider.MAX_CACHED_TOKENS; i++) {
-            assertThat(tokens.caller(tokens.issue("u", i, ""), 9)).isNotNull();
+            assertThat(tokens.verify(tokens.issue("u", i, ""), 9)).isNotNull();
         }
-        assertThat(tokens.caller(first, 9)).isNotNull();
+        assertThat(tokens.verify(first, 9)).isNotNull();
     }
 
     private static String sign(JwtAlgorithm algorithm, String label, String claims) throws GeneralSecurityException {

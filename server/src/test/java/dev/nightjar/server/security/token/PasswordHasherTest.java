@@ -12,8 +12,8 @@ import dev.nightjar.api.etcdserverpb.AuthUserAddRequest;
 import dev.nightjar.api.etcdserverpb.AuthUserChangePasswordRequest;
 import dev.nightjar.api.etcdserverpb.AuthenticateRequest;
 import dev.nightjar.core.ApiError;
-import dev.nightjar.core.auth.AuthRegistry;
-import dev.nightjar.core.auth.LoginObserver;
+import dev.nightjar.core.auth.AuthStore;
+import dev.nightjar.core.auth.LoginListener;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.server.TestStore;
 import java.io.IOException;
@@ -37,15 +37,15 @@ class PasswordHasherTest {
     @TempDir
     private Path directory;
 
-    private final Passwords passwords = new Passwords(COST, SecureRandom::new, Runnable::run);
+    private final PasswordHasher passwords = new PasswordHasher(COST, SecureRandom::new, Runnable::run);
     private final List<ApiError> errors = new ArrayList<>();
     private MvccStore store;
-    private AuthRegistry auth;
+    private AuthStore auth;
 
     @BeforeEach
     void open() throws IOException {
         store = TestStore.open(directory);
-        auth = new AuthRegistry(store, LoginObserver.NONE);
+        auth = new AuthStore(store, LoginListener.NONE);
         add("root", "root's");
         auth.grantRole("root", "root");
         auth.enable();
@@ -95,15 +95,15 @@ class PasswordHasherTest {
     @Test
     void trimmed_login_request_is_small() {
         AuthenticateRequest large = login("n".repeat(1 << 20), "p".repeat(1 << 20));
-        assertThat(Passwords.trim(auth.view(), large).getSerializedSize()).isLessThan(100);
+        assertThat(PasswordHasher.trim(auth.view(), large).getSerializedSize()).isLessThan(100);
     }
 
     private boolean accepts(String name, String password) {
         boolean[] accepted = {false};
         int before = errors.size();
-        passwords.check(
+        passwords.verify(
                 auth.view(),
-                Passwords.trim(auth.view(), login(name, password)),
+                PasswordHasher.trim(auth.view(), login(name, password)),
                 () -> false,
                 () -> accepted[0] = true,
                 errors::add);
@@ -188,9 +188,9 @@ class PasswordHasherTest {
     @Test
     void unknown_user_costs_as_much_as_a_wrong_password() {
         List<Runnable> work = new ArrayList<>();
-        Passwords deferred = new Passwords(COST, SecureRandom::new, work::add);
-        deferred.check(auth.view(), login("nobody", "x"), () -> false, () -> {}, errors::add);
-        deferred.check(auth.view(), login("root", "x"), () -> false, () -> {}, errors::add);
+        PasswordHasher deferred = new PasswordHasher(COST, SecureRandom::new, work::add);
+        deferred.verify(auth.view(), login("nobody", "x"), () -> false, () -> {}, errors::add);
+        deferred.verify(auth.view(), login("root", "x"), () -> false, () -> {}, errors::add);
         assertThat(work).hasSize(2);
         work.forEach(Runnable::run);
         assertThat(errors).containsExactly(ApiError.AUTH_FAILED, ApiError.AUTH_FAILED);
@@ -207,8 +207,8 @@ class PasswordHasherTest {
     void password_is_not_verified_for_a_cancelled_call() {
         List<Runnable> work = new ArrayList<>();
         AtomicBoolean cancelled = new AtomicBoolean();
-        Passwords deferred = new Passwords(COST, SecureRandom::new, work::add);
-        deferred.check(auth.view(), login("root", "x"), cancelled::get, () -> {}, errors::add);
+        PasswordHasher deferred = new PasswordHasher(COST, SecureRandom::new, work::add);
+        deferred.verify(auth.view(), login("root", "x"), cancelled::get, () -> {}, errors::add);
         cancelled.set(true);
         work.forEach(Runnable::run);
         assertThat(errors).isEmpty();
@@ -216,10 +216,10 @@ class PasswordHasherTest {
 
     @Test
     void request_is_rejected_when_the_worker_queue_is_full() {
-        Passwords busy = new Passwords(COST, SecureRandom::new, _ -> {
+        PasswordHasher busy = new PasswordHasher(COST, SecureRandom::new, _ -> {
             throw new RejectedExecutionException();
         });
-        busy.check(auth.view(), login("root", "x"), () -> false, () -> {}, errors::add);
+        busy.verify(auth.view(), login("root", "x"), () -> false, () -> {}, errors::add);
         busy.hash(AuthUserAddRequest.getDefaultInstance(), _ -> {}, errors::add);
         assertThat(errors).containsExactly(ApiError.TOO_MANY_REQUESTS, ApiError.TOO_MANY_REQUESTS);
     }

@@ -21,7 +21,7 @@ class SimpleTokenProviderTest {
 
     @Test
     void token_is_sixteen_random_letters_and_the_log_index() {
-        assertThat(tokens.refusal()).isNull();
+        assertThat(tokens.checkCanIssue()).isNull();
         Set<String> prefixes = new HashSet<>();
         for (int i = 0; i < 1000; i++) {
             prefixes.add(tokens.newPrefix());
@@ -31,8 +31,8 @@ class SimpleTokenProviderTest {
 
         tokens.onLogin("u", "prefix.12");
         assertThat(tokens.issue("u", 7, "prefix.12")).isEqualTo("prefix.12");
-        assertThat(tokens.caller("prefix.12", 9)).isEqualTo(new Caller("u", 9));
-        assertThat(tokens.caller("prefix.13", 9)).isNull();
+        assertThat(tokens.verify("prefix.12", 9)).isEqualTo(new Caller("u", 9));
+        assertThat(tokens.verify("prefix.13", 9)).isNull();
     }
 
     @Test
@@ -41,10 +41,10 @@ class SimpleTokenProviderTest {
         for (int i = 0; i < 3; i++) {
             clock.advance(TTL);
             tokens.maintain();
-            assertThat(tokens.caller("t.1", 1)).isNotNull();
+            assertThat(tokens.verify("t.1", 1)).isNotNull();
         }
         clock.advance(TTL.plusNanos(1));
-        assertThat(tokens.caller("t.1", 1)).isNull();
+        assertThat(tokens.verify("t.1", 1)).isNull();
     }
 
     @Test
@@ -56,7 +56,7 @@ class SimpleTokenProviderTest {
         assertThat(tokens.size()).isEqualTo(2);
         tokens.maintain();
         assertThat(tokens.size()).isEqualTo(1);
-        assertThat(tokens.caller("new.2", 1)).isNotNull();
+        assertThat(tokens.verify("new.2", 1)).isNotNull();
     }
 
     @Test
@@ -65,11 +65,11 @@ class SimpleTokenProviderTest {
         tokens.onLogin("u", "b.2");
         tokens.onLogin("v", "c.3");
         tokens.onUserInvalidated("u");
-        assertThat(tokens.caller("a.1", 1)).isNull();
-        assertThat(tokens.caller("b.2", 1)).isNull();
-        assertThat(tokens.caller("c.3", 1)).isNotNull();
+        assertThat(tokens.verify("a.1", 1)).isNull();
+        assertThat(tokens.verify("b.2", 1)).isNull();
+        assertThat(tokens.verify("c.3", 1)).isNotNull();
         tokens.onAllInvalidated();
-        assertThat(tokens.caller("c.3", 1)).isNull();
+        assertThat(tokens.verify("c.3", 1)).isNull();
     }
 
     @Test
@@ -78,11 +78,11 @@ class SimpleTokenProviderTest {
             tokens.onLogin("u", "t." + i);
             clock.advance(Duration.ofNanos(1));
         }
-        assertThat(tokens.caller("t.0", 1)).isNotNull();
+        assertThat(tokens.verify("t.0", 1)).isNotNull();
         tokens.onLogin("u", "t.more");
-        assertThat(tokens.caller("t.0", 1)).isNotNull();
-        assertThat(tokens.caller("t.1", 1)).isNull();
-        assertThat(tokens.caller("t.2", 1)).isNotNull();
-        assertThat(tokens.caller("t.more", 1)).isNotNull();
+        assertThat(tokens.verify("t.0", 1)).isNotNull();
+        assertThat(tokens.verify("t.1", 1)).isNull();
+        assertThat(tokens.verify("t.2", 1)).isNotNull();
+        assertThat(tokens.verify("t.more", 1)).isNotNull();
     }
 }

@@ -24,27 +24,27 @@ import org.junit.jupiter.params.provider.ValueSource;
 class TokenProviderTest {
     private final ManualClock clock = new ManualClock();
 
-    private Tokens open(String flag) throws ConfigException {
-        return Tokens.open(
+    private TokenProvider open(String flag) throws ConfigException {
+        return TokenProvider.create(
                 new ServerConfig.Auth(flag, Duration.ofSeconds(2), 10), SecureRandom::new, clock::nanoTime, clock);
     }
 
     @Test
     void simple_tokens_expire_after_the_configured_ttl() throws ConfigException {
-        Tokens tokens = open("simple");
+        TokenProvider tokens = open("simple");
         tokens.onLogin("u", "t.1");
         clock.advance(Duration.ofSeconds(2));
-        assertThat(tokens.caller("t.1", 1)).isNotNull();
+        assertThat(tokens.verify("t.1", 1)).isNotNull();
         clock.advance(Duration.ofSeconds(3));
-        assertThat(tokens.caller("t.1", 1)).isNull();
+        assertThat(tokens.verify("t.1", 1)).isNull();
     }
 
     @Test
     void empty_token_type_disables_logins() throws ConfigException {
-        Tokens tokens = open("");
-        assertThat(tokens.refusal()).isEqualTo(ApiError.AUTH_FAILED);
+        TokenProvider tokens = open("");
+        assertThat(tokens.checkCanIssue()).isEqualTo(ApiError.AUTH_FAILED);
         tokens.onLogin("u", "t.1");
-        assertThat(tokens.caller("t.1", 1)).isNull();
+        assertThat(tokens.verify("t.1", 1)).isNull();
     }
 
     @ParameterizedTest

@@ -81,7 +81,7 @@ final class ClusterRound {
      */
     private static final int FAILURES_PER_KEY_ROTATION = 8;
 
-    private static final Duration RESPONSE_TIMEOUT = Duration.ofSeconds(ApiClient.ANSWER_SECONDS);
+    private static final Duration RESPONSE_TIMEOUT = Duration.ofSeconds(ApiClient.TIMEOUT_SECONDS);
 
     /** Interval between progress requests; etcd ignores them while a watcher is unsynced. */
     private static final Duration PROGRESS_INTERVAL = Duration.ofMillis(200);
@@ -108,7 +108,7 @@ final class ClusterRound {
     /** Also the lock that guards itself and {@link #responses}. */
     private final Map<String, List<RegisterCall>> calls = new TreeMap<>();
 
-    private final List<RevisionOrder.Answer> responses = new ArrayList<>();
+    private final List<RevisionOrder.CompletedCall> responses = new ArrayList<>();
 
     /**
      * @param test the test class to name in the replay instructions
@@ -129,13 +129,13 @@ final class ClusterRound {
     void run() {
         List<Fault> faults = Fault.forRound(seed, cluster.supportedFaults());
         long startNanos = System.nanoTime();
-        history.forget();
+        history.trim();
         try (LeaseWorkload leases = new LeaseWorkload(cluster, seed)) {
             run(faults, leases);
             long millis = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNanos);
             LOG.info("seed {}: {}, {} ms, revision {}, {}", seed, faults, millis, history.revision(), leases.summary());
         } catch (InterruptedException | ExecutionException | RuntimeException | AssertionError e) {
-            throw new AssertionError(faults + ", " + Seeds.replay(test, seed), e);
+            throw new AssertionError(faults + ", " + Seeds.replayCommand(test, seed), e);
         }
     }
 
@@ -199,7 +199,7 @@ final class ClusterRound {
     }
 
     private void assertClientsProgress(String when) throws InterruptedException {
-        assertThat(completedCalls.tryAcquire(ApiClient.ANSWER_SECONDS, TimeUnit.SECONDS))
+        assertThat(completedCalls.tryAcquire(ApiClient.TIMEOUT_SECONDS, TimeUnit.SECONDS))
                 .as("a response " + when)
                 .isTrue();
         awaitResponses(random.nextInt(MAX_RESPONSES));
@@ -293,11 +293,11 @@ final class ClusterRound {
         try (ApiClient api = new ApiClient(cluster.endpoint(cluster.running().getFirst()))) {
             extendHistory(api, revision);
         }
-        WatchChecks.ALL.assertKept(
+        WatchChecks.ALL.assertNoViolations(
                 watchers.stream().flatMap(watcher -> watcher.streams().stream()).toList(), history);
         synchronized (calls) {
             assertThat(RevisionOrder.violations(responses)).isEmpty();
-            calls.forEach((key, keyCalls) -> assertThat(Linearizability.holds(keyCalls))
+            calls.forEach((key, keyCalls) -> assertThat(Linearizability.isLinearizable(keyCalls))
                     .as("%d calls on %s: %s", keyCalls.size(), key, keyCalls)
                     .isTrue());
         }
@@ -306,7 +306,7 @@ final class ClusterRound {
     /** Extends the history with the events that a member replays, and checks them against the clients' writes. */
     private void extendHistory(ApiClient api, long revision) {
         long first = history.revision() + 1;
-        WatchLog everything = replay(api, WatchCall.everything().setStartRevision(first), revision)
+        WatchLog everything = replay(api, WatchCall.allKeys().setStartRevision(first), revision)
                 .watches()
                 .getFirst();
         Map<Long, List<Event>> observed = WatchLog.eventsByRevision(List.of(everything).stream());
@@ -320,7 +320,7 @@ final class ClusterRound {
         ledger.applyTo(history, revision, eventRevision -> observed.getOrDefault(eventRevision, List.of()));
         WatchCreateRequest.Builder prefixWatch =
                 WatchCall.prefix(prefix).setStartRevision(first).setPrevKv(true);
-        WatchChecks.ALL.assertKept(List.of(replay(api, prefixWatch, revision)), history);
+        WatchChecks.ALL.assertNoViolations(List.of(replay(api, prefixWatch, revision)), history);
     }
 
     private boolean isRegisterKey(ByteString key) {
@@ -337,7 +337,7 @@ final class ClusterRound {
     private static StreamLog replay(ApiClient api, WatchCreateRequest.Builder watch, long revision) {
         StreamLog log = new StreamLog();
         try (WatchCall call = WatchCall.open(api)) {
-            log.asked(watch.build());
+            log.onCreateRequest(watch.build());
             call.create(watch);
             log.accept(call.next());
             WatchLog watchLog = log.watches().getFirst();

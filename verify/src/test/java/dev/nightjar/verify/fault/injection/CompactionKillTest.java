@@ -63,7 +63,7 @@ class CompactionKillTest {
                 assertUnchanged(revision, compacted);
             }
         } catch (AssertionError | RuntimeException e) {
-            throw new AssertionError(Seeds.replay(CompactionKillTest.class, seed), e);
+            throw new AssertionError(Seeds.replayCommand(CompactionKillTest.class, seed), e);
         }
     }
 

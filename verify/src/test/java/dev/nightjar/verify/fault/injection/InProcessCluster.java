@@ -5,7 +5,7 @@
 package dev.nightjar.verify.fault.injection;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.server.StartFailure;
+import dev.nightjar.server.StartupException;
 import dev.nightjar.testkit.ClusterSettings.Place;
 import dev.nightjar.testkit.LocalCluster;
 import dev.nightjar.testkit.LocalMember;
@@ -83,7 +83,7 @@ final class InProcessCluster implements TestedCluster, AutoCloseable {
             LocalMember joined = cluster.join(nextAddress);
             nextAddress = Place.free();
             return joined.number();
-        } catch (StartFailure e) {
+        } catch (StartupException e) {
             throw new AssertionError("the new member failed to start", e);
         }
     }
@@ -110,7 +110,7 @@ final class InProcessCluster implements TestedCluster, AutoCloseable {
 
     @FunctionalInterface
     private interface Start {
-        void run() throws StartFailure;
+        void run() throws StartupException;
     }
 
     private Future<Boolean> launch(int member, Start start) {
@@ -118,7 +118,7 @@ final class InProcessCluster implements TestedCluster, AutoCloseable {
             try {
                 start.run();
                 return true;
-            } catch (StartFailure e) {
+            } catch (StartupException e) {
                 LOG.info("member {} did not start: {}", member, e.getMessage());
                 return false;
             }
@@ -209,7 +209,7 @@ final class InProcessCluster implements TestedCluster, AutoCloseable {
     private void startAll() {
         try {
             cluster.startAll();
-        } catch (StartFailure e) {
+        } catch (StartupException e) {
             throw new AssertionError("a member failed to restart", e);
         }
     }

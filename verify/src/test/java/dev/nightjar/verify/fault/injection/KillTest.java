@@ -17,9 +17,9 @@ import dev.nightjar.verify.check.History;
 import dev.nightjar.verify.check.StreamLog;
 import dev.nightjar.verify.check.WatchLog;
 import dev.nightjar.verify.driver.ApiClient;
+import dev.nightjar.verify.driver.ClusterSize;
 import dev.nightjar.verify.driver.Commands;
 import dev.nightjar.verify.driver.FreshServer;
-import dev.nightjar.verify.driver.Members;
 import dev.nightjar.verify.driver.NightjarProcess;
 import dev.nightjar.verify.driver.OnEveryServer;
 import dev.nightjar.verify.driver.Seeds;
@@ -46,7 +46,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  * After each restart on the same data directory, no acknowledged write may be lost or duplicated, revisions must be
  * contiguous, and a watch from the oldest retained revision must replay the exact history.
  */
-@OnEveryServer(Members.ONE)
+@OnEveryServer(ClusterSize.ONE)
 class KillTest {
     private static final int ROUNDS = 50;
     /** On a slow machine more kills land before the background work starts, so extra rounds may be needed. */
@@ -70,7 +70,7 @@ class KillTest {
     /** More log lines than a server prints before it is ready. */
     private static final int MAX_STARTUP_LINES = 25;
 
-    private static final Duration RESPONSE_TIMEOUT = Duration.ofSeconds(ApiClient.ANSWER_SECONDS);
+    private static final Duration RESPONSE_TIMEOUT = Duration.ofSeconds(ApiClient.TIMEOUT_SECONDS);
 
     @RegisterExtension
     final FreshServer fresh;
@@ -108,7 +108,7 @@ class KillTest {
                     .as("minimum log message counts %s", MIN_LOG_COUNTS)
                     .isTrue();
         } catch (AssertionError | RuntimeException e) {
-            throw new AssertionError(Seeds.replay(KillTest.class, seed), e);
+            throw new AssertionError(Seeds.replayCommand(KillTest.class, seed), e);
         }
     }
 
@@ -173,7 +173,7 @@ class KillTest {
             return;
         }
         oldestRevision = revision;
-        history.compacted(revision);
+        history.recordCompaction(revision);
         try (ApiClient api = new ApiClient(fresh.server().endpoint())) {
             api.compact(revision);
         } catch (StatusRuntimeException e) {
@@ -198,7 +198,7 @@ class KillTest {
             StreamLog log = replay(call, revision);
             Map<Long, List<Event>> observed = WatchLog.eventsByRevision(log.watches().stream());
             ledger.applyTo(history, revision, eventRevision -> observed.getOrDefault(eventRevision, List.of()));
-            fresh.kind().watchChecks().assertKept(List.of(log), history);
+            fresh.kind().watchChecks().assertNoViolations(List.of(log), history);
             assertThat(log.watches().getFirst().lastKnownRevision()).isEqualTo(revision);
             assertThat(readAll(api, 0)).isEqualTo(Map.copyOf(history.live()));
             long hashRevision = hashBeforeKill.getHashRevision();
@@ -213,9 +213,9 @@ class KillTest {
 
     private StreamLog replay(WatchCall call, long revision) {
         WatchCreateRequest.Builder watch =
-                WatchCall.everything().setStartRevision(oldestRevision).setPrevKv(true);
+                WatchCall.allKeys().setStartRevision(oldestRevision).setPrevKv(true);
         StreamLog log = new StreamLog();
-        log.asked(watch.build());
+        log.onCreateRequest(watch.build());
         call.create(watch);
         log.accept(call.next());
         WatchLog watchLog = log.watches().getFirst();

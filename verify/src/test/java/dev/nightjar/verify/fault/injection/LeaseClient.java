@@ -9,7 +9,7 @@ import dev.nightjar.api.etcdserverpb.LeaseRevokeRequest;
 import dev.nightjar.api.etcdserverpb.PutRequest;
 import dev.nightjar.api.etcdserverpb.RangeRequest;
 import dev.nightjar.verify.driver.ApiClient;
-import dev.nightjar.verify.driver.RenewalCall;
+import dev.nightjar.verify.driver.KeepAliveCall;
 import io.grpc.StatusRuntimeException;
 
 /**
@@ -34,7 +34,7 @@ final class LeaseClient {
     /** Runs one lease from grant to revocation. Returns false if a call failed with a transient error. */
     boolean step() {
         ByteString key = ByteString.copyFromUtf8(PREFIX + name + leaseCount++);
-        try (RenewalCall renewals = RenewalCall.open(api)) {
+        try (KeepAliveCall renewals = KeepAliveCall.open(api)) {
             long lease = api.grant(TTL_SECONDS);
             var _ = api.kv()
                     .put(PutRequest.newBuilder().setKey(key).setLease(lease).build());

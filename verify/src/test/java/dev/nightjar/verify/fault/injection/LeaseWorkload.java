@@ -19,7 +19,7 @@ import dev.nightjar.api.v3lockpb.LockRequest;
 import dev.nightjar.verify.check.LeaseHistory;
 import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.Await;
-import dev.nightjar.verify.driver.RenewalCall;
+import dev.nightjar.verify.driver.KeepAliveCall;
 import dev.nightjar.verify.driver.Seeds;
 import dev.nightjar.verify.driver.WatchCall;
 import io.grpc.Status;
@@ -124,7 +124,7 @@ final class LeaseWorkload implements AutoCloseable {
     }
 
     private void renewLeases(ApiClient api, RandomGenerator random) throws InterruptedException {
-        try (RenewalCall call = RenewalCall.open(api)) {
+        try (KeepAliveCall call = KeepAliveCall.open(api)) {
             while (!isStopped()) {
                 Renewal due = renewals.poll(POLL_INTERVAL.toMillis(), TimeUnit.MILLISECONDS);
                 if (due == null) {
@@ -144,25 +144,25 @@ final class LeaseWorkload implements AutoCloseable {
 
     /** Acquires the lock, holds it for up to one TTL, then revokes or abandons the lease. */
     private void competeForLock(ApiClient api, RandomGenerator random) throws InterruptedException {
-        try (RenewalCall call = RenewalCall.open(api)) {
+        try (KeepAliveCall call = KeepAliveCall.open(api)) {
             while (!isStopped()) {
                 long lease = grant(api);
                 if (lease != 0 && acquire(api, call, lease) && hold(call, lease, random) && random.nextInt(4) > 0) {
-                    history.revoking(lease, System.nanoTime());
+                    history.recordRevocation(lease, System.nanoTime());
                     revoke(api, lease);
                 }
             }
         }
     }
 
-    private boolean acquire(ApiClient api, RenewalCall call, long lease) throws InterruptedException {
+    private boolean acquire(ApiClient api, KeepAliveCall call, long lease) throws InterruptedException {
         var response = api.asyncLock()
                 .lock(LockRequest.newBuilder().setName(lockName).setLease(lease).build());
         try {
             while (!isStopped() && renew(call, lease)) {
                 try {
                     var _ = response.get(TTL_SECONDS * 1000 / 3, TimeUnit.MILLISECONDS);
-                    history.locked(lease, System.nanoTime());
+                    history.recordLock(lease, System.nanoTime());
                     return true;
                 } catch (TimeoutException e) {
                     // Another client holds the lock.
@@ -178,7 +178,7 @@ final class LeaseWorkload implements AutoCloseable {
         }
     }
 
-    private boolean hold(RenewalCall call, long lease, RandomGenerator random) throws InterruptedException {
+    private boolean hold(KeepAliveCall call, long lease, RandomGenerator random) throws InterruptedException {
         boolean held = true;
         for (int renewalsLeft = random.nextInt(4); held && renewalsLeft > 0; renewalsLeft--) {
             held = !stopped.await(TTL_SECONDS * 1000 / 3, TimeUnit.MILLISECONDS) && renew(call, lease);
@@ -193,7 +193,7 @@ final class LeaseWorkload implements AutoCloseable {
                 .leaseGrant(LeaseGrantRequest.newBuilder().setTTL(TTL_SECONDS).build());
         long lease = response.getID();
         granted.add(lease);
-        history.renewed(lease, sentNanos, response.getTTL());
+        history.recordRenewal(lease, sentNanos, response.getTTL());
         try {
             var _ = api.kv()
                     .put(PutRequest.newBuilder()
@@ -208,13 +208,13 @@ final class LeaseWorkload implements AutoCloseable {
     }
 
     /** Returns whether the lease still exists. */
-    private boolean renew(RenewalCall call, long lease) {
+    private boolean renew(KeepAliveCall call, long lease) {
         long sentNanos = System.nanoTime();
         long ttlSeconds = call.renew(lease);
         if (ttlSeconds > 0) {
-            history.renewed(lease, sentNanos, ttlSeconds);
+            history.recordRenewal(lease, sentNanos, ttlSeconds);
         } else {
-            history.ended(lease, System.nanoTime());
+            history.recordEnd(lease, System.nanoTime());
         }
         return ttlSeconds > 0;
     }
@@ -233,7 +233,7 @@ final class LeaseWorkload implements AutoCloseable {
         if (!String.valueOf(e.getMessage()).endsWith("requested lease not found")) {
             throw e;
         }
-        history.ended(lease, System.nanoTime());
+        history.recordEnd(lease, System.nanoTime());
     }
 
     private void observe(ApiClient api) {
@@ -244,7 +244,7 @@ final class LeaseWorkload implements AutoCloseable {
                         .map(WatchResponse::getEventsList)
                         .orElse(List.of())) {
                     String lease = event.getKv().getKey().toStringUtf8().substring(keyPrefix.length());
-                    history.ended(Long.parseLong(lease), System.nanoTime());
+                    history.recordEnd(Long.parseLong(lease), System.nanoTime());
                 }
             }
         }
@@ -257,7 +257,7 @@ final class LeaseWorkload implements AutoCloseable {
             holder.get();
         }
         try (ApiClient api = new ApiClient(cluster.endpoint(cluster.running().getFirst()))) {
-            Await.polling(
+            Await.poll(
                     "the expiry of all leases",
                     EXPIRY_TIMEOUT,
                     () -> api.lease().leaseLeases(LeaseLeasesRequest.getDefaultInstance()).getLeasesList().stream()

@@ -47,7 +47,7 @@ class LinearizableTest {
     private final long seed = Seeds.seed();
     private final RandomGenerator random = Seeds.generator(seed, -1);
     private final Map<String, List<RegisterCall>> calls = new TreeMap<>();
-    private final List<RevisionOrder.Answer> responses = new ArrayList<>();
+    private final List<RevisionOrder.CompletedCall> responses = new ArrayList<>();
 
     LinearizableTest(ServerKind kind) {
         fresh = new FreshServer(kind);
@@ -64,11 +64,11 @@ class LinearizableTest {
             probeFinalState();
             assertThat(responses).hasSizeGreaterThan(ROUNDS * CLIENTS);
             assertThat(RevisionOrder.violations(responses)).isEmpty();
-            calls.forEach((key, history) -> assertThat(Linearizability.holds(history))
+            calls.forEach((key, history) -> assertThat(Linearizability.isLinearizable(history))
                     .as("%d calls on %s: %s", history.size(), key, history)
                     .isTrue());
         } catch (AssertionError | RuntimeException e) {
-            throw new AssertionError(Seeds.replay(LinearizableTest.class, seed), e);
+            throw new AssertionError(Seeds.replayCommand(LinearizableTest.class, seed), e);
         }
     }
 
@@ -82,7 +82,7 @@ class LinearizableTest {
                 String name = "c%d.%d.".formatted(round, i);
                 running.add(threads.submit(() -> callUntilKilled(clientRandom, name, remainingCalls)));
             }
-            assertThat(remainingCalls.await(ApiClient.ANSWER_SECONDS, TimeUnit.SECONDS))
+            assertThat(remainingCalls.await(ApiClient.TIMEOUT_SECONDS, TimeUnit.SECONDS))
                     .as("%d calls", callsBeforeKill)
                     .isTrue();
             fresh.server().kill();

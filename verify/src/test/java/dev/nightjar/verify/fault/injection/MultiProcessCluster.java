@@ -8,7 +8,7 @@ import dev.nightjar.api.etcdserverpb.StatusRequest;
 import dev.nightjar.api.etcdserverpb.StatusResponse;
 import dev.nightjar.verify.driver.Cluster;
 import dev.nightjar.verify.driver.FreshServer;
-import dev.nightjar.verify.driver.PeerLines;
+import dev.nightjar.verify.driver.PeerLinks;
 import dev.nightjar.verify.driver.ProcessOutput;
 import dev.nightjar.verify.driver.ServerKind;
 import dev.nightjar.verify.driver.ServerUnderTest;
@@ -167,18 +167,18 @@ final class MultiProcessCluster implements TestedCluster {
 
     @Override
     public void pause(int member) {
-        cluster.server(member).halt();
+        cluster.server(member).pause();
         paused.add(member);
     }
 
     @Override
     public void cut(int from, int to) {
-        cluster.lines().orElseThrow().cut(from, to);
+        cluster.links().orElseThrow().cut(from, to);
     }
 
     @Override
     public void delay(int from, int to, Duration delay) {
-        cluster.lines().orElseThrow().delay(from, to, delay);
+        cluster.links().orElseThrow().delay(from, to, delay);
     }
 
     @Override
@@ -188,13 +188,13 @@ final class MultiProcessCluster implements TestedCluster {
 
     @Override
     public void freezeDisk(int member) {
-        cluster.disk(member).orElseThrow().stop();
+        cluster.disk(member).orElseThrow().freeze();
     }
 
     @Override
     public Set<Fault> supportedFaults() {
         Set<Fault> faults = EnumSet.complementOf(EnumSet.of(Fault.LOSSY_LINKS, Fault.SLOW_DISK, Fault.FAILED_SYNC));
-        if (cluster.lines().isEmpty()) {
+        if (cluster.links().isEmpty()) {
             faults.removeAll(EnumSet.of(
                     Fault.PEER_DELAY, Fault.ISOLATED, Fault.CANNOT_RECEIVE, Fault.CANNOT_SEND, Fault.ONE_LINK_CUT));
         }
@@ -210,7 +210,7 @@ final class MultiProcessCluster implements TestedCluster {
 
     @Override
     public void recover() {
-        cluster.lines().ifPresent(PeerLines::heal);
+        cluster.links().ifPresent(PeerLinks::heal);
         for (int i = 0; i < cluster.size(); i++) {
             cluster.disk(i).ifPresent(SmallDisk::repair);
         }

@@ -63,7 +63,7 @@ record Operator(TestedCluster cluster, RandomGenerator random) {
         List<Integer> voters = cluster.members();
         join(voters, cluster.nextPeerUrl(), true, cluster::join);
         remove(victim, cluster.others(victim));
-        Await.polling("the exit of removed member " + victim, TIMEOUT, () -> cluster.isRemoved(victim));
+        Await.poll("the exit of removed member " + victim, TIMEOUT, () -> cluster.isRemoved(victim));
     }
 
     /** Removes the victim, wipes it, and adds it again at the same address. */
@@ -106,7 +106,7 @@ record Operator(TestedCluster cluster, RandomGenerator random) {
         cluster.kill(upToDate);
         cluster.wipe(victim);
         Future<Boolean> staleServes = cluster.start(stale);
-        Await.polling("the peer port of member " + stale, TIMEOUT, () -> servesPeers(stale));
+        Await.poll("the peer port of member " + stale, TIMEOUT, () -> servesPeers(stale));
         Future<Boolean> wipedServes = cluster.rejoin(victim, others);
         // Long enough for the two to elect a leader.
         boolean servesEarly =
@@ -139,7 +139,7 @@ record Operator(TestedCluster cluster, RandomGenerator random) {
         ByteString value = ByteString.copyFromUtf8("a value that is unique: " + random.nextLong());
         List<Integer> others = cluster.others(victim);
         retry(others.getFirst(), "a write", api -> api.put(key, value));
-        Await.polling("the value in the victim's files", TIMEOUT, () -> hasPersisted(victim, key, value));
+        Await.poll("the value in the victim's files", TIMEOUT, () -> hasPersisted(victim, key, value));
         StoreCorruptor.flipBit(cluster.dataDirectory(victim), value.toByteArray(), random);
         if (random.nextBoolean()) {
             assertNotServed(victim, key, value);
@@ -179,7 +179,7 @@ record Operator(TestedCluster cluster, RandomGenerator random) {
     /** Sends the victim a put that exceeds the quota. Every member must report the alarm until it is disarmed. */
     void exceedQuota(int victim) {
         PutRequest put = ApiClient.putRequest("too large", ByteString.copyFrom(new byte[QUOTA_BYTES]));
-        Await.polling(
+        Await.poll(
                 "the rejection of a put beyond the quota",
                 TIMEOUT,
                 () -> call(victim, api -> {
@@ -284,12 +284,12 @@ record Operator(TestedCluster cluster, RandomGenerator random) {
 
     private <T> T retry(int member, String what, Function<ApiClient, T> call) {
         List<T> result = new ArrayList<>();
-        Await.untilTaken(what + " at member " + member, TIMEOUT, () -> result.add(call(member, call)));
+        Await.untilSuccess(what + " at member " + member, TIMEOUT, () -> result.add(call(member, call)));
         return result.getFirst();
     }
 
     private static boolean awaitStart(Future<Boolean> start) {
-        return pollStart(start, ServerUnderTest.START_LIMIT)
+        return pollStart(start, ServerUnderTest.START_TIMEOUT)
                 .orElseThrow(() -> new AssertionError("a member neither served nor exited"));
     }
 
@@ -313,7 +313,7 @@ record Operator(TestedCluster cluster, RandomGenerator random) {
     /** Adds a member, retrying after errors, and returns its ID. */
     static long add(ApiClient api, String peerUrl, boolean asLearner) {
         long[] id = {0};
-        Await.untilTaken("a new member", TIMEOUT, () -> {
+        Await.untilSuccess("a new member", TIMEOUT, () -> {
             id[0] = idOf(api, peerUrl);
             if (id[0] == 0) {
                 MemberAddResponse added = api.cluster()
@@ -329,7 +329,7 @@ record Operator(TestedCluster cluster, RandomGenerator random) {
 
     /** Promotes a learner, retrying after errors. */
     static void promote(ApiClient api, long learner) {
-        Await.untilTaken("promotion", TIMEOUT, () -> {
+        Await.untilSuccess("promotion", TIMEOUT, () -> {
             if (listMembers(api).stream().anyMatch(member -> member.getID() == learner && member.getIsLearner())) {
                 var _ = api.cluster()
                         .memberPromote(
@@ -340,7 +340,7 @@ record Operator(TestedCluster cluster, RandomGenerator random) {
 
     /** Removes a member, retrying after errors. */
     static void remove(ApiClient api, String peerUrl) {
-        Await.untilTaken("removal", TIMEOUT, () -> {
+        Await.untilSuccess("removal", TIMEOUT, () -> {
             long id = idOf(api, peerUrl);
             if (id != 0) {
                 var _ = api.cluster()

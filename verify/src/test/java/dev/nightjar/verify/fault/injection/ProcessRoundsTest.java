@@ -7,8 +7,8 @@ package dev.nightjar.verify.fault.injection;
 import dev.nightjar.verify.check.History;
 import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.Cluster;
+import dev.nightjar.verify.driver.ClusterSize;
 import dev.nightjar.verify.driver.FreshServer;
-import dev.nightjar.verify.driver.Members;
 import dev.nightjar.verify.driver.OnEveryServer;
 import dev.nightjar.verify.driver.Seeds;
 import dev.nightjar.verify.driver.ServerKind;
@@ -22,7 +22,7 @@ import org.junit.jupiter.api.Timeout;
  * Runs {@link ClusterRound}s on three server processes. Set {@code -Dnightjar.rounds=50} for a longer run. A failed
  * round prints the seed that replays it.
  */
-@OnEveryServer(Members.ONE)
+@OnEveryServer(ClusterSize.ONE)
 class ProcessRoundsTest {
     private static final int ROUNDS = Integer.getInteger("nightjar.rounds", 4);
     private static final int MEMBERS = 3;
@@ -52,7 +52,7 @@ class ProcessRoundsTest {
     @Test
     @Timeout(value = 120, unit = TimeUnit.MINUTES)
     void client_histories_are_consistent_under_random_faults() throws Exception {
-        try (Cluster processes = Cluster.startBreakable(kind, directory, MEMBERS, FLAGS)) {
+        try (Cluster processes = Cluster.startWithFaultInjection(kind, directory, MEMBERS, FLAGS)) {
             MultiProcessCluster cluster = new MultiProcessCluster(kind, processes);
             for (long seed = firstSeed; seed < firstSeed + ROUNDS; seed++) {
                 if (Seeds.generator(seed, -3).nextInt(3) == 0) {
@@ -71,7 +71,7 @@ class ProcessRoundsTest {
                     new ApiClient(cluster.endpoint(cluster.running().getFirst()))) {
                 api.compact(history.revision());
             }
-            history.compacted(history.revision());
+            history.recordCompaction(history.revision());
         }
     }
 }

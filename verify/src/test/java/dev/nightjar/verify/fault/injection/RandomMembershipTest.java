@@ -12,8 +12,8 @@ import dev.nightjar.api.etcdserverpb.StatusRequest;
 import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.Await;
 import dev.nightjar.verify.driver.Cluster;
+import dev.nightjar.verify.driver.ClusterSize;
 import dev.nightjar.verify.driver.FreshServer;
-import dev.nightjar.verify.driver.Members;
 import dev.nightjar.verify.driver.OnEveryServer;
 import dev.nightjar.verify.driver.Seeds;
 import dev.nightjar.verify.driver.ServerKind;
@@ -33,7 +33,7 @@ import org.slf4j.LoggerFactory;
  * Randomly grows and shrinks a cluster that starts with one member, killing members during the changes. Set
  * {@code -Dnightjar.rounds=50} for a longer run.
  */
-@OnEveryServer(Members.ONE)
+@OnEveryServer(ClusterSize.ONE)
 class RandomMembershipTest {
     private static final Logger LOG = LoggerFactory.getLogger(RandomMembershipTest.class);
     private static final int STEPS = Integer.getInteger("nightjar.rounds", 6);
@@ -58,15 +58,15 @@ class RandomMembershipTest {
     @Timeout(value = 60, unit = TimeUnit.MINUTES)
     void cluster_survives_random_membership_changes_and_kills() throws Exception {
         try (Cluster cluster = Cluster.start(kind, directory, 1, "--strict-reconfig-check=false")) {
-            var _ = cluster.api(0).hurry(VALUES, i -> ApiClient.putRequest("large" + i, VALUE));
+            var _ = cluster.api(0).putConcurrently(VALUES, i -> ApiClient.putRequest("large" + i, VALUE));
             for (int step = 0; step < STEPS; step++) {
                 String description = randomStep(cluster);
                 ApiClient api = cluster.api(randomMember(cluster));
                 String key = "step" + step;
-                Await.untilTaken("a write after " + description, TIMEOUT, () -> api.put(key, description));
+                Await.untilSuccess("a write after " + description, TIMEOUT, () -> api.put(key, description));
                 LOG.info("{} of seed {}: {}", key, seed, description);
             }
-            cluster.awaitAgreement();
+            cluster.awaitConvergence();
             RangeRequest all = RangeRequest.newBuilder()
                     .setKey(ApiClient.ZERO)
                     .setRangeEnd(ApiClient.ZERO)
@@ -75,7 +75,7 @@ class RandomMembershipTest {
             assertThat(cluster.api(randomMember(cluster)).kv().range(all).getCount())
                     .isEqualTo(VALUES + STEPS);
         } catch (Exception | AssertionError e) {
-            throw new AssertionError(Seeds.replay(RandomMembershipTest.class, seed), e);
+            throw new AssertionError(Seeds.replayCommand(RandomMembershipTest.class, seed), e);
         }
         FreshServer.deleteTree(directory);
     }

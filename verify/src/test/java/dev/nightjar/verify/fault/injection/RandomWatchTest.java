@@ -56,7 +56,7 @@ class RandomWatchTest {
     /** Upper bound on the acknowledged writes between two random actions; a few hundred milliseconds of load. */
     private static final int MAX_WRITES = 1_000;
 
-    private static final Duration RESPONSE_TIMEOUT = Duration.ofSeconds(ApiClient.ANSWER_SECONDS);
+    private static final Duration RESPONSE_TIMEOUT = Duration.ofSeconds(ApiClient.TIMEOUT_SECONDS);
 
     @RegisterExtension
     final FreshServer fresh;
@@ -75,7 +75,7 @@ class RandomWatchTest {
     @Test
     @Timeout(value = 12, unit = TimeUnit.HOURS) // for soak runs; each wait has its own timeout
     void watch_guarantees_hold_under_random_load_and_restarts() throws InterruptedException {
-        LOG.info("{}", Seeds.replay(RandomWatchTest.class, seed));
+        LOG.info("{}", Seeds.replayCommand(RandomWatchTest.class, seed));
         long startNanos = System.nanoTime();
         long durationNanos =
                 Duration.ofMinutes(Integer.getInteger(MINUTES_PROPERTY, 0)).toNanos();
@@ -90,7 +90,7 @@ class RandomWatchTest {
             }
             leakDetector.assertNoLeak();
         } catch (ExecutionException | AssertionError | RuntimeException e) {
-            throw new AssertionError(Seeds.replay(RandomWatchTest.class, seed), e);
+            throw new AssertionError(Seeds.replayCommand(RandomWatchTest.class, seed), e);
         }
     }
 
@@ -98,9 +98,7 @@ class RandomWatchTest {
     private void runRound(int round, boolean restarts) throws InterruptedException, ExecutionException {
         String endpoint = fresh.server().endpoint();
         WatchClient witness = new WatchClient(
-                        List.of(endpoint),
-                        random,
-                        List.of(WatchCall.everything().build()))
+                        List.of(endpoint), random, List.of(WatchCall.allKeys().build()))
                 .asWitness();
         clients.clear();
         clients.add(witness);
@@ -152,7 +150,7 @@ class RandomWatchTest {
         for (int i = 0; i < WATCHES_PER_CLIENT; i++) {
             String prefix = WriteWorkload.PREFIXES.get(random.nextInt(WriteWorkload.PREFIXES.size()));
             WatchCreateRequest.Builder watch = switch (random.nextInt(4)) {
-                case 0 -> WatchCall.everything();
+                case 0 -> WatchCall.allKeys();
                 case 1 -> WatchCall.key(prefix + random.nextInt(12));
                 case 2 -> WatchCall.key("b/").setRangeEnd(WatchCall.key("d/5").getKey());
                 default -> WatchCall.prefix(prefix);
@@ -221,10 +219,10 @@ class RandomWatchTest {
         Map<Long, List<Event>> observed =
                 WatchLog.eventsByRevision(witness.streams().stream().flatMap(stream -> stream.watches().stream()));
         ledger.applyTo(history, last, revision -> observed.getOrDefault(revision, List.of()));
-        history.compacted(compactRevision);
+        history.recordCompaction(compactRevision);
         List<StreamLog> streams =
                 clients.stream().flatMap(client -> client.streams().stream()).toList();
-        fresh.kind().watchChecks().assertKept(streams, history);
+        fresh.kind().watchChecks().assertNoViolations(streams, history);
         List<WatchLog> watches =
                 streams.stream().flatMap(stream -> stream.watches().stream()).toList();
         long events = watches.stream().mapToLong(watch -> watch.events().size()).sum();
@@ -239,6 +237,6 @@ class RandomWatchTest {
                 events);
         assertThat(watches).hasSizeGreaterThan(CLIENTS * WATCHES_PER_CLIENT * (restarts ? 2 : 1));
         assertThat(events).isGreaterThan(last - first);
-        history.forget();
+        history.trim();
     }
 }

@@ -33,7 +33,7 @@ record Recovery(TestedCluster cluster) {
     void awaitWrites() {
         for (int member : cluster.running()) {
             try (ApiClient api = new ApiClient(cluster.endpoint(member))) {
-                Await.untilTaken("a write on member " + member, TIMEOUT, () -> write(api));
+                Await.untilSuccess("a write on member " + member, TIMEOUT, () -> write(api));
             }
         }
     }
@@ -50,7 +50,7 @@ record Recovery(TestedCluster cluster) {
      */
     void awaitProgressOfMajority(List<Integer> healthy) {
         for (int member : healthy) {
-            Await.untilTaken("a write on member " + member + " of the healthy majority", FAILOVER_TIMEOUT, () -> {
+            Await.untilSuccess("a write on member " + member + " of the healthy majority", FAILOVER_TIMEOUT, () -> {
                 try (ApiClient api = new ApiClient(cluster.endpoint(member))) {
                     var _ = api.kv()
                             .withDeadlineAfter(Calls.DEADLINE_MILLIS, TimeUnit.MILLISECONDS)
@@ -60,8 +60,8 @@ record Recovery(TestedCluster cluster) {
         }
         try (ApiClient api = new ApiClient(cluster.endpoint(healthy.getFirst()))) {
             long[] lease = {0};
-            Await.untilTaken("a lease of the healthy majority", FAILOVER_TIMEOUT, () -> lease[0] = api.grant(1));
-            Await.polling(
+            Await.untilSuccess("a lease of the healthy majority", FAILOVER_TIMEOUT, () -> lease[0] = api.grant(1));
+            Await.poll(
                     "the expiry of a lease of the healthy majority", FAILOVER_TIMEOUT, () -> isExpired(api, lease[0]));
         }
     }

@@ -37,7 +37,7 @@ final class RegisterClient {
     private final String name;
     private final List<String> keys;
     private final Map<String, List<RegisterCall>> calls = new HashMap<>();
-    private final List<RevisionOrder.Answer> responses = new ArrayList<>();
+    private final List<RevisionOrder.CompletedCall> responses = new ArrayList<>();
     /** The last value observed for each key, used as the expected value of a compare-and-swap. */
     private final Map<String, @Nullable String> lastObserved = new HashMap<>();
 
@@ -63,7 +63,7 @@ final class RegisterClient {
         return calls;
     }
 
-    List<RevisionOrder.Answer> responses() {
+    List<RevisionOrder.CompletedCall> responses() {
         return responses;
     }
 
@@ -181,7 +181,7 @@ final class RegisterClient {
     private void recordResponse(String key, long startNanos, Action action, boolean writes, long revision) {
         long endNanos = System.nanoTime();
         addCall(key, new RegisterCall(startNanos, endNanos, action));
-        responses.add(new RevisionOrder.Answer(startNanos, endNanos, writes, revision));
+        responses.add(new RevisionOrder.CompletedCall(startNanos, endNanos, writes, revision));
         if (writes && ledger != null) {
             ledger.recordAcknowledged(revision, List.of(toOperation(key, action)));
         }
@@ -197,7 +197,7 @@ final class RegisterClient {
     }
 
     private boolean onFailure(String key, long startNanos, Action action, StatusRuntimeException e) {
-        addCall(key, RegisterCall.unanswered(startNanos, action));
+        addCall(key, RegisterCall.withoutResponse(startNanos, action));
         if (ledger != null) {
             ledger.recordIndeterminate(List.of(toOperation(key, action)));
         }

@@ -157,7 +157,7 @@ final class WatchClient implements Runnable {
         subscription.log = null;
         subscription.id = -1;
         subscription.canceling = false;
-        stream.asked(request);
+        stream.onCreateRequest(request);
         call.create(request.toBuilder());
     }
 
@@ -217,7 +217,7 @@ final class WatchClient implements Runnable {
             Subscription chosen = subscriptions.get(random.nextInt(subscriptions.size()));
             if (chosen.id >= 0 && !chosen.canceling) {
                 chosen.canceling = true;
-                stream.cancelAsked(chosen.id);
+                stream.onCancelRequest(chosen.id);
                 call.cancel(chosen.id);
             }
         }
@@ -241,7 +241,7 @@ final class WatchClient implements Runnable {
                     subscription.nextRevision = log.lastKnownRevision() + 1;
                     if (log.isCanceled()) {
                         if (response.getCompactRevision() != 0) {
-                            stream.cancelAsked(subscription.id);
+                            stream.onCancelRequest(subscription.id);
                             call.cancel(subscription.id);
                         }
                         subscription.nextRevision = Math.max(subscription.nextRevision, response.getCompactRevision());

@@ -20,8 +20,8 @@ import dev.nightjar.api.etcdserverpb.TxnRequest;
 import dev.nightjar.verify.driver.Accounts;
 import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.BytesCall;
+import dev.nightjar.verify.driver.ClusterSize;
 import dev.nightjar.verify.driver.FreshServer;
-import dev.nightjar.verify.driver.Members;
 import dev.nightjar.verify.driver.OnEveryServer;
 import dev.nightjar.verify.driver.ServerKind;
 import io.grpc.CallOptions;
@@ -46,7 +46,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  * Requests that gzip to a few kilobytes but are expensive to parse or apply. The server runs with a 256 MiB heap,
  * authentication and request logging. Another client's puts must succeed throughout.
  */
-@OnEveryServer(Members.ONE)
+@OnEveryServer(ClusterSize.ONE)
 class ExpensiveRequestTest {
     private static final int TWO_MB = 2_000_000;
 
@@ -246,7 +246,7 @@ class ExpensiveRequestTest {
     private static CompletableFuture<BytesCall.Outcome> start(ApiClient client, String method, ByteString request) {
         CallOptions options = CallOptions.DEFAULT
                 .withCompression("gzip")
-                .withDeadlineAfter(ApiClient.ANSWER_SECONDS, TimeUnit.SECONDS);
+                .withDeadlineAfter(ApiClient.TIMEOUT_SECONDS, TimeUnit.SECONDS);
         return BytesCall.start(client.channel(), method, new Metadata(), options, List.of(request.toByteArray()));
     }
 

@@ -7,8 +7,8 @@ package dev.nightjar.verify.fault.overload;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import dev.nightjar.verify.driver.ClusterSize;
 import dev.nightjar.verify.driver.FreshServer;
-import dev.nightjar.verify.driver.Members;
 import dev.nightjar.verify.driver.OnEveryServer;
 import dev.nightjar.verify.driver.ServerHttp;
 import dev.nightjar.verify.driver.ServerKind;
@@ -29,7 +29,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Numerous, slow, broken or hostile JSON gateway clients must not affect other clients. */
-@OnEveryServer(Members.ONE)
+@OnEveryServer(ClusterSize.ONE)
 class GatewayAbuseTest {
     private static final Logger LOG = LoggerFactory.getLogger(GatewayAbuseTest.class);
 
@@ -186,7 +186,7 @@ class GatewayAbuseTest {
         for (int i = 0; i < RESPONSE_MIB; i++) {
             fresh.api().put(ByteString.copyFromUtf8("big/%03d".formatted(i)), value);
         }
-        fresh.server().settleMemory();
+        fresh.server().trimMemory();
         long before = ServerMemory.of(fresh.server()).anonymousBytes();
         List<BufferedReader> responses = new ArrayList<>();
         for (int i = 0; i < SLOW_READERS; i++) {

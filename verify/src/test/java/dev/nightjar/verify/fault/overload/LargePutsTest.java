@@ -13,8 +13,8 @@ import com.google.protobuf.ByteString;
 import dev.nightjar.api.etcdserverpb.PutResponse;
 import dev.nightjar.api.etcdserverpb.RangeRequest;
 import dev.nightjar.verify.driver.ApiClient;
+import dev.nightjar.verify.driver.ClusterSize;
 import dev.nightjar.verify.driver.FreshServer;
-import dev.nightjar.verify.driver.Members;
 import dev.nightjar.verify.driver.OnEveryServer;
 import dev.nightjar.verify.driver.ServerKind;
 import java.util.ArrayList;
@@ -31,7 +31,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Concurrent puts whose total size exceeds the heap. The server must reject the excess and commit the rest. */
-@OnEveryServer(Members.ONE)
+@OnEveryServer(ClusterSize.ONE)
 @Timeout(value = 5, unit = TimeUnit.MINUTES)
 class LargePutsTest {
     private static final Logger LOG = LoggerFactory.getLogger(LargePutsTest.class);

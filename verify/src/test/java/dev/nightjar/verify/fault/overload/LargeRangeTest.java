@@ -11,8 +11,8 @@ import dev.nightjar.api.etcdserverpb.KVGrpc;
 import dev.nightjar.api.etcdserverpb.RangeRequest;
 import dev.nightjar.api.etcdserverpb.RangeResponse;
 import dev.nightjar.verify.driver.ApiClient;
+import dev.nightjar.verify.driver.ClusterSize;
 import dev.nightjar.verify.driver.FreshServer;
-import dev.nightjar.verify.driver.Members;
 import dev.nightjar.verify.driver.OnEveryServer;
 import dev.nightjar.verify.driver.ServerKind;
 import dev.nightjar.verify.driver.WatchCall;
@@ -41,7 +41,7 @@ import org.slf4j.LoggerFactory;
  * Large range responses must use bounded memory, and neither block nor be affected by concurrent writes, watches and
  * compactions.
  */
-@OnEveryServer(Members.ONE)
+@OnEveryServer(ClusterSize.ONE)
 @Timeout(value = 10, unit = TimeUnit.MINUTES)
 class LargeRangeTest {
     private static final Logger LOG = LoggerFactory.getLogger(LargeRangeTest.class);
@@ -158,7 +158,7 @@ class LargeRangeTest {
     @Test
     void concurrent_full_ranges_use_bounded_memory_and_do_not_block_a_writer() throws Exception {
         fill('a');
-        fresh.server().settleMemory();
+        fresh.server().trimMemory();
         long before = ServerMemory.of(fresh.server()).anonymousBytes();
         List<ManagedChannel> channels = new ArrayList<>();
         try {
@@ -198,7 +198,7 @@ class LargeRangeTest {
         fill('a');
         ManagedChannel channel = channel();
         try (WatchCall watch = WatchCall.open(fresh.api())) {
-            watch.created(WatchCall.key("watched"));
+            watch.createAndAwait(WatchCall.key("watched"));
             // The read starts while the values are overwritten, and is not consumed until its revision is compacted.
             RangeCall rangeCall =
                     new RangeCall(channel, CallOptions.DEFAULT, fresh.api().revision());

@@ -14,8 +14,8 @@ import dev.nightjar.api.etcdserverpb.RequestOp;
 import dev.nightjar.api.etcdserverpb.TxnRequest;
 import dev.nightjar.api.etcdserverpb.TxnResponse;
 import dev.nightjar.api.mvccpb.KeyValue;
+import dev.nightjar.verify.driver.ClusterSize;
 import dev.nightjar.verify.driver.FreshServer;
-import dev.nightjar.verify.driver.Members;
 import dev.nightjar.verify.driver.OnEveryServer;
 import dev.nightjar.verify.driver.ServerKind;
 import java.util.ArrayList;
@@ -32,7 +32,7 @@ import org.slf4j.LoggerFactory;
  * Transaction and delete responses that are too large to materialize in a 256 MiB heap must arrive complete, while
  * other clients are still served.
  */
-@OnEveryServer(Members.ONE)
+@OnEveryServer(ClusterSize.ONE)
 @Timeout(value = 10, unit = TimeUnit.MINUTES)
 class LargeResponseTest {
     private static final Logger LOG = LoggerFactory.getLogger(LargeResponseTest.class);

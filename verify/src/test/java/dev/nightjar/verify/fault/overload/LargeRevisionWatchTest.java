@@ -12,8 +12,8 @@ import dev.nightjar.api.etcdserverpb.WatchResponse;
 import dev.nightjar.api.mvccpb.Event;
 import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.Await;
+import dev.nightjar.verify.driver.ClusterSize;
 import dev.nightjar.verify.driver.FreshServer;
-import dev.nightjar.verify.driver.Members;
 import dev.nightjar.verify.driver.OnEveryServer;
 import dev.nightjar.verify.driver.ServerHttp;
 import dev.nightjar.verify.driver.ServerKind;
@@ -36,7 +36,7 @@ import org.slf4j.LoggerFactory;
  * Watches on many keys that one request deletes. The resulting revision must be delivered completely and in order, in
  * one message or in fragments, by a server with a small heap that keeps serving other clients.
  */
-@OnEveryServer(Members.ONE)
+@OnEveryServer(ClusterSize.ONE)
 @Timeout(value = 10, unit = TimeUnit.MINUTES)
 class LargeRevisionWatchTest {
     private static final Logger LOG = LoggerFactory.getLogger(LargeRevisionWatchTest.class);
@@ -69,18 +69,18 @@ class LargeRevisionWatchTest {
     void previous_values_that_do_not_fit_in_the_heap_are_delivered_in_one_response() throws Exception {
         ByteString value = ByteString.copyFrom(new byte[1 << 20]);
         int keys = fresh.kind().isNightjar() ? 240 : 30;
-        var _ = fresh.api().hurry(keys, i -> ApiClient.putRequest("large/%03d".formatted(i), value));
+        var _ = fresh.api().putConcurrently(keys, i -> ApiClient.putRequest("large/%03d".formatted(i), value));
         try (WatchCall watch = WatchCall.open(fresh.api());
                 WatchCall withoutPrevKv = WatchCall.open(fresh.api())) {
-            watch.created(WatchCall.prefix("large/").setPrevKv(true));
-            withoutPrevKv.created(WatchCall.prefix("large/"));
+            watch.createAndAwait(WatchCall.prefix("large/").setPrevKv(true));
+            withoutPrevKv.createAndAwait(WatchCall.prefix("large/"));
             long revision = deleteLargeKeys();
             assertThat(withoutPrevKv.next().getEventsCount()).isEqualTo(keys);
             WatchResponse response = watch.next();
             assertThat(response.getEventsCount()).isEqualTo(keys);
             assertThat(response.getEventsList())
                     .allMatch(event -> event.getPrevKv().getValue().equals(value));
-            watch.created(WatchCall.prefix("large/").setPrevKv(true).setStartRevision(revision));
+            watch.createAndAwait(WatchCall.prefix("large/").setPrevKv(true).setStartRevision(revision));
             assertThat(watch.next().getEventsCount()).isEqualTo(keys);
         }
     }
@@ -89,7 +89,7 @@ class LargeRevisionWatchTest {
     void large_previous_values_are_not_retained_with_recent_history() throws Exception {
         ByteString value = ByteString.copyFrom(new byte[1 << 20]);
         try (WatchCall watch = WatchCall.open(fresh.api())) {
-            watch.created(WatchCall.prefix("large/").setPrevKv(true));
+            watch.createAndAwait(WatchCall.prefix("large/").setPrevKv(true));
             for (int i = 0; i < LARGE_KEYS; i++) {
                 var _ = fresh.api().put(ByteString.copyFromUtf8("large/" + i), value);
                 assertThat(watch.next().getEventsCount()).isEqualTo(1);
@@ -106,9 +106,9 @@ class LargeRevisionWatchTest {
     void large_response_delays_only_its_own_stream() throws Exception {
         ManyKeys.write(fresh.api(), KEYS);
         try (WatchCall watch = WatchCall.open(fresh.api())) {
-            watch.created(WatchCall.prefix(ManyKeys.PREFIX).setWatchId(1).setPrevKv(true));
-            watch.created(WatchCall.prefix(ManyKeys.PREFIX).setWatchId(2));
-            watch.created(WatchCall.key("small").setWatchId(3));
+            watch.createAndAwait(WatchCall.prefix(ManyKeys.PREFIX).setWatchId(1).setPrevKv(true));
+            watch.createAndAwait(WatchCall.prefix(ManyKeys.PREFIX).setWatchId(2));
+            watch.createAndAwait(WatchCall.key("small").setWatchId(3));
             long revision = fresh.api()
                     .kv()
                     .deleteRange(ManyKeys.deleteRequest().build())
@@ -172,7 +172,7 @@ class LargeRevisionWatchTest {
     @Test
     void stalled_streams_with_large_previous_values_do_not_starve_a_reader() throws Exception {
         ByteString value = ByteString.copyFrom(new byte[1 << 20]);
-        var _ = fresh.api().hurry(FEW_LARGE_KEYS, i -> ApiClient.putRequest("large/" + i, value));
+        var _ = fresh.api().putConcurrently(FEW_LARGE_KEYS, i -> ApiClient.putRequest("large/" + i, value));
         long revision = deleteLargeKeys();
         WatchCreateRequest.Builder request =
                 WatchCall.prefix("large/").setPrevKv(true).setStartRevision(revision);
@@ -192,7 +192,7 @@ class LargeRevisionWatchTest {
                     "watchers",
                     Duration.ofSeconds(60),
                     () -> ServerHttp.metric(fresh.server(), "etcd_debugging_mvcc_watcher_total") == stalled.size());
-            watch.created(request);
+            watch.createAndAwait(request);
             assertThat(watch.next().getEventsCount()).isEqualTo(FEW_LARGE_KEYS);
         } finally {
             stalled.forEach(WatchCall::close);
@@ -219,8 +219,8 @@ class LargeRevisionWatchTest {
                 WatchCall watch = WatchCall.open(api);
                 WatchCall small = WatchCall.open(fresh.api());
                 PutLatencyProbe probe = new PutLatencyProbe(fresh.server().endpoint())) {
-            watch.created(request);
-            small.created(WatchCall.key("small"));
+            watch.createAndAwait(request);
+            small.createAndAwait(WatchCall.key("small"));
             long startNanos = System.nanoTime();
             long revision = fresh.api()
                     .kv()

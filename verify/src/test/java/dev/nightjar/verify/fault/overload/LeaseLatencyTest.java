@@ -11,10 +11,10 @@ import dev.nightjar.api.etcdserverpb.LeaseRevokeRequest;
 import dev.nightjar.api.etcdserverpb.PutRequest;
 import dev.nightjar.api.etcdserverpb.WatchResponse;
 import dev.nightjar.api.mvccpb.Event;
+import dev.nightjar.verify.driver.ClusterSize;
 import dev.nightjar.verify.driver.FreshServer;
-import dev.nightjar.verify.driver.Members;
+import dev.nightjar.verify.driver.KeepAliveCall;
 import dev.nightjar.verify.driver.OnEveryServer;
-import dev.nightjar.verify.driver.RenewalCall;
 import dev.nightjar.verify.driver.ServerKind;
 import dev.nightjar.verify.driver.WatchCall;
 import dev.nightjar.verify.fault.Latencies;
@@ -28,7 +28,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Lease latency under load. On etcd the results are logged but not asserted. */
-@OnEveryServer(Members.ONE)
+@OnEveryServer(ClusterSize.ONE)
 class LeaseLatencyTest {
     private static final Logger LOG = LoggerFactory.getLogger(LeaseLatencyTest.class);
 
@@ -58,7 +58,7 @@ class LeaseLatencyTest {
         AtomicBoolean stopped = new AtomicBoolean();
         Latencies renewals = new Latencies();
         try (ExecutorService writers = Executors.newFixedThreadPool(WRITERS);
-                RenewalCall call = RenewalCall.open(fresh.api())) {
+                KeepAliveCall call = KeepAliveCall.open(fresh.api())) {
             for (int i = 0; i < WRITERS; i++) {
                 String key = "k" + i;
                 writers.execute(() -> {
@@ -95,7 +95,7 @@ class LeaseLatencyTest {
                                 .build()));
         Latencies revocation = new Latencies();
         try (WatchCall call = WatchCall.open(fresh.api())) {
-            var _ = call.created(WatchCall.prefix("k/").setFragment(true));
+            var _ = call.createAndAwait(WatchCall.prefix("k/").setFragment(true));
             revocation.time(() -> {
                 var _ = fresh.api()
                         .lease()

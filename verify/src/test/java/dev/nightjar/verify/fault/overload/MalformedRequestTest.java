@@ -39,7 +39,7 @@ class MalformedRequestTest {
                             fresh.api().channel(),
                             method,
                             new Metadata(),
-                            Duration.ofSeconds(ApiClient.ANSWER_SECONDS),
+                            Duration.ofSeconds(ApiClient.TIMEOUT_SECONDS),
                             List.of(TRUNCATED_MESSAGE))
                     .join()
                     .status();

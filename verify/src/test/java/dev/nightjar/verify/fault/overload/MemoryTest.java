@@ -15,8 +15,8 @@ import dev.nightjar.api.etcdserverpb.PutRequest;
 import dev.nightjar.api.etcdserverpb.WatchRequest;
 import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.Await;
+import dev.nightjar.verify.driver.ClusterSize;
 import dev.nightjar.verify.driver.FreshServer;
-import dev.nightjar.verify.driver.Members;
 import dev.nightjar.verify.driver.OnEveryServer;
 import dev.nightjar.verify.driver.ServerHttp;
 import dev.nightjar.verify.driver.ServerKind;
@@ -39,7 +39,7 @@ import org.slf4j.LoggerFactory;
  * The memory footprint of watches and leases. On etcd the results are logged but not asserted. Measurements follow a
  * forced GC, so that garbage is not counted.
  */
-@OnEveryServer(Members.ONE)
+@OnEveryServer(ClusterSize.ONE)
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
 class MemoryTest {
     private static final Logger LOG = LoggerFactory.getLogger(MemoryTest.class);
@@ -271,7 +271,7 @@ class MemoryTest {
 
     private void putLargeValues(int count) {
         PutRequest put = ApiClient.putRequest("big", ByteString.copyFrom(new byte[VALUE_BYTES]));
-        var _ = fresh.api().hurry(count, _ -> put);
+        var _ = fresh.api().putConcurrently(count, _ -> put);
     }
 
     /**
@@ -288,7 +288,7 @@ class MemoryTest {
     }
 
     private ServerMemory memoryAfterGc() {
-        fresh.server().settleMemory();
+        fresh.server().trimMemory();
         return ServerMemory.of(fresh.server());
     }
 }

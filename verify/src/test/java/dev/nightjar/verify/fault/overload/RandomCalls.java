@@ -74,7 +74,7 @@ final class RandomCalls implements Callable<Void> {
             "auth: authentication failed, password was given for no password user",
             "bcrypt: password length exceeds 72 bytes");
 
-    private static final Duration RESPONSE_TIMEOUT = Duration.ofSeconds(ApiClient.ANSWER_SECONDS);
+    private static final Duration RESPONSE_TIMEOUT = Duration.ofSeconds(ApiClient.TIMEOUT_SECONDS);
     private static final int MAX_RECENT_CALLS = 15;
 
     private final Channel channel;

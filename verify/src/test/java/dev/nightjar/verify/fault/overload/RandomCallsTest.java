@@ -58,7 +58,7 @@ class RandomCallsTest {
     @Test
     @Timeout(value = 12, unit = TimeUnit.HOURS) // for soak runs; each wait has its own timeout
     void random_requests_cause_no_internal_errors_or_state_loss() throws InterruptedException, IOException {
-        LOG.info("{}", Seeds.replay(RandomCallsTest.class, seed));
+        LOG.info("{}", Seeds.replayCommand(RandomCallsTest.class, seed));
         long startNanos = System.nanoTime();
         long durationNanos =
                 Duration.ofMinutes(Integer.getInteger(MINUTES_PROPERTY, 0)).toNanos();
@@ -74,7 +74,7 @@ class RandomCallsTest {
             leakDetector.assertNoLeak();
             assertNoErrorsLogged();
         } catch (ExecutionException | AssertionError | RuntimeException e) {
-            throw new AssertionError(Seeds.replay(RandomCallsTest.class, seed), e);
+            throw new AssertionError(Seeds.replayCommand(RandomCallsTest.class, seed), e);
         }
     }
 

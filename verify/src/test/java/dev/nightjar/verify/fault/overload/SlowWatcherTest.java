@@ -48,9 +48,9 @@ class SlowWatcherTest {
     void stalled_watcher_is_listed_first_with_its_lag() {
         try (WatchCall reader = WatchCall.open(fresh.api());
                 WatchCall stalled = WatchCall.openUnread(fresh.api())) {
-            reader.created(WatchCall.key("other"));
+            reader.createAndAwait(WatchCall.key("other"));
             stalled.read(1);
-            stalled.created(WatchCall.prefix("k/"));
+            stalled.createAndAwait(WatchCall.prefix("k/"));
             for (int i = 0; i < PUTS; i++) {
                 fresh.api().put(ByteString.copyFromUtf8("k/" + i), VALUE);
             }

@@ -56,7 +56,7 @@ class SmallHeapMemberTest {
     private void restartSmallMember() {
         cluster.server(SMALL).kill();
         cluster.server(SMALL).start();
-        Await.untilTaken("a read", Duration.ofMinutes(1), this::countKeys);
+        Await.untilSuccess("a read", Duration.ofMinutes(1), this::countKeys);
     }
 
     private long countKeys() {

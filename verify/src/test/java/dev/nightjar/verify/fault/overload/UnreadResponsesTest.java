@@ -11,8 +11,8 @@ import dev.nightjar.api.etcdserverpb.KVGrpc;
 import dev.nightjar.api.etcdserverpb.RangeRequest;
 import dev.nightjar.api.etcdserverpb.RangeResponse;
 import dev.nightjar.verify.driver.ApiClient;
+import dev.nightjar.verify.driver.ClusterSize;
 import dev.nightjar.verify.driver.FreshServer;
-import dev.nightjar.verify.driver.Members;
 import dev.nightjar.verify.driver.OnEveryServer;
 import dev.nightjar.verify.driver.ServerKind;
 import dev.nightjar.verify.fault.ServerMemory;
@@ -36,7 +36,7 @@ import org.slf4j.LoggerFactory;
  * A client that requests far more data than it reads must use bounded server memory, and still gets every response once
  * it reads. etcd materializes all responses at once, so its result is only logged.
  */
-@OnEveryServer(Members.ONE)
+@OnEveryServer(ClusterSize.ONE)
 @Timeout(value = 10, unit = TimeUnit.MINUTES)
 class UnreadResponsesTest {
     private static final Logger LOG = LoggerFactory.getLogger(UnreadResponsesTest.class);
@@ -97,7 +97,7 @@ class UnreadResponsesTest {
         for (int i = 0; i < KEYS; i++) {
             fresh.api().put(ByteString.copyFromUtf8("big/%03d".formatted(i)), value);
         }
-        fresh.server().settleMemory();
+        fresh.server().trimMemory();
         long before = ServerMemory.of(fresh.server()).anonymousBytes();
         ManagedChannel channel = NettyChannelBuilder.forTarget(fresh.server().endpoint())
                 .usePlaintext()

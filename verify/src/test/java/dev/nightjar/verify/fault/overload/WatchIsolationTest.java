@@ -9,8 +9,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import dev.nightjar.api.etcdserverpb.DeleteRangeRequest;
 import dev.nightjar.verify.driver.ApiClient;
+import dev.nightjar.verify.driver.ClusterSize;
 import dev.nightjar.verify.driver.FreshServer;
-import dev.nightjar.verify.driver.Members;
 import dev.nightjar.verify.driver.OnEveryServer;
 import dev.nightjar.verify.driver.ServerHttp;
 import dev.nightjar.verify.driver.ServerKind;
@@ -25,7 +25,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Slow or numerous watchers must not delay writers. On etcd the results are logged but not asserted. */
-@OnEveryServer(Members.ONE)
+@OnEveryServer(ClusterSize.ONE)
 class WatchIsolationTest {
     private static final Logger LOG = LoggerFactory.getLogger(WatchIsolationTest.class);
 
@@ -59,7 +59,7 @@ class WatchIsolationTest {
     @Test
     void put_is_not_delayed_by_unsynced_watchers() {
         ByteString value = ByteString.copyFrom(new byte[1200]);
-        var _ = fresh.api().hurry(REVISIONS, i -> ApiClient.putRequest("k/" + i % 1000, value));
+        var _ = fresh.api().putConcurrently(REVISIONS, i -> ApiClient.putRequest("k/" + i % 1000, value));
         List<Latencies> baseline = new ArrayList<>();
         List<Latencies> contended = new ArrayList<>();
         for (int round = 0; round < ROUNDS; round++) {
@@ -69,7 +69,7 @@ class WatchIsolationTest {
                 for (int i = 0; i < SLOW_WATCHES; i++) {
                     WatchCall call = WatchCall.openUnread(slow);
                     calls.add(call);
-                    call.create(WatchCall.everything().setStartRevision(2));
+                    call.create(WatchCall.allKeys().setStartRevision(2));
                 }
                 contended.add(timePuts(() -> calls.forEach(call -> call.read(1))));
                 assertThat(ServerHttp.metric(fresh.server(), "etcd_debugging_mvcc_slow_watcher_total"))
@@ -159,7 +159,7 @@ class WatchIsolationTest {
 
     /** Each watch starts at a different key and is open-ended, so most keys match many watchers. */
     private void assertNotDelayedByDelete(int keys) throws Exception {
-        var _ = fresh.api().hurry(keys, i -> ApiClient.putRequest("k/%05d".formatted(i), ByteString.EMPTY));
+        var _ = fresh.api().putConcurrently(keys, i -> ApiClient.putRequest("k/%05d".formatted(i), ByteString.EMPTY));
         Latencies baseline = new Latencies();
         Latencies contended = new Latencies();
         try (ApiClient watchClient = new ApiClient(fresh.server().endpoint());

@@ -9,10 +9,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import dev.nightjar.api.etcdserverpb.RangeRequest;
 import dev.nightjar.verify.driver.ApiClient;
-import dev.nightjar.verify.driver.Entrance;
+import dev.nightjar.verify.driver.ClusterSize;
 import dev.nightjar.verify.driver.FreshServer;
-import dev.nightjar.verify.driver.Members;
 import dev.nightjar.verify.driver.OnEveryServer;
+import dev.nightjar.verify.driver.SecurityMode;
 import dev.nightjar.verify.driver.ServerKind;
 import dev.nightjar.verify.driver.WatchCall;
 import dev.nightjar.verify.fault.Latencies;
@@ -30,7 +30,7 @@ import org.slf4j.LoggerFactory;
 /**
  * Watch latency on a TLS connection that is saturated by large reads. On etcd the results are logged but not asserted.
  */
-@OnEveryServer(Members.ONE)
+@OnEveryServer(ClusterSize.ONE)
 class WatchLatencyTest {
     private static final Logger LOG = LoggerFactory.getLogger(WatchLatencyTest.class);
 
@@ -45,13 +45,13 @@ class WatchLatencyTest {
     final FreshServer fresh;
 
     WatchLatencyTest(ServerKind kind) {
-        fresh = new FreshServer(kind, Entrance.TLS);
+        fresh = new FreshServer(kind, SecurityMode.TLS);
     }
 
     @Test
     void large_reads_do_not_delay_events_on_the_same_connection() throws Exception {
         ByteString value = ByteString.copyFrom(new byte[1 << 20]);
-        var _ = fresh.api().hurry(LARGE_KEYS, i -> ApiClient.putRequest("large/" + i, value));
+        var _ = fresh.api().putConcurrently(LARGE_KEYS, i -> ApiClient.putRequest("large/" + i, value));
         var large = WatchCall.prefix("large/");
         RangeRequest all = RangeRequest.newBuilder()
                 .setKey(large.getKey())
@@ -64,7 +64,7 @@ class WatchLatencyTest {
                         fresh.server().endpoint(), fresh.certificates().client("reader"));
                 WatchCall watch = WatchCall.open(shared);
                 ExecutorService readers = Executors.newFixedThreadPool(READERS)) {
-            var _ = watch.created(WatchCall.key("small"));
+            var _ = watch.createAndAwait(WatchCall.key("small"));
             List<Future<?>> running = new ArrayList<>();
             for (int i = 0; i < READERS; i++) {
                 running.add(readers.submit(() -> {

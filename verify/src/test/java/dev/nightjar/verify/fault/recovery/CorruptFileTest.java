@@ -54,7 +54,7 @@ class CorruptFileTest {
 
     @Test
     void corrupt_record_in_the_middle_of_the_log_prevents_startup() throws IOException {
-        try (ServerUnderTest server = ServerKind.NIGHTJAR.on(directory, List.of())) {
+        try (ServerUnderTest server = ServerKind.NIGHTJAR.newServer(directory, List.of())) {
             startAndPopulate(server);
             server.kill();
             Path log = largestFile(server.dataDirectory().resolve("wal"));
@@ -66,20 +66,20 @@ class CorruptFileTest {
 
     @Test
     void missing_vote_file_prevents_startup() throws IOException {
-        try (ServerUnderTest server = ServerKind.NIGHTJAR.on(directory, List.of())) {
+        try (ServerUnderTest server = ServerKind.NIGHTJAR.newServer(directory, List.of())) {
             startAndPopulate(server);
             server.kill();
             Path vote = server.dataDirectory().resolve("snap").resolve("vote");
             Files.delete(vote);
             server.launch();
-            assertThat(server.awaitExit(ServerUnderTest.START_LIMIT)).isEqualTo(1);
+            assertThat(server.awaitExit(ServerUnderTest.START_TIMEOUT)).isEqualTo(1);
             assertThat(String.join("\n", server.output().lines())).contains(vote + " is missing");
         }
     }
 
     @Test
     void torn_log_tail_is_truncated() throws IOException {
-        try (ServerUnderTest server = ServerKind.NIGHTJAR.on(directory, List.of())) {
+        try (ServerUnderTest server = ServerKind.NIGHTJAR.newServer(directory, List.of())) {
             startAndPopulate(server);
             server.kill();
             Path log = activeLogSegment(server.dataDirectory().resolve("wal"));
@@ -93,7 +93,7 @@ class CorruptFileTest {
 
     @Test
     void corrupt_store_record_stops_the_server_without_a_client_read() throws IOException {
-        try (ServerUnderTest server = ServerKind.NIGHTJAR.on(directory, List.of())) {
+        try (ServerUnderTest server = ServerKind.NIGHTJAR.newServer(directory, List.of())) {
             startAndPopulate(server);
             var _ = server.terminate();
             Path segment = largestFile(server.dataDirectory().resolve("store"));
@@ -108,7 +108,7 @@ class CorruptFileTest {
     private static void startAndPopulate(ServerUnderTest server) {
         server.start();
         try (ApiClient api = new ApiClient(server.endpoint())) {
-            var _ = api.hurry(
+            var _ = api.putConcurrently(
                     KEYS - 1,
                     i -> PutRequest.newBuilder()
                             .setKey(key(i))
@@ -142,7 +142,7 @@ class CorruptFileTest {
     }
 
     private static void assertExitsReporting(ServerUnderTest server, Path file) {
-        assertThat(server.awaitExit(ServerUnderTest.START_LIMIT)).isEqualTo(1);
+        assertThat(server.awaitExit(ServerUnderTest.START_TIMEOUT)).isEqualTo(1);
         assertThat(server.output().lines())
                 .anyMatch(line -> line.contains(file.getFileName().toString())
                         && line.contains("offset")

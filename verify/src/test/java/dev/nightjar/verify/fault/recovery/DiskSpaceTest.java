@@ -50,11 +50,11 @@ class DiskSpaceTest {
     @ValueSource(ints = {500, 1})
     void compacted_data_is_removed_from_the_store_and_from_snapshots(int snapshotCount) throws Exception {
         List<String> flags = List.of("--snapshot-count=" + snapshotCount);
-        try (ServerUnderTest server = ServerKind.NIGHTJAR.on(directory, flags)) {
+        try (ServerUnderTest server = ServerKind.NIGHTJAR.newServer(directory, flags)) {
             server.start();
             try (ApiClient api = new ApiClient(server.endpoint())) {
                 ByteString value = ByteString.copyFrom(new byte[100_000]);
-                var _ = api.hurry(VALUES, i -> ApiClient.putRequest("key", value));
+                var _ = api.putConcurrently(VALUES, i -> ApiClient.putRequest("key", value));
                 server.output().await("saved snapshot", Duration.ofMinutes(1));
                 assertThat(directoryBytes(server, "snap")).isGreaterThan(40 * MEBIBYTE);
                 long revision = api.put("key", "small");

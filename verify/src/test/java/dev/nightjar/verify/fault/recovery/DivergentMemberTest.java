@@ -54,7 +54,7 @@ class DivergentMemberTest {
     /** Stops a follower, changes a value in its files and returns its index. */
     private static int corruptFollower(Cluster cluster) throws IOException {
         cluster.api(0).put("key", "the right value");
-        cluster.awaitAgreement();
+        cluster.awaitConvergence();
         int divergent = (cluster.leader() + 1) % cluster.size();
         var _ = cluster.server(divergent).terminate();
         StoreCorruptor.replace(cluster.server(divergent).dataDirectory(), "the right value", "the wrong value");
@@ -106,7 +106,7 @@ class DivergentMemberTest {
                         .build());
         assertThat(cluster.server(divergent).awaitExit(TIMEOUT)).isZero();
         assertThat(leader.put("key", "another")).isPositive();
-        cluster.awaitAgreement();
+        cluster.awaitConvergence();
         assertThat(alarms(leader)).isEmpty();
     }
 
@@ -116,7 +116,7 @@ class DivergentMemberTest {
             int divergent = corruptFollower(cluster);
             ServerUnderTest server = cluster.server(divergent);
             server.launchWith("--feature-gates=InitialCorruptCheck=true");
-            assertThat(server.awaitExit(ServerUnderTest.START_LIMIT)).isEqualTo(1);
+            assertThat(server.awaitExit(ServerUnderTest.START_TIMEOUT)).isEqualTo(1);
             assertThat(server.output().lines()).anyMatch(line -> line.contains("found data inconsistency with peers"));
 
             server.start();

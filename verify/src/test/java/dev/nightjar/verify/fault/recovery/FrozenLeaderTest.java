@@ -28,17 +28,17 @@ class FrozenLeaderTest {
 
     @Test
     void leader_with_a_frozen_or_full_disk_is_replaced_and_rejoins(@TempDir Path directory) {
-        assumeTrue(SmallDisk.isPossible(), "needs root on Linux");
-        try (Cluster cluster = Cluster.startBreakable(
+        assumeTrue(SmallDisk.isSupported(), "needs root on Linux");
+        try (Cluster cluster = Cluster.startWithFaultInjection(
                 ServerKind.NIGHTJAR, directory, 3, "--heartbeat-interval=50", "--election-timeout=500")) {
             int leader = cluster.leader();
-            cluster.disk(leader).orElseThrow().stop();
+            cluster.disk(leader).orElseThrow().freeze();
             assertReplacedUntilRepaired(cluster, leader, "is stalled");
 
             leader = cluster.leader();
             cluster.disk(leader).orElseThrow().fill();
             assertReplacedUntilRepaired(cluster, leader, "the disk is full");
-            cluster.awaitAgreement();
+            cluster.awaitConvergence();
         }
     }
 
@@ -47,7 +47,7 @@ class FrozenLeaderTest {
         long id = cluster.id(leader);
         int follower = (leader + 1) % cluster.size();
 
-        Await.untilTaken("a write", TIMEOUT, () -> cluster.api(follower).put("key", "first"));
+        Await.untilSuccess("a write", TIMEOUT, () -> cluster.api(follower).put("key", "first"));
         Await.until("another leader", TIMEOUT, () -> {
             long current = cluster.api(follower)
                     .maintenance()
@@ -55,7 +55,7 @@ class FrozenLeaderTest {
                     .getLeader();
             return current != 0 && current != id;
         });
-        Await.untilTaken(
+        Await.untilSuccess(
                 "a write under the new leader",
                 TIMEOUT,
                 () -> cluster.api(follower).put("key", "second"));

@@ -57,7 +57,7 @@ class FullDiskTest {
     private static final String NO_SPACE = "RESOURCE_EXHAUSTED: etcdserver: mvcc: database space exceeded";
 
     private final Path directory = FreshServer.newDirectory();
-    private final ServerUnderTest server = ServerKind.NIGHTJAR.on(directory, List.of());
+    private final ServerUnderTest server = ServerKind.NIGHTJAR.newServer(directory, List.of());
     private final Path disk = server.dataDirectory();
     private final Map<ByteString, ByteString> acknowledged = new HashMap<>();
 
@@ -70,7 +70,7 @@ class FullDiskTest {
                         && System.getProperty("user.name").equals("root"),
                 "only root on Linux can mount a small disk");
         Files.createDirectories(disk);
-        Commands.Result mounted = Commands.attempt(
+        Commands.Result mounted = Commands.tryRun(
                 directory,
                 COMMAND_TIMEOUT,
                 List.of("mount", "-t", "tmpfs", "-o", MOUNT_OPTIONS, "tmpfs", disk + ""),
@@ -82,7 +82,7 @@ class FullDiskTest {
     void unmount() {
         server.close();
         if (Files.isDirectory(disk)) {
-            var _ = Commands.attempt(directory, COMMAND_TIMEOUT, List.of("umount", disk + ""), Map.of());
+            var _ = Commands.tryRun(directory, COMMAND_TIMEOUT, List.of("umount", disk + ""), Map.of());
         }
         FreshServer.deleteTree(directory);
     }

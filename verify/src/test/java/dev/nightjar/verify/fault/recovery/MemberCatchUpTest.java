@@ -55,7 +55,7 @@ class MemberCatchUpTest {
     /** Waits until a member serves a linearizable read. */
     private static void awaitCaughtUp(Cluster cluster, int member) {
         try (ApiClient api = new ApiClient(cluster.server(member).endpoint())) {
-            Await.untilTaken("a read", TIMEOUT, () -> {
+            Await.untilSuccess("a read", TIMEOUT, () -> {
                 assertThat(cluster.server(member).isAlive())
                         .as(cluster.server(member).output().tail())
                         .isTrue();
@@ -72,7 +72,7 @@ class MemberCatchUpTest {
             int lagging = (cluster.leader() + 1) % 3;
             IntFunction<PutRequest> puts = putsOf(1 << 20);
 
-            cluster.server(lagging).halt();
+            cluster.server(lagging).pause();
             for (int i = 0; i < 250; i++) {
                 assertThat(leader.kv().put(puts.apply(i)).hasHeader()).isTrue();
             }
@@ -82,7 +82,7 @@ class MemberCatchUpTest {
             }
 
             awaitCaughtUp(cluster, lagging);
-            cluster.awaitAgreement();
+            cluster.awaitConvergence();
             assertThat(IntStream.range(0, 3))
                     .allMatch(member -> cluster.server(member).isAlive());
         }
@@ -133,7 +133,7 @@ class MemberCatchUpTest {
             cluster.server(lagging).start();
 
             awaitCaughtUp(cluster, lagging);
-            cluster.awaitAgreement();
+            cluster.awaitConvergence();
         }
     }
 
@@ -166,7 +166,9 @@ class MemberCatchUpTest {
         try (Cluster cluster = Cluster.start(kind, directory, 3)) {
             ApiClient leader = cluster.api(cluster.leader());
             int lagging = (cluster.leader() + 1) % 3;
-            assertThat(leader.hurry(300_000, putsOf(256))).as("warm-up writes").isPositive();
+            assertThat(leader.putConcurrently(300_000, putsOf(256)))
+                    .as("warm-up writes")
+                    .isPositive();
             Latencies baseline = putsDuring(
                     leader,
                     () -> new CompletableFuture<>()
@@ -174,7 +176,7 @@ class MemberCatchUpTest {
                             .join());
 
             cluster.server(lagging).kill();
-            assertThat(leader.hurry(500_000, putsOf(256))).isGreaterThan(800_000);
+            assertThat(leader.putConcurrently(500_000, putsOf(256))).isGreaterThan(800_000);
             long startNanos = System.nanoTime();
             Latencies duringCatchUp = putsDuring(leader, () -> {
                 cluster.server(lagging).start();
@@ -187,7 +189,7 @@ class MemberCatchUpTest {
                     Duration.ofNanos(System.nanoTime() - startNanos),
                     baseline,
                     duringCatchUp);
-            cluster.awaitAgreement();
+            cluster.awaitConvergence();
         }
     }
 

@@ -109,7 +109,7 @@ class NewerFormatTest {
         byte[] content = Files.readAllBytes(file);
         Files.write(file, change.apply(content.clone()));
         server.launch();
-        assertThat(server.awaitExit(ServerUnderTest.START_LIMIT)).isEqualTo(1);
+        assertThat(server.awaitExit(ServerUnderTest.START_TIMEOUT)).isEqualTo(1);
         assertThat(String.join("\n", server.output().lines())).contains(expectedMessage);
         Files.write(file, content);
     }
@@ -122,7 +122,7 @@ class NewerFormatTest {
     @Test
     void newer_format_is_rejected_in_every_kind_of_file() throws IOException {
         assumeTrue(ServerKind.selected().contains(ServerKind.NIGHTJAR), "depends on Nightjar's file formats");
-        try (ServerUnderTest server = ServerKind.NIGHTJAR.on(directory, List.of())) {
+        try (ServerUnderTest server = ServerKind.NIGHTJAR.newServer(directory, List.of())) {
             server.start();
             long revision;
             try (ApiClient api = new ApiClient(server.endpoint())) {

@@ -7,8 +7,8 @@ package dev.nightjar.verify.fault.recovery;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import dev.nightjar.verify.driver.ClusterSize;
 import dev.nightjar.verify.driver.FreshServer;
-import dev.nightjar.verify.driver.Members;
 import dev.nightjar.verify.driver.OnEveryServer;
 import dev.nightjar.verify.driver.ServerKind;
 import dev.nightjar.verify.driver.ServerUnderTest;
@@ -24,7 +24,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** A misconfigured server must exit promptly, with the right exit code and a message that names the problem. */
-@OnEveryServer(Members.ONE)
+@OnEveryServer(ClusterSize.ONE)
 class StartupFailureTest {
     private final ServerKind kind;
     private final Path directory = FreshServer.newDirectory();
@@ -49,7 +49,7 @@ class StartupFailureTest {
                 "--name=other | 1 | couldn't find local name \"other\" in the initial cluster configuration",
             })
     void invalid_command_line_is_rejected(String argument, int exitCode, String expectedMessage) {
-        try (ServerUnderTest server = kind.on(directory, List.of(argument))) {
+        try (ServerUnderTest server = kind.newServer(directory, List.of(argument))) {
             assertFails(server, exitCode, expectedMessage);
         }
     }
@@ -57,8 +57,8 @@ class StartupFailureTest {
     @ParameterizedTest
     @EnumSource(names = {"CLIENT_PORT", "PEER_PORT"})
     void port_in_use_is_reported(Collision collision) {
-        try (ServerUnderTest first = kind.on(directory.resolve("first"), List.of());
-                ServerUnderTest second = kind.on(directory.resolve("second"), List.of())) {
+        try (ServerUnderTest first = kind.newServer(directory.resolve("first"), List.of());
+                ServerUnderTest second = kind.newServer(directory.resolve("second"), List.of())) {
             first.start();
             second.collideWith(first, collision);
             assertFails(second, 1, ": bind: address already in use");
@@ -68,8 +68,8 @@ class StartupFailureTest {
     @Test
     void locked_data_directory_is_rejected() {
         assumeTrue(kind.isNightjar(), "etcd blocks on the lock indefinitely");
-        try (ServerUnderTest first = kind.on(directory.resolve("first"), List.of());
-                ServerUnderTest second = kind.on(directory.resolve("second"), List.of())) {
+        try (ServerUnderTest first = kind.newServer(directory.resolve("first"), List.of());
+                ServerUnderTest second = kind.newServer(directory.resolve("second"), List.of())) {
             first.start();
             second.collideWith(first, Collision.DATA_DIRECTORY);
             assertFails(second, 1, first.dataDirectory().toString());
@@ -80,14 +80,14 @@ class StartupFailureTest {
     @Test
     void data_directory_that_is_a_regular_file_is_rejected() throws IOException {
         Files.writeString(directory.resolve("data"), "no directory");
-        try (ServerUnderTest server = kind.on(directory, List.of())) {
+        try (ServerUnderTest server = kind.newServer(directory, List.of())) {
             assertFails(server, 1, directory.resolve("data").toString());
         }
     }
 
     private static void assertFails(ServerUnderTest server, int exitCode, String expectedMessage) {
         server.launch();
-        int code = server.awaitExit(ServerUnderTest.START_LIMIT);
+        int code = server.awaitExit(ServerUnderTest.START_TIMEOUT);
         // Log lines are JSON, so undo the escaping.
         String output =
                 String.join("\n", server.output().lines()).replace("\\\"", "\"").replace("\\u003e", ">");

@@ -7,8 +7,8 @@ package dev.nightjar.verify.fault.recovery;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.verify.driver.ApiClient;
+import dev.nightjar.verify.driver.ClusterSize;
 import dev.nightjar.verify.driver.FreshServer;
-import dev.nightjar.verify.driver.Members;
 import dev.nightjar.verify.driver.OnEveryServer;
 import dev.nightjar.verify.driver.ServerKind;
 import dev.nightjar.verify.driver.ServerUnderTest;
@@ -23,7 +23,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Checks the time from process start to the first successful put, and the readiness message. */
-@OnEveryServer(Members.ONE)
+@OnEveryServer(ClusterSize.ONE)
 class StartupTest {
     private static final Logger LOG = LoggerFactory.getLogger(StartupTest.class);
     private static final int STARTS = 5;
@@ -42,7 +42,7 @@ class StartupTest {
         List<Long> millis = new ArrayList<>();
         for (int i = 0; i < STARTS; i++) {
             Path directory = FreshServer.newDirectory();
-            try (ServerUnderTest server = kind.on(directory, List.of())) {
+            try (ServerUnderTest server = kind.newServer(directory, List.of())) {
                 millis.add(timeToFirstPut(server).toMillis());
             }
             FreshServer.deleteTree(directory);
@@ -55,7 +55,7 @@ class StartupTest {
     @Test
     void restarted_server_accepts_writes_once_it_reports_ready() throws IOException {
         Path directory = FreshServer.newDirectory();
-        try (ServerUnderTest server = kind.on(directory, List.of())) {
+        try (ServerUnderTest server = kind.newServer(directory, List.of())) {
             server.start();
             try (ApiClient api = new ApiClient(server.endpoint())) {
                 assertThat(api.put("k", "1")).isEqualTo(2);
@@ -72,7 +72,7 @@ class StartupTest {
     private static Duration timeToFirstPut(ServerUnderTest server) {
         long startNanos = System.nanoTime();
         server.launch();
-        server.output().await(ServerUnderTest.READY, ServerUnderTest.START_LIMIT);
+        server.output().await(ServerUnderTest.READY, ServerUnderTest.START_TIMEOUT);
         try (ApiClient api = new ApiClient(server.endpoint())) {
             assertThat(api.put("k", "v")).isEqualTo(2);
         }

@@ -45,7 +45,7 @@ class StoreVerifyTest {
     @Test
     void verify_passes_after_a_kill_or_stop_and_reports_corruption() throws Exception {
         List<String> flags = List.of("--snapshot-count=300", "-Dnightjar.test.segment-bytes=65536");
-        try (ServerUnderTest server = ServerKind.NIGHTJAR.on(directory, flags)) {
+        try (ServerUnderTest server = ServerKind.NIGHTJAR.newServer(directory, flags)) {
             server.start();
             populate(server);
             server.output().await("saved index image", TIMEOUT);

@@ -1,0 +1,41 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server;
+
+import dev.nightjar.consensus.MemberId;
+import dev.nightjar.server.node.datadir.MemberDisk;
+import dev.nightjar.server.peer.PeerNetwork;
+import dev.nightjar.wire.EventLoops;
+import dev.nightjar.wire.RawHandler;
+import java.util.function.BiFunction;
+import java.util.function.Supplier;
+
+/**
+ * Injection points for event loops, network, disk and client calls, used by the test kit.
+ *
+ * @param loops creates the event loops, which the server then owns
+ * @param network decorates the peer network of the given member
+ * @param disk the file systems of the Raft log and the store
+ * @param interceptor decorates the handler of each client method, given the method's full name
+ */
+public record ServerEnvironment(
+        Supplier<EventLoops> loops,
+        BiFunction<MemberId, PeerNetwork, PeerNetwork> network,
+        MemberDisk disk,
+        BiFunction<String, RawHandler, RawHandler> interceptor) {
+    private static final int MAX_LOOPS = 8;
+
+    /** The production environment. */
+    static final ServerEnvironment DEFAULT = new ServerEnvironment(
+            () -> EventLoops.create(Math.clamp(Runtime.getRuntime().availableProcessors() / 2, 1, MAX_LOOPS)),
+            (self, network) -> network,
+            MemberDisk.REAL);
+
+    /** Creates an environment that does not intercept calls. */
+    public ServerEnvironment(
+            Supplier<EventLoops> loops, BiFunction<MemberId, PeerNetwork, PeerNetwork> network, MemberDisk disk) {
+        this(loops, network, disk, (_, handler) -> handler);
+    }
+}

@@ -1,0 +1,60 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.http;
+
+import dev.nightjar.api.etcdserverpb.Member;
+import dev.nightjar.core.cluster.MemberJson;
+import dev.nightjar.server.config.Version;
+import dev.nightjar.wire.HttpExchange;
+import dev.nightjar.wire.HttpHandler;
+import java.util.Comparator;
+import java.util.List;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+
+/**
+ * Serves {@code /version} and {@code /members} on the peer listener, which joining members query. Called on event
+ * loops.
+ */
+public final class PeerHandler implements HttpHandler {
+    public static final String CLUSTER_ID = "X-Etcd-Cluster-ID";
+
+    /** Identifies a Nightjar cluster to a joining member, as the peer protocol is not compatible with etcd's. */
+    public static final String NIGHTJAR_VERSION = "X-Nightjar-Version";
+
+    private final Supplier<List<Member>> members;
+    private final String clusterId;
+    private final Supplier<String> clusterVersion;
+
+    /**
+     * @param clusterId the cluster ID in hexadecimal
+     * @param clusterVersion supplies {@code major.minor.patch}
+     */
+    public PeerHandler(Supplier<List<Member>> members, String clusterId, Supplier<String> clusterVersion) {
+        this.members = members;
+        this.clusterId = clusterId;
+        this.clusterVersion = clusterVersion;
+    }
+
+    @Override
+    public void handle(HttpExchange exchange) {
+        switch (exchange.path()) {
+            case "/version" -> Response.requireGet(exchange, Response.version(clusterVersion.get())::send);
+            case "/members" -> Response.requireGet(exchange, this::serveMembers);
+            default -> Response.notFound().send(exchange);
+        }
+    }
+
+    private void serveMembers(HttpExchange exchange) {
+        String json = members.get().stream()
+                .sorted(Comparator.comparing(Member::getID, Long::compareUnsigned))
+                .map(MemberJson::of)
+                .collect(Collectors.joining(",", "[", "]\n"));
+        Response.json(json)
+                .withHeader(CLUSTER_ID, clusterId)
+                .withHeader(NIGHTJAR_VERSION, Version.NIGHTJAR)
+                .send(exchange);
+    }
+}

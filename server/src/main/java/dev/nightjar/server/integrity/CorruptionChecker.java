@@ -1,0 +1,174 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.integrity;
+
+import dev.nightjar.api.etcdserverpb.AlarmMember;
+import dev.nightjar.api.etcdserverpb.AlarmRequest;
+import dev.nightjar.api.etcdserverpb.AlarmType;
+import dev.nightjar.consensus.MemberId;
+import dev.nightjar.core.apply.CommandType;
+import dev.nightjar.core.mvcc.KvHash;
+import dev.nightjar.server.integrity.HashExchange.Comparison;
+import dev.nightjar.server.node.Node;
+import dev.nightjar.server.peer.PeerQueries.Topic;
+import java.time.Duration;
+import java.util.Iterator;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Detects corruption by comparing the members' hashes of the same history. The leader raises the {@code CORRUPT} alarm
+ * for a member that differs, which blocks writes until it is disarmed.
+ *
+ * <ul>
+ *   <li>{@link #initialCheck} compares this member with its peers before it serves clients.
+ *   <li>{@link #startPeriodicCheck} makes all members hash their whole store.
+ *   <li>{@link #startCompactHashCheck} compares the hashes that the members compute during compaction.
+ * </ul>
+ *
+ * <p>Thread-safe. Hashing runs on its own thread and does not block writes.
+ */
+public final class CorruptionChecker {
+    private static final Logger LOG = LoggerFactory.getLogger(CorruptionChecker.class);
+
+    private final Node node;
+    private final HashExchange hashes;
+
+    public CorruptionChecker(Node node) {
+        this.node = node;
+        this.hashes = new HashExchange(node);
+    }
+
+    /**
+     * Returns this member's hash up to a revision (0 for the latest), reusing the hash of a compaction if there is one.
+     */
+    public CompletableFuture<KvHash> hash(long revision) {
+        KvHash stored = node.store().compaction().hash(revision);
+        return stored == null ? hashes.localHash(revision) : CompletableFuture.completedFuture(stored);
+    }
+
+    /**
+     * Compares this member with its reachable peers, blocking until they respond. Returns true if no hash differs or
+     * this member agrees with a majority.
+     */
+    public boolean initialCheck() {
+        String self = node.identity().memberId().toString();
+        LOG.atInfo().addKeyValue("local-member-id", self).log("starting initial corruption check");
+        KvHash local = hashes.localHash(0).join();
+        Comparison comparison = hashes.compare(local, Topic.HASH).join();
+        List<MemberId> corrupt = comparison.corruptMembers();
+        if (!corrupt.isEmpty()) {
+            logMismatch("found different hash values from remote peer", local, comparison);
+        }
+        if (corrupt.contains(node.identity().memberId()) || corrupt.contains(Comparison.UNKNOWN_MEMBER)) {
+            return false;
+        }
+        LOG.atInfo().addKeyValue("local-member-id", self).log("initial corruption checking passed; no corruption");
+        return true;
+    }
+
+    /** Schedules a comparison of full hashes, which runs while this member is the leader. */
+    public void startPeriodicCheck(Duration interval) {
+        LOG.atInfo()
+                .addKeyValue("local-member-id", node.identity().memberId().toString())
+                .addKeyValue("interval", interval)
+                .log("enabled corruption checking");
+        repeat(interval, () -> hashes.localHash(0).thenCompose(this::compareFull));
+    }
+
+    private CompletableFuture<Void> compareFull(KvHash local) {
+        return hashes.compare(local, Topic.HASH).thenAccept(comparison -> {
+            raiseAlarms(local, comparison);
+            int peers = comparison.digests().size() - 1;
+            LOG.atInfo().addKeyValue("number-of-peers-checked", peers).log("finished peer corruption check");
+        });
+    }
+
+    /** Schedules a comparison of compaction hashes, which runs while this member is the leader. */
+    public void startCompactHashCheck(Duration interval) {
+        repeat(
+                interval,
+                () -> compareNext(node.store().compaction().hashes().iterator(), 0)
+                        .thenAccept(checked -> LOG.atInfo()
+                                .addKeyValue("number-of-hashes-checked", checked)
+                                .log("finished compaction hash check")));
+    }
+
+    /** Compares compactions, newest first, until all members have a hash of one or a mismatch is found. */
+    private CompletableFuture<Integer> compareNext(Iterator<KvHash> compactions, int checked) {
+        if (!compactions.hasNext()) {
+            return CompletableFuture.completedFuture(checked);
+        }
+        KvHash local = compactions.next();
+        return hashes.compare(local, Topic.COMPACTION_HASH).thenCompose(comparison -> {
+            boolean conclusive =
+                    raiseAlarms(local, comparison) || comparison.digests().size() == comparison.clusterSize();
+            return conclusive ? CompletableFuture.completedFuture(checked + 1) : compareNext(compactions, checked + 1);
+        });
+    }
+
+    /** Runs a check periodically, without overlap, while this member leads a cluster of more than one. */
+    private void repeat(Duration interval, Supplier<CompletableFuture<Void>> check) {
+        node.schedulePeriodic(interval, new Runnable() {
+            private CompletableFuture<Void> running = CompletableFuture.completedFuture(null);
+
+            @Override
+            public void run() {
+                if (running.isDone()
+                        && node.status().isLeader()
+                        && node.members().all().size() > 1) {
+                    running = check.get().whenComplete((_, failure) -> {
+                        if (failure != null) {
+                            LOG.atWarn()
+                                    .addKeyValue("error", failure.toString())
+                                    .log("failed to check hash KV");
+                        }
+                    });
+                }
+            }
+        });
+    }
+
+    /** Raises an alarm for each corrupt member; returns whether there is any. */
+    private boolean raiseAlarms(KvHash local, Comparison comparison) {
+        List<MemberId> corrupt = comparison.corruptMembers();
+        if (corrupt.isEmpty()) {
+            return false;
+        }
+        logMismatch("found mismatched hashes between members", local, comparison);
+        corrupt.forEach(this::raiseAlarm);
+        return true;
+    }
+
+    private static void logMismatch(String message, KvHash local, Comparison comparison) {
+        LOG.atError()
+                .addKeyValue("revision", local.revision())
+                .addKeyValue("compact-revision", local.compactedRevision())
+                .addKeyValue("hashes", comparison.digests().toString())
+                .log(message);
+    }
+
+    private void raiseAlarm(MemberId member) {
+        AlarmMember alarm = AlarmMember.newBuilder()
+                .setMemberID(member.value())
+                .setAlarm(AlarmType.CORRUPT)
+                .build();
+        boolean removed =
+                !member.equals(Comparison.UNKNOWN_MEMBER) && node.members().find(member.value()) == null;
+        if (removed || node.alarms().all().contains(alarm)) {
+            return;
+        }
+        AlarmRequest request = AlarmRequest.newBuilder()
+                .setAction(AlarmRequest.AlarmAction.ACTIVATE)
+                .setMemberID(member.value())
+                .setAlarm(AlarmType.CORRUPT)
+                .build();
+        // If the proposal fails, the next check raises the alarm again.
+        node.submit(CommandType.ALARM, request.toByteArray(), result -> {});
+    }
+}

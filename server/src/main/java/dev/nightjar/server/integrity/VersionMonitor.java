@@ -1,0 +1,166 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.integrity;
+
+import dev.nightjar.api.etcdserverpb.Member;
+import dev.nightjar.consensus.MemberId;
+import dev.nightjar.core.apply.CommandType;
+import dev.nightjar.core.cluster.ClusterVersion;
+import dev.nightjar.core.cluster.ClusterVersion.MinorVersion;
+import dev.nightjar.server.node.Node;
+import dev.nightjar.server.peer.PeerQueries.Topic;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Maintains the cluster version. The leader polls the members' versions: it raises the cluster version once all of them
+ * are newer, and completes a downgrade once all are at its target. A member that is older than the cluster version
+ * stops. Runs on the maintenance thread.
+ */
+public final class VersionMonitor {
+    private static final Logger LOG = LoggerFactory.getLogger(VersionMonitor.class);
+
+    private static final Duration MIN_INTERVAL = Duration.ofMillis(100);
+
+    private static final Duration QUERY_TIMEOUT = Duration.ofSeconds(5);
+
+    private final Node node;
+    private final String version;
+    private final MinorVersion localVersion;
+    private MinorVersion loggedVersion;
+    private CompletableFuture<Void> pendingQueries = CompletableFuture.completedFuture(null);
+
+    /**
+     * Creates the monitor and starts to serve version queries.
+     *
+     * @param version the etcd version that this server implements, such as {@code 3.7.0}
+     */
+    public VersionMonitor(Node node, String version) {
+        this.node = node;
+        this.version = version;
+        this.localVersion = parse(version);
+        this.loggedVersion = node.registries().version().minor();
+        ByteBuffer response = ByteBuffer.wrap(version.getBytes(StandardCharsets.US_ASCII));
+        node.queries()
+                .serve(
+                        Topic.VERSION,
+                        (from, request) -> CompletableFuture.completedFuture(response.asReadOnlyBuffer()));
+    }
+
+    private static MinorVersion parse(String version) {
+        MinorVersion parsed = MinorVersion.parse(version);
+        if (parsed == null) {
+            throw new IllegalArgumentException("invalid version: " + version);
+        }
+        return parsed;
+    }
+
+    /** Schedules the periodic check. */
+    public void start(Duration interval) {
+        node.schedulePeriodic(interval.compareTo(MIN_INTERVAL) < 0 ? MIN_INTERVAL : interval, () -> {
+            var _ = check();
+        });
+    }
+
+    /** Returns whether this member is older than the cluster version. */
+    public boolean isTooOld() {
+        return localVersion.compareTo(node.registries().version().minor()) < 0;
+    }
+
+    /** Returns etcd's error message for a member that is too old. */
+    public String tooOldMessage() {
+        return "invalid downgrade; server version is lower than determined cluster version: server version " + version
+                + ", cluster version " + node.registries().version().withPatch();
+    }
+
+    /** Runs one check; completes when all peers have responded or failed. */
+    CompletableFuture<Void> check() {
+        logVersionChange();
+        if (isTooOld()) {
+            node.stopped().complete(new IllegalStateException(tooOldMessage()));
+        } else if (node.status().isLeader() && pendingQueries.isDone()) {
+            pendingQueries = queryPeers();
+        }
+        return pendingQueries;
+    }
+
+    private void logVersionChange() {
+        ClusterVersion cluster = node.registries().version();
+        MinorVersion current = cluster.minor();
+        if (current.compareTo(loggedVersion) == 0) {
+            return;
+        }
+        LOG.atInfo()
+                .addKeyValue("from", loggedVersion)
+                .addKeyValue("to", current)
+                .log("updated cluster version");
+        loggedVersion = current;
+        if (cluster.isDowngrading()) {
+            LOG.atInfo()
+                    .addKeyValue("target-version", cluster.withPatch())
+                    .addKeyValue("server-version", version)
+                    .log("The server is ready to downgrade");
+        }
+    }
+
+    /** Queries all peers and proposes a new cluster version if their responses require one. */
+    private CompletableFuture<Void> queryPeers() {
+        long term = node.status().term();
+        List<CompletableFuture<MinorVersion>> responses = new ArrayList<>();
+        for (Member member : node.members().all()) {
+            if (member.getID() != node.identity().memberId().value()) {
+                responses.add(node.queries()
+                        .send(new MemberId(member.getID()), Topic.VERSION, ByteBuffer.allocate(0), QUERY_TIMEOUT)
+                        .thenApply(response ->
+                                parse(StandardCharsets.US_ASCII.decode(response).toString())));
+            }
+        }
+        return CompletableFuture.allOf(responses.toArray(CompletableFuture[]::new))
+                .thenRun(() -> decide(
+                        term, responses.stream().map(CompletableFuture::join).toList()))
+                .whenComplete((_, failure) -> {
+                    // An unreachable member may have any version, so the decision waits for a later check.
+                    if (failure != null) {
+                        LOG.atDebug()
+                                .addKeyValue("error", failure.toString())
+                                .log("failed to get the versions of all members");
+                    }
+                });
+    }
+
+    private void decide(long term, List<MinorVersion> others) {
+        ClusterVersion cluster = node.registries().version();
+        MinorVersion current = cluster.minor();
+        MinorVersion oldest = localVersion;
+        MinorVersion newest = localVersion;
+        for (MinorVersion other : others) {
+            oldest = other.compareTo(oldest) < 0 ? other : oldest;
+            newest = other.compareTo(newest) > 0 ? other : newest;
+        }
+        if (cluster.isDowngrading()) {
+            if (oldest.compareTo(current) == 0 && newest.compareTo(current) == 0) {
+                LOG.atInfo().addKeyValue("cluster-version", cluster.withPatch()).log("the cluster has been downgraded");
+                submit(term, current);
+            }
+        } else if (oldest.compareTo(current) > 0) {
+            submit(term, oldest);
+        }
+    }
+
+    private void submit(long term, MinorVersion decided) {
+        // If the proposal fails, the next check repeats it.
+        node.submitAsLeader(
+                term,
+                CommandType.CLUSTER_VERSION,
+                decided.toString().getBytes(StandardCharsets.US_ASCII),
+                result -> {});
+    }
+}

@@ -1,0 +1,163 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.node.datadir;
+
+import dev.nightjar.server.node.datadir.Ownership.OwnerFile;
+import java.io.IOException;
+import java.nio.channels.FileChannel;
+import java.nio.channels.OverlappingFileLockException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.List;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Read-only access to the data directory of a stopped member, for offline tools. The directory is locked so that no
+ * server can start on it meanwhile. Not thread-safe.
+ */
+public final class OfflineDataDirectory implements AutoCloseable {
+
+    private final Path root;
+    private final @Nullable Path logDirectory;
+    private final Identity identity;
+    private final @Nullable FileChannel lockFile;
+
+    private OfflineDataDirectory(
+            Path root, @Nullable Path logDirectory, Identity identity, @Nullable FileChannel lockFile) {
+        this.logDirectory = logDirectory;
+        this.root = root;
+        this.identity = identity;
+        this.lockFile = lockFile;
+    }
+
+    /**
+     * Opens and locks a data directory. A copy that lacks the lock file is not locked.
+     *
+     * @param logDirectory {@code --wal-dir}, or null to locate the log automatically
+     * @throws UnusableFilesException if the directory is uninitialized or in use, or the log belongs to another member
+     */
+    public static OfflineDataDirectory open(Path root, @Nullable Path logDirectory) throws UnusableFilesException {
+        try {
+            if (!Files.isDirectory(root)) {
+                throw new UnusableFilesException("there is no data directory " + root);
+            }
+            DataDirectory.rejectForeignFiles(root, DataDirectory.names(root));
+            if (!Files.exists(root.resolve(DataDirectory.FORMAT_FILE))) {
+                throw new UnusableFilesException("no server has ever written to the data directory " + root);
+            }
+            if (logDirectory != null) {
+                requireSameOwner(root, logDirectory);
+            }
+            FileChannel lockFile = lock(root);
+            boolean opened = false;
+            try {
+                OfflineDataDirectory member =
+                        new OfflineDataDirectory(root, logDirectory, DataDirectory.readFormat(root), lockFile);
+                opened = true;
+                return member;
+            } finally {
+                if (!opened && lockFile != null) {
+                    lockFile.close();
+                }
+            }
+        } catch (IOException e) {
+            throw new UnusableFilesException("cannot read the data directory " + root + ": " + e, e);
+        }
+    }
+
+    private static void requireSameOwner(Path root, Path logDirectory) throws IOException, UnusableFilesException {
+        OwnerFile owner = OwnerFile.read(root);
+        OwnerFile logOwner = OwnerFile.read(logDirectory);
+        if (owner != null && logOwner != null && !logOwner.isSameOwner(owner)) {
+            throw new UnusableFilesException(
+                    logDirectory + " belongs to " + logOwner.describe() + ", not to " + owner.describe());
+        }
+    }
+
+    /** Takes a shared lock, which excludes a server, admits other readers and needs no write permission. */
+    private static @Nullable FileChannel lock(Path root) throws IOException, UnusableFilesException {
+        Path path = root.resolve(DataDirectory.LOCK);
+        if (!Files.exists(path)) {
+            return null;
+        }
+        String inUse = "the data directory " + root + " is used by another process: stop the server first";
+        FileChannel file = FileChannel.open(path, StandardOpenOption.READ);
+        boolean locked = false;
+        try {
+            locked = file.tryLock(0, Long.MAX_VALUE, true) != null;
+            if (!locked) {
+                throw new UnusableFilesException(inUse);
+            }
+            return file;
+        } catch (OverlappingFileLockException e) { // locked by a server in this process
+            throw new UnusableFilesException(inUse, e);
+        } finally {
+            if (!locked) {
+                file.close();
+            }
+        }
+    }
+
+    public Identity identity() {
+        return identity;
+    }
+
+    public Path store() {
+        return root.resolve(DataDirectory.STORE);
+    }
+
+    /**
+     * Returns the directory of the Raft log: the given one, else the default if it holds a log, else the last one used.
+     */
+    public Path wal() throws IOException {
+        if (logDirectory != null) {
+            return logDirectory;
+        }
+        Path wal = root.resolve(DataDirectory.WAL);
+        OwnerFile owner = OwnerFile.read(root);
+        if (owner == null || Ownership.hasLog(wal)) {
+            return wal;
+        }
+        Path previous = Path.of(owner.location());
+        OwnerFile logOwner = OwnerFile.read(previous);
+        boolean external = logOwner != null && logOwner.isSameOwner(owner) && !isDefault(previous, logOwner);
+        return external ? previous : wal;
+    }
+
+    /** Returns whether a log is inside its own data directory. This directory is then a copy that lacks a log. */
+    private static boolean isDefault(Path wal, OwnerFile logOwner) {
+        return wal.equals(Path.of(logOwner.location(), DataDirectory.WAL));
+    }
+
+    public Path snapshots() {
+        return root.resolve(DataDirectory.SNAP);
+    }
+
+    /** Returns the total size of the Raft log's files. */
+    public long walBytes() throws IOException {
+        Path wal = wal();
+        if (!Files.isDirectory(wal)) {
+            return 0;
+        }
+        long bytes = 0;
+        try (Stream<Path> entries = Files.walk(wal)) {
+            List<Path> files = entries.filter(Files::isRegularFile).toList();
+            for (Path file : files) {
+                bytes += Files.size(file);
+            }
+        }
+        return bytes;
+    }
+
+    /** Unlocks the directory. */
+    @Override
+    public void close() throws IOException {
+        if (lockFile != null) {
+            lockFile.close();
+        }
+    }
+}

@@ -1,0 +1,245 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.rpc;
+
+import dev.nightjar.core.ApiError;
+import dev.nightjar.core.apply.Registries;
+import dev.nightjar.core.auth.AuthView;
+import dev.nightjar.core.auth.Caller;
+import dev.nightjar.core.auth.RequestPermissions;
+import dev.nightjar.server.node.Node;
+import dev.nightjar.server.security.tls.CertificateNames;
+import dev.nightjar.server.security.token.AuthHeaders;
+import dev.nightjar.server.security.token.TokenProvider;
+import dev.nightjar.wire.RawCall;
+import io.netty.handler.codec.http2.Http2Headers;
+import java.time.Duration;
+import java.util.concurrent.Executor;
+import java.util.concurrent.Semaphore;
+import java.util.function.Consumer;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Authenticates calls by token or client certificate, against this member's auth state. Thread-safe. */
+public final class Authenticator {
+
+    private static final Logger LOG = LoggerFactory.getLogger(Authenticator.class);
+    /** Added by gRPC gateways to the requests that they forward. */
+    private static final String GATEWAY_HEADER = "grpcgateway-accept";
+
+    private final Registries registries;
+    private final LongSupplier appliedIndex;
+    private final AuthBarrier barrier;
+    private final TokenProvider tokens;
+    private final boolean certificateAuth;
+
+    /** @param certificateAuth whether a client certificate identifies a caller that sends no token */
+    public Authenticator(Node node, TokenProvider tokens, boolean certificateAuth) {
+        this.registries = node.registries();
+        this.appliedIndex = () -> node.status().appliedIndex();
+        this.barrier = AuthBarrier.of(node);
+        this.tokens = tokens;
+        this.certificateAuth = certificateAuth;
+    }
+
+    CallCredentials credentials(RawCall call, Http2Headers headers, AccessPolicy policy) {
+        if (policy.ignoresCredentials()) {
+            return new CallCredentials(null, "");
+        }
+        String token = AuthHeaders.token(
+                header(headers, AuthHeaders.TOKEN_HEADER), header(headers, AuthHeaders.AUTHORIZATION_HEADER));
+        // A gateway's certificate does not identify the client behind it.
+        boolean useCertificate = token == null && certificateAuth && !headers.contains(GATEWAY_HEADER);
+        String commonName = useCertificate ? CertificateNames.commonName(call.tlsSession()) : null;
+        return new CallCredentials(token, commonName == null ? "" : commonName);
+    }
+
+    private static @Nullable String header(Http2Headers headers, String name) {
+        CharSequence value = headers.get(name);
+        return value == null ? null : value.toString();
+    }
+
+    /** Returns whether authentication is enabled in this member's state. */
+    public boolean isEnabled() {
+        return view().enabled();
+    }
+
+    AuthView view() {
+        return registries.auth().view();
+    }
+
+    RequestPermissions permissions(AuthView view, Caller caller) {
+        return registries.permissions(view, caller);
+    }
+
+    AuthBarrier barrier() {
+        return barrier;
+    }
+
+    /**
+     * The credentials of one call. Tokens expire and users change, so they are resolved at each use. Not thread-safe.
+     */
+    final class CallCredentials {
+        private final @Nullable String token;
+        private final String commonName;
+
+        /** False once the member is known to have applied the login that issued the token. */
+        private boolean ahead;
+
+        /** Set once the token can never become valid, so that a forged signature is verified only once. */
+        private boolean invalid;
+
+        private boolean logged;
+
+        /** @param commonName the name in the client certificate; empty if there is none or it is not used */
+        CallCredentials(@Nullable String token, String commonName) {
+            this.token = token;
+            this.commonName = commonName;
+            this.ahead = token != null;
+        }
+
+        /** Returns null if the token is not valid. */
+        @Nullable
+        Caller caller(AuthView view) {
+            if (!view.enabled()) {
+                return Caller.ANONYMOUS;
+            }
+            if (token == null) {
+                return commonName.isEmpty() ? Caller.ANONYMOUS : view.caller(commonName);
+            }
+            return resolve(token, view);
+        }
+
+        /** Returns whether the token claims to come from a login that this member has not applied yet. */
+        boolean isAhead(AuthView view) {
+            if (ahead && token != null) {
+                var _ = resolve(token, view);
+            }
+            return ahead;
+        }
+
+        private @Nullable Caller resolve(String presented, AuthView view) {
+            if (invalid) {
+                return null;
+            }
+            Caller caller = tokens.verify(presented, view.revision());
+            if (caller == null) {
+                ahead = tokens.loginIndex(presented) > appliedIndex.getAsLong();
+                if (ahead) {
+                    return null;
+                }
+                // The login may have been applied between the lookup and the read of the index.
+                caller = tokens.loginIndex(presented) > 0 ? tokens.verify(presented, view.revision()) : null;
+                invalid = caller == null;
+            }
+            // AuthEnable does not change the revision, but AuthDisable does.
+            ahead = caller != null
+                    && (view.enabled()
+                            ? caller.authRevision() > view.revision()
+                            : caller.authRevision() >= view.revision());
+            return caller;
+        }
+
+        /** Logs the rejection of the token, once per call. */
+        void logInvalidToken() {
+            if (token != null && !logged) {
+                logged = true;
+                LOG.atWarn()
+                        .addKeyValue("token-fingerprint", AuthHeaders.fingerprint(token))
+                        .log("invalid auth token");
+            }
+        }
+
+        int tokenLength() {
+            return token == null ? 0 : token.length();
+        }
+    }
+
+    /**
+     * Read barriers for calls whose authorization depends on entries that this member may not have applied.
+     * Thread-safe.
+     *
+     * <p>Concurrent barriers share one round trip to the leader, so the wait does not depend on the index in a token.
+     * Callers that have not been authorized yet wait within a limit on their number and on the size of their requests.
+     */
+    static final class AuthBarrier {
+        /** Longer than a healthy cluster needs, shorter than the timeouts of clients. */
+        private static final Duration BRIEF_TIMEOUT = Duration.ofSeconds(2);
+
+        /** Estimated heap use of a waiting call with a small request. */
+        private static final int CALL_BYTES = 2048;
+
+        private static final int HEAP_DIVISOR = 32;
+
+        /** Also bounds the retries of waiting calls while there is no leader. */
+        private static final int MAX_LIMIT_BYTES = 32 << 20;
+
+        enum Wait {
+            /** For calls that can be decided without a quorum; fails at once if there is no leader. */
+            BRIEF,
+            /** Up to the request timeout, also during an election. */
+            FULL
+        }
+
+        /** Provides read barriers, see {@link #await}. */
+        @FunctionalInterface
+        interface Source {
+            void await(Executor loop, Wait wait, Consumer<@Nullable ApiError> then);
+        }
+
+        private final Source source;
+        private final int limitBytes;
+        private final Semaphore calls;
+
+        /** A separate limit, so that a few large requests cannot displace the small ones. */
+        private final Semaphore largeRequestBytes;
+
+        /** @param limitBytes the heap for waiting calls; their large requests get the same amount again */
+        AuthBarrier(Source source, int limitBytes) {
+            this.source = source;
+            this.limitBytes = limitBytes;
+            this.calls = new Semaphore(limitBytes / CALL_BYTES);
+            this.largeRequestBytes = new Semaphore(limitBytes);
+        }
+
+        static AuthBarrier of(Node node) {
+            Source source = (loop, wait, then) -> {
+                if (wait == Wait.FULL) {
+                    node.afterReadBarrier(loop, then);
+                } else if (node.hasLeader()) {
+                    node.afterReadBarrier(loop, BRIEF_TIMEOUT, then);
+                } else {
+                    then.accept(ApiError.NO_LEADER);
+                }
+            };
+            return new AuthBarrier(
+                    source, (int) Math.min(Runtime.getRuntime().maxMemory() / HEAP_DIVISOR, MAX_LIMIT_BYTES));
+        }
+
+        /** Calls back on the event loop, possibly before returning, with null or the reason why the barrier failed. */
+        void await(Executor loop, Wait wait, Consumer<@Nullable ApiError> then) {
+            source.await(loop, wait, then);
+        }
+
+        /** Like {@link #await}, for a caller that is not authorized yet and whose call holds the given bytes. */
+        void awaitLimited(Executor loop, Wait wait, int heldBytes, Consumer<@Nullable ApiError> then) {
+            int bytes = heldBytes > CALL_BYTES ? Math.min(heldBytes, limitBytes) : 0;
+            if (!calls.tryAcquire()) {
+                then.accept(ApiError.TOO_MANY_REQUESTS);
+            } else if (!largeRequestBytes.tryAcquire(bytes)) {
+                calls.release();
+                then.accept(ApiError.TOO_MANY_REQUESTS);
+            } else {
+                await(loop, wait, error -> {
+                    calls.release();
+                    largeRequestBytes.release(bytes);
+                    then.accept(error);
+                });
+            }
+        }
+    }
+}

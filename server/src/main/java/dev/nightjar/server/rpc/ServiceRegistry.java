@@ -1,0 +1,83 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.rpc;
+
+import com.google.protobuf.Message;
+import com.google.protobuf.Parser;
+import dev.nightjar.wire.RawHandler;
+import io.grpc.MethodDescriptor;
+import io.grpc.MethodDescriptor.PrototypeMarshaller;
+import java.time.Duration;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.Objects;
+import java.util.function.BiConsumer;
+
+/** Maps full gRPC method names to handlers, each wrapped in interception and authorization. Built once at startup. */
+public final class ServiceRegistry {
+
+    /** A gRPC service. */
+    public interface Service {
+        /** Registers each method of the service with its access policy. */
+        void register(ServiceRegistry registry);
+    }
+
+    private final CallInterceptor interceptor;
+    private final Authenticator authority;
+    private final Duration slowThreshold;
+    private final Map<String, RawHandler> handlers = new LinkedHashMap<>();
+
+    /** @param slowThreshold unary calls that take longer are logged as warnings */
+    public ServiceRegistry(CallInterceptor interceptor, Authenticator authority, Duration slowThreshold) {
+        this.interceptor = interceptor;
+        this.authority = authority;
+        this.slowThreshold = slowThreshold;
+    }
+
+    public ServiceRegistry add(Service service) {
+        service.register(this);
+        return this;
+    }
+
+    public Map<String, RawHandler> handlers() {
+        return handlers;
+    }
+
+    /** Registers a unary method whose handler receives the parsed request. */
+    public <M extends Message> void unary(
+            MethodDescriptor<M, ?> method, AccessPolicy policy, BiConsumer<UnaryCall, M> handler) {
+        var marshaller = (PrototypeMarshaller<M>) method.getRequestMarshaller();
+        Parser<? extends Message> parser =
+                Objects.requireNonNull(marshaller.getMessagePrototype()).getParserForType();
+        Class<M> type = marshaller.getMessageClass();
+        rawUnary(method, policy, (call, message) -> {
+            Message request = call.parse(parser, message);
+            if (request != null) {
+                handler.accept(call, type.cast(request));
+            }
+        });
+    }
+
+    /** Registers a unary method whose handler parses the request itself. */
+    public void rawUnary(MethodDescriptor<?, ?> method, AccessPolicy policy, UnaryCall.Handler handler) {
+        CallLog log = CallLog.of(method.getFullMethodName(), slowThreshold);
+        Authorization.Handler start = (call, authorization) -> new UnaryCall(call, authorization, log, handler);
+        put(method, false, AuthorizedCall.singleRequest(authority, policy, start));
+    }
+
+    /** Registers a method with one request and a stream of responses. */
+    public void serverStream(MethodDescriptor<?, ?> method, AccessPolicy policy, Authorization.Handler handler) {
+        put(method, true, AuthorizedCall.singleRequest(authority, policy, handler));
+    }
+
+    /** Registers a bidirectional stream. Its handler must {@linkplain Authorization#check check} each message. */
+    public void bidirectional(MethodDescriptor<?, ?> method, Authorization.Handler handler) {
+        put(method, true, AuthorizedCall.bidirectional(authority, handler));
+    }
+
+    private void put(MethodDescriptor<?, ?> method, boolean stream, RawHandler handler) {
+        handlers.put(method.getFullMethodName(), interceptor.intercept(method.getFullMethodName(), stream, handler));
+    }
+}

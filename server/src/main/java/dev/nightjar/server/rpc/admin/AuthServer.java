@@ -1,0 +1,292 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.rpc.admin;
+
+import com.google.protobuf.Message;
+import dev.nightjar.api.etcdserverpb.AuthEnableResponse;
+import dev.nightjar.api.etcdserverpb.AuthGrpc;
+import dev.nightjar.api.etcdserverpb.AuthRoleGetRequest;
+import dev.nightjar.api.etcdserverpb.AuthRoleGetResponse;
+import dev.nightjar.api.etcdserverpb.AuthRoleListResponse;
+import dev.nightjar.api.etcdserverpb.AuthStatusResponse;
+import dev.nightjar.api.etcdserverpb.AuthUserAddRequest;
+import dev.nightjar.api.etcdserverpb.AuthUserChangePasswordRequest;
+import dev.nightjar.api.etcdserverpb.AuthUserGetRequest;
+import dev.nightjar.api.etcdserverpb.AuthUserGetResponse;
+import dev.nightjar.api.etcdserverpb.AuthUserListResponse;
+import dev.nightjar.api.etcdserverpb.AuthenticateRequest;
+import dev.nightjar.api.etcdserverpb.AuthenticateResponse;
+import dev.nightjar.api.etcdserverpb.ResponseHeader;
+import dev.nightjar.core.ApiError;
+import dev.nightjar.core.apply.AuthChange;
+import dev.nightjar.core.apply.CommandType;
+import dev.nightjar.core.apply.RequestChecks;
+import dev.nightjar.core.apply.Result;
+import dev.nightjar.core.auth.AuthView;
+import dev.nightjar.server.node.Node;
+import dev.nightjar.server.rpc.AccessPolicy;
+import dev.nightjar.server.rpc.HeaderWriter;
+import dev.nightjar.server.rpc.RequestObserver;
+import dev.nightjar.server.rpc.RequestSizeLimit;
+import dev.nightjar.server.rpc.ServiceRegistry;
+import dev.nightjar.server.rpc.UnaryCall;
+import dev.nightjar.server.security.token.PasswordHasher;
+import dev.nightjar.server.security.token.TokenProvider;
+import io.grpc.MethodDescriptor;
+import java.util.Arrays;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The Auth service. Changes are proposed to the log; queries are served from local state after a read barrier.
+ * Passwords are hashed and tokens signed off the event loop.
+ */
+public final class AuthServer implements ServiceRegistry.Service {
+
+    private static final Logger LOG = LoggerFactory.getLogger(AuthServer.class);
+
+    private final Node node;
+
+    private final HeaderWriter headers;
+
+    private final RequestObserver observer;
+
+    private final TokenProvider tokens;
+
+    private final PasswordHasher passwords;
+
+    private final RequestSizeLimit maxSize;
+
+    public AuthServer(
+            Node node,
+            HeaderWriter headers,
+            RequestObserver observer,
+            TokenProvider tokens,
+            PasswordHasher passwords,
+            RequestSizeLimit maxSize) {
+        this.node = node;
+        this.headers = headers;
+        this.observer = observer;
+        this.tokens = tokens;
+        this.passwords = passwords;
+        this.maxSize = maxSize;
+    }
+
+    @Override
+    public void register(ServiceRegistry registry) {
+        registry.unary(AuthGrpc.getAuthenticateMethod(), AccessPolicy.LOGIN, this::authenticate);
+        registry.unary(AuthGrpc.getAuthStatusMethod(), AccessPolicy.ANYONE, (call, _) -> authStatus(call));
+        registry.unary(AuthGrpc.getUserAddMethod(), AccessPolicy.ROOT_PROPOSAL, this::userAdd);
+        registry.unary(AuthGrpc.getUserChangePasswordMethod(), AccessPolicy.ROOT_PROPOSAL, this::userChangePassword);
+        registry.unary(AuthGrpc.getUserGetMethod(), AccessPolicy.USER, this::userGet);
+        registry.unary(AuthGrpc.getUserListMethod(), AccessPolicy.ROOT, (call, _) -> userList(call));
+        registry.unary(AuthGrpc.getRoleGetMethod(), AccessPolicy.USER, this::roleGet);
+        registry.unary(AuthGrpc.getRoleListMethod(), AccessPolicy.ROOT, (call, _) -> roleList(call));
+        registerChange(registry, AuthGrpc.getAuthEnableMethod(), AuthChange.ENABLE);
+        registerChange(registry, AuthGrpc.getAuthDisableMethod(), AuthChange.DISABLE);
+        registerChange(registry, AuthGrpc.getUserDeleteMethod(), AuthChange.USER_DELETE);
+        registerChange(registry, AuthGrpc.getUserGrantRoleMethod(), AuthChange.USER_GRANT_ROLE);
+        registerChange(registry, AuthGrpc.getUserRevokeRoleMethod(), AuthChange.USER_REVOKE_ROLE);
+        registerChange(registry, AuthGrpc.getRoleAddMethod(), AuthChange.ROLE_ADD);
+        registerChange(registry, AuthGrpc.getRoleDeleteMethod(), AuthChange.ROLE_DELETE);
+        registerChange(registry, AuthGrpc.getRoleGrantPermissionMethod(), AuthChange.ROLE_GRANT_PERMISSION);
+        registerChange(registry, AuthGrpc.getRoleRevokePermissionMethod(), AuthChange.ROLE_REVOKE_PERMISSION);
+    }
+
+    /** Registers a method whose request enters the log unchanged, except for unknown fields. */
+    private <M extends Message> void registerChange(
+            ServiceRegistry registry, MethodDescriptor<M, ?> method, AuthChange change) {
+        registry.unary(method, AccessPolicy.ROOT_PROPOSAL, (call, request) -> change(call, change, request));
+    }
+
+    private AuthView view() {
+        return node.registries().auth().view();
+    }
+
+    // Changes
+
+    private void userAdd(UnaryCall call, AuthUserAddRequest request) {
+        passwords.hash(
+                request,
+                hashed -> call.loop().execute(() -> change(call, AuthChange.USER_ADD, hashed)),
+                error -> failOnEventLoop(call, error));
+    }
+
+    private void userChangePassword(UnaryCall call, AuthUserChangePasswordRequest request) {
+        passwords.hash(
+                request,
+                hashed -> call.loop().execute(() -> change(call, AuthChange.USER_CHANGE_PASSWORD, hashed)),
+                error -> failOnEventLoop(call, error));
+    }
+
+    private static void failOnEventLoop(UnaryCall call, ApiError error) {
+        call.loop().execute(() -> call.fail(error));
+    }
+
+    private void change(UnaryCall call, AuthChange change, Message request) {
+        ApiError invalid = maxSize.isExceededBy(request.getSerializedSize())
+                ? ApiError.REQUEST_TOO_LARGE
+                : RequestChecks.checkNewName(request);
+        if (invalid != null) {
+            call.fail(invalid);
+            return;
+        }
+        propose(call, change, request.toByteArray(), result -> {
+            // The responses to all changes contain only a header, so they have the same encoding.
+            ResponseHeader header = headers.message(((Result.Ok) result).revision());
+            call.respond(AuthEnableResponse.newBuilder().setHeader(header).build());
+        });
+    }
+
+    private void propose(UnaryCall call, AuthChange change, byte[] request, Consumer<Result> onSuccess) {
+        if (!call.reauthorize()) { // it may have waited for a password hash
+            return;
+        }
+        if (maxSize.isExceededBy(request.length)) {
+            call.fail(ApiError.REQUEST_TOO_LARGE);
+            return;
+        }
+        long startNanos = System.nanoTime();
+        call.propose(node, CommandType.AUTH, change.encode(request), result -> {
+            ApiError error = result.errorOrNull();
+            observer.onWrite(change.label(), error, System.nanoTime() - startNanos);
+            if (error == null) {
+                call.runStep(() -> onSuccess.accept(result));
+            } else {
+                call.fail(error);
+            }
+        });
+    }
+
+    // Login
+
+    /** {@link AccessPolicy#LOGIN} has already waited for a read barrier. */
+    private void authenticate(UnaryCall call, AuthenticateRequest request) {
+        checkPassword(call, PasswordHasher.trim(view(), request));
+    }
+
+    private void checkPassword(UnaryCall call, AuthenticateRequest request) {
+        AuthView view = view();
+        AtomicBoolean aborted = new AtomicBoolean();
+        call.onAbort(() -> aborted.set(true));
+        passwords.verify(
+                view,
+                request,
+                aborted::get,
+                () -> call.loop().execute(() -> logIn(call, request, view)),
+                error -> rejectLogin(call, request.getName(), error));
+    }
+
+    private static void rejectLogin(UnaryCall call, String user, ApiError error) {
+        if (error != ApiError.AUTH_NOT_ENABLED) {
+            LOG.atWarn()
+                    .addKeyValue("user", user)
+                    .addKeyValue("error", error.text())
+                    .log("invalid authentication was requested");
+        }
+        failOnEventLoop(call, error);
+    }
+
+    /** Proposes the login, and starts over if the password changes after it was verified against {@code verified}. */
+    private void logIn(UnaryCall call, AuthenticateRequest request, AuthView verified) {
+        ApiError error = tokens.checkCanIssue();
+        if (error != null) {
+            call.fail(error);
+            return;
+        }
+        String user = request.getName();
+        if (!isPasswordUnchanged(verified, user) || !view().enabled()) {
+            checkPassword(call, request);
+            return;
+        }
+        propose(call, AuthChange.LOGIN, new AuthChange.Login(tokens.newPrefix(), user).encode(), result -> {
+            if (isPasswordUnchanged(verified, user)) {
+                issueToken(call, user, (Result.LoggedIn) result);
+            } else {
+                checkPassword(call, request);
+            }
+        });
+    }
+
+    /** Hashes are salted, so every password change produces a different one. */
+    private boolean isPasswordUnchanged(AuthView verified, String user) {
+        return Arrays.equals(verified.passwordHash(user), view().passwordHash(user));
+    }
+
+    private void issueToken(UnaryCall call, String user, Result.LoggedIn loggedIn) {
+        call.offload(node.readExecutor(), () -> {
+            AuthenticateResponse response = AuthenticateResponse.newBuilder()
+                    .setHeader(headers.message(loggedIn.revision()))
+                    .setToken(tokens.issue(user, loggedIn.authRevision(), loggedIn.token()))
+                    .build();
+            return () -> call.runFinalStep(() -> call.respond(response));
+        });
+    }
+
+    // Queries
+
+    private void authStatus(UnaryCall call) {
+        query(
+                call,
+                _ -> null,
+                view -> AuthStatusResponse.newBuilder()
+                        .setHeader(header())
+                        .setEnabled(view.enabled())
+                        .setAuthRevision(view.revision()));
+    }
+
+    private void userList(UnaryCall call) {
+        query(
+                call,
+                _ -> null,
+                view -> AuthUserListResponse.newBuilder().setHeader(header()).addAllUsers(view.users()));
+    }
+
+    private void roleList(UnaryCall call) {
+        query(
+                call,
+                _ -> null,
+                view -> AuthRoleListResponse.newBuilder().setHeader(header()).addAllRoles(view.roles()));
+    }
+
+    private void userGet(UnaryCall call, AuthUserGetRequest request) {
+        String user = request.getName();
+        query(
+                call,
+                view -> view.checkUserGet(call.caller(), user),
+                view -> AuthUserGetResponse.newBuilder().setHeader(header()).addAllRoles(view.rolesOf(user)));
+    }
+
+    private void roleGet(UnaryCall call, AuthRoleGetRequest request) {
+        String role = request.getRole();
+        query(
+                call,
+                view -> view.checkRoleGet(call.caller(), role),
+                view -> AuthRoleGetResponse.newBuilder().setHeader(header()).addAllPerm(view.permissionsOf(role)));
+    }
+
+    private void query(
+            UnaryCall call,
+            Function<AuthView, @Nullable ApiError> check,
+            Function<AuthView, Message.Builder> response) {
+        call.afterReadBarrier(node, () -> {
+            AuthView view = view();
+            ApiError error = check.apply(view);
+            if (error == null) {
+                call.respond(response.apply(view).build());
+            } else {
+                call.fail(error);
+            }
+        });
+    }
+
+    private ResponseHeader header() {
+        return headers.message(node.store().publishedRevision());
+    }
+}

@@ -1,0 +1,223 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.rpc.admin;
+
+import com.google.protobuf.Message;
+import dev.nightjar.api.etcdserverpb.ClusterGrpc;
+import dev.nightjar.api.etcdserverpb.Member;
+import dev.nightjar.api.etcdserverpb.MemberAddRequest;
+import dev.nightjar.api.etcdserverpb.MemberAddResponse;
+import dev.nightjar.api.etcdserverpb.MemberListRequest;
+import dev.nightjar.api.etcdserverpb.MemberListResponse;
+import dev.nightjar.api.etcdserverpb.MemberPromoteRequest;
+import dev.nightjar.api.etcdserverpb.MemberPromoteResponse;
+import dev.nightjar.api.etcdserverpb.MemberRemoveRequest;
+import dev.nightjar.api.etcdserverpb.MemberRemoveResponse;
+import dev.nightjar.api.etcdserverpb.MemberUpdateRequest;
+import dev.nightjar.api.etcdserverpb.MemberUpdateResponse;
+import dev.nightjar.api.etcdserverpb.ResponseHeader;
+import dev.nightjar.consensus.MemberId;
+import dev.nightjar.core.ApiError;
+import dev.nightjar.core.apply.MemberChange;
+import dev.nightjar.core.apply.Result;
+import dev.nightjar.server.config.ConfigException;
+import dev.nightjar.server.config.MemberIds;
+import dev.nightjar.server.config.ServerConfig;
+import dev.nightjar.server.config.ServerUrl;
+import dev.nightjar.server.node.Node;
+import dev.nightjar.server.rpc.AccessPolicy;
+import dev.nightjar.server.rpc.HeaderWriter;
+import dev.nightjar.server.rpc.RequestObserver;
+import dev.nightjar.server.rpc.ServiceRegistry;
+import dev.nightjar.server.rpc.UnaryCall;
+import java.time.InstantSource;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BiConsumer;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The Cluster service. As in etcd, the member that receives a change applies {@code --strict-reconfig-check} to it. The
+ * leader and the member registry check everything else.
+ */
+public final class ClusterServer implements ServiceRegistry.Service {
+
+    private static final Logger LOG = LoggerFactory.getLogger(ClusterServer.class);
+    private static final long RECHECK_MILLIS = 50;
+
+    /** One of the checks of {@link StrictReconfigCheck}. */
+    private interface StrictRule {
+        @Nullable
+        ApiError check(StrictReconfigCheck cluster);
+    }
+
+    private final Node node;
+    private final HeaderWriter headers;
+    private final ServerConfig.Reconfig config;
+    private final InstantSource clock;
+    private final RequestObserver observer;
+
+    /** @param clock an input to the IDs of new members */
+    public ClusterServer(
+            Node node,
+            HeaderWriter headers,
+            ServerConfig.Reconfig config,
+            InstantSource clock,
+            RequestObserver observer) {
+        this.node = node;
+        this.headers = headers;
+        this.config = config;
+        this.clock = clock;
+        this.observer = observer;
+    }
+
+    @Override
+    public void register(ServiceRegistry registry) {
+        registry.unary(ClusterGrpc.getMemberListMethod(), AccessPolicy.USER, this::memberList);
+        registry.unary(ClusterGrpc.getMemberAddMethod(), AccessPolicy.ROOT_PROPOSAL, this::memberAdd);
+        registry.unary(ClusterGrpc.getMemberRemoveMethod(), AccessPolicy.ROOT_PROPOSAL, this::memberRemove);
+        registry.unary(ClusterGrpc.getMemberUpdateMethod(), AccessPolicy.ROOT_PROPOSAL, this::memberUpdate);
+        registry.unary(ClusterGrpc.getMemberPromoteMethod(), AccessPolicy.ROOT_PROPOSAL, this::memberPromote);
+    }
+
+    private void memberList(UnaryCall call, MemberListRequest request) {
+        Runnable respond = () -> call.respond(MemberListResponse.newBuilder()
+                .setHeader(header())
+                .addAllMembers(node.members().all())
+                .build());
+        if (request.getLinearizable()) {
+            call.afterReadBarrier(node, respond);
+        } else {
+            respond.run();
+        }
+    }
+
+    private void memberAdd(UnaryCall call, MemberAddRequest request) {
+        List<ServerUrl> urls;
+        try {
+            urls = ServerUrl.parseAll(request.getPeerURLsList());
+        } catch (ConfigException e) {
+            LOG.debug("invalid peer URLs for a new member", e);
+            call.fail(ApiError.MEMBER_URLS_INVALID);
+            return;
+        }
+        Member added = Member.newBuilder()
+                .setID(newMemberId(urls).value())
+                .addAllPeerURLs(ServerUrl.toStrings(urls))
+                .setIsLearner(request.getIsLearner())
+                .build();
+        change(
+                call,
+                cluster -> cluster.checkAdd(request.getIsLearner()),
+                new MemberChange(MemberChange.Kind.ADD, added, config.maxLearners()),
+                members -> MemberAddResponse.newBuilder()
+                        .setHeader(header())
+                        .setMember(added)
+                        .addAllMembers(members));
+    }
+
+    /** Skips the IDs of removed members, which would recur if a member is re-added within the same second. */
+    private MemberId newMemberId(List<ServerUrl> urls) {
+        for (long second = clock.instant().getEpochSecond(); ; second++) {
+            MemberId id = MemberIds.memberId(urls, Long.toString(second));
+            if (!node.members().removed().containsKey(id.value())) {
+                return id;
+            }
+        }
+    }
+
+    private void memberRemove(UnaryCall call, MemberRemoveRequest request) {
+        change(
+                call,
+                cluster -> cluster.checkRemove(new MemberId(request.getID())),
+                changeOf(MemberChange.Kind.REMOVE, request.getID(), List.of()),
+                members -> MemberRemoveResponse.newBuilder().setHeader(header()).addAllMembers(members));
+    }
+
+    private void memberUpdate(UnaryCall call, MemberUpdateRequest request) {
+        change(
+                call,
+                _ -> null,
+                changeOf(MemberChange.Kind.UPDATE, request.getID(), request.getPeerURLsList()),
+                members -> MemberUpdateResponse.newBuilder().setHeader(header()).addAllMembers(members));
+    }
+
+    private void memberPromote(UnaryCall call, MemberPromoteRequest request) {
+        Member member = node.members().find(request.getID());
+        change(
+                call,
+                cluster -> member != null && member.getIsLearner() ? cluster.checkPromote() : null,
+                changeOf(MemberChange.Kind.PROMOTE, request.getID(), List.of()),
+                members ->
+                        MemberPromoteResponse.newBuilder().setHeader(header()).addAllMembers(members));
+    }
+
+    private static MemberChange changeOf(MemberChange.Kind kind, long id, List<String> peerUrls) {
+        return new MemberChange(
+                kind, Member.newBuilder().setID(id).addAllPeerURLs(peerUrls).build(), 0);
+    }
+
+    /** Evaluates the strict check as it will be after the given time, if no connection changes until then. */
+    private @Nullable ApiError check(StrictRule rule, long afterNanos) {
+        if (!config.strictCheck()) {
+            return null;
+        }
+        return rule.check(new StrictReconfigCheck(
+                node.members().all(),
+                node.identity().memberId(),
+                node::connectedSinceNanos,
+                System.nanoTime() + afterNanos));
+    }
+
+    private void change(
+            UnaryCall call, StrictRule rule, MemberChange change, Function<List<Member>, Message.Builder> response) {
+        ApiError error = check(rule, 0);
+        if (error != null && check(rule, StrictReconfigCheck.CONNECT_GRACE_NANOS) == null) {
+            Runnable retry = () -> {
+                if (call.reauthorize()) {
+                    change(call, rule, change, response);
+                }
+            };
+            var _ = call.loop().schedule(() -> call.runStep(retry), RECHECK_MILLIS, TimeUnit.MILLISECONDS);
+            return;
+        }
+        if (error != null) {
+            LOG.atWarn()
+                    .addKeyValue("change", change.kind())
+                    .addKeyValue("member-id", Long.toHexString(change.member().getID()))
+                    .addKeyValue("error", error.text())
+                    .log("rejecting membership change");
+            recordPromotion(change, error);
+            call.fail(error);
+            return;
+        }
+        BiConsumer<Result, Throwable> onComplete = (result, failure) -> call.runStep(() -> {
+            if (result instanceof Result.MembersChanged changed) {
+                recordPromotion(change, null);
+                call.respond(response.apply(changed.members()).build());
+            } else if (result instanceof Result.Failed failed) {
+                recordPromotion(change, failed.error());
+                call.fail(failed.error());
+            } else {
+                throw new IllegalStateException("unexpected result of a membership change: " + result, failure);
+            }
+        });
+        var _ = node.changeMembers(change).whenCompleteAsync(onComplete, call.loop());
+    }
+
+    private void recordPromotion(MemberChange change, @Nullable ApiError error) {
+        if (change.kind() == MemberChange.Kind.PROMOTE) {
+            observer.onPromotion(error);
+        }
+    }
+
+    /** As in etcd, the headers of this service carry no revision. */
+    private ResponseHeader header() {
+        return headers.message(0);
+    }
+}

@@ -1,0 +1,328 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.rpc.admin;
+
+import com.google.protobuf.MessageLite;
+import dev.nightjar.api.etcdserverpb.AlarmMember;
+import dev.nightjar.api.etcdserverpb.AlarmRequest;
+import dev.nightjar.api.etcdserverpb.AlarmResponse;
+import dev.nightjar.api.etcdserverpb.DefragmentResponse;
+import dev.nightjar.api.etcdserverpb.DowngradeInfo;
+import dev.nightjar.api.etcdserverpb.DowngradeRequest;
+import dev.nightjar.api.etcdserverpb.DowngradeResponse;
+import dev.nightjar.api.etcdserverpb.HashKVRequest;
+import dev.nightjar.api.etcdserverpb.HashKVResponse;
+import dev.nightjar.api.etcdserverpb.HashResponse;
+import dev.nightjar.api.etcdserverpb.MaintenanceGrpc;
+import dev.nightjar.api.etcdserverpb.Member;
+import dev.nightjar.api.etcdserverpb.MoveLeaderRequest;
+import dev.nightjar.api.etcdserverpb.MoveLeaderResponse;
+import dev.nightjar.api.etcdserverpb.ResponseHeader;
+import dev.nightjar.api.etcdserverpb.StatusResponse;
+import dev.nightjar.consensus.ConsensusStatus;
+import dev.nightjar.consensus.MemberId;
+import dev.nightjar.core.ApiError;
+import dev.nightjar.core.apply.CommandType;
+import dev.nightjar.core.apply.Result;
+import dev.nightjar.core.backup.StoreBackup;
+import dev.nightjar.core.cluster.ClusterVersion;
+import dev.nightjar.core.mvcc.FutureRevisionException;
+import dev.nightjar.core.mvcc.KvHash;
+import dev.nightjar.core.mvcc.RevisionCompactedException;
+import dev.nightjar.server.config.Version;
+import dev.nightjar.server.node.Node;
+import dev.nightjar.server.node.proposal.PendingWrite;
+import dev.nightjar.server.rpc.AccessPolicy;
+import dev.nightjar.server.rpc.Authorization;
+import dev.nightjar.server.rpc.CallTasks;
+import dev.nightjar.server.rpc.ChunkedResponse.MinReadRate;
+import dev.nightjar.server.rpc.Errors;
+import dev.nightjar.server.rpc.HeaderWriter;
+import dev.nightjar.server.rpc.ServiceRegistry;
+import dev.nightjar.server.rpc.UnaryCall;
+import dev.nightjar.wire.RawCall;
+import io.grpc.Metadata;
+import io.grpc.Status;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.Comparator;
+import java.util.List;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BiConsumer;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import java.util.zip.CRC32C;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** The Maintenance service: status, alarms, hashes, defragmentation, snapshots, leader transfer and downgrades. */
+public final class MaintenanceServer implements ServiceRegistry.Service {
+
+    private static final Logger LOG = LoggerFactory.getLogger(MaintenanceServer.class);
+    private static final long NO_QUOTA = -1;
+
+    /** Each snapshot reads the whole store twice. */
+    private static final int MAX_CONCURRENT_SNAPSHOTS = 4;
+
+    private final Node node;
+    private final HeaderWriter headers;
+    private final Duration maxThrottleDelay;
+    private final AtomicInteger activeSnapshots = new AtomicInteger();
+
+    /** @param maxThrottleDelay the longest delay between two steps of a snapshot while clients write */
+    public MaintenanceServer(Node node, HeaderWriter headers, Duration maxThrottleDelay) {
+        this.node = node;
+        this.headers = headers;
+        this.maxThrottleDelay = maxThrottleDelay;
+    }
+
+    @Override
+    public void register(ServiceRegistry registry) {
+        AccessPolicy root = AccessPolicy.ROOT_MAINTENANCE;
+        registry.unary(MaintenanceGrpc.getStatusMethod(), AccessPolicy.USER, (call, _) -> status(call));
+        registry.unary(MaintenanceGrpc.getAlarmMethod(), AccessPolicy.USER_PROPOSAL, this::alarm);
+        registry.unary(MaintenanceGrpc.getHashMethod(), root, (call, _) -> computeHash(call, this::hash));
+        registry.unary(MaintenanceGrpc.getHashKVMethod(), root, this::hashKv);
+        registry.unary(MaintenanceGrpc.getDefragmentMethod(), root, (call, _) -> defragment(call));
+        registry.unary(MaintenanceGrpc.getMoveLeaderMethod(), root, this::moveLeader);
+        registry.unary(MaintenanceGrpc.getDowngradeMethod(), AccessPolicy.ROOT_PROPOSAL, this::downgrade);
+        registry.serverStream(MaintenanceGrpc.getSnapshotMethod(), root, this::snapshot);
+    }
+
+    private void status(UnaryCall call) {
+        ConsensusStatus status = node.status();
+        MemberId leader = status.leader();
+        ClusterVersion version = node.registries().version();
+        DowngradeInfo.Builder downgrade = DowngradeInfo.newBuilder();
+        if (version.isDowngrading()) {
+            downgrade.setEnabled(true).setTargetVersion(version.withPatch());
+        }
+        StatusResponse.Builder response = StatusResponse.newBuilder()
+                .setHeader(header())
+                .setVersion(Version.ETCD)
+                .setDbSize(node.store().sizeBytes())
+                .setDbSizeInUse(node.store().sizeInUseBytes())
+                .setDbSizeQuota(node.quotaBytes() == Long.MAX_VALUE ? NO_QUOTA : node.quotaBytes())
+                .setLeader(leader == null ? 0 : leader.value())
+                .setRaftIndex(status.committedIndex())
+                .setRaftTerm(status.term())
+                .setRaftAppliedIndex(status.appliedIndex())
+                .setIsLearner(node.isLearner())
+                .setStorageVersion(version.withPatch())
+                .setDowngradeInfo(downgrade);
+        if (leader == null) {
+            response.addErrors(ApiError.NO_LEADER.text());
+        }
+        node.alarms().all().forEach(alarm -> response.addErrors(toTextFormat(alarm)));
+        call.respond(response.build());
+    }
+
+    private static String toTextFormat(AlarmMember alarm) {
+        String member = alarm.getMemberID() == 0 ? "" : "memberID:" + Long.toUnsignedString(alarm.getMemberID()) + " ";
+        return member + "alarm:" + alarm.getAlarm();
+    }
+
+    /** Every action goes through the log, including GET. */
+    private void alarm(UnaryCall call, AlarmRequest request) {
+        if (request.getAction() != AlarmRequest.AlarmAction.GET
+                && !call.authorizeWrite(permissions -> permissions.view().checkRoot(permissions.caller()))) {
+            return;
+        }
+        node.submit(PendingWrite.of(CommandType.ALARM, request.toByteArray(), call.loop(), result -> {
+            switch (result) {
+                case Result.Alarms(long revision, List<AlarmMember> alarms) ->
+                    call.respond(AlarmResponse.newBuilder()
+                            .setHeader(headers.message(revision))
+                            .addAllAlarms(alarms)
+                            .build());
+                case Result.Failed failed -> call.fail(failed.error());
+                default -> throw new IllegalStateException("unexpected result of an alarm request: " + result);
+            }
+        }));
+    }
+
+    /** Hashes all replicated state: keys, members and alarms. */
+    private HashResponse hash(BooleanSupplier canceled) {
+        long startNanos = System.nanoTime();
+        KvHash keys = node.store().hash(0, canceled);
+        CRC32C crc = new CRC32C();
+        crc.update(ByteBuffer.allocate(Integer.BYTES).putInt(0, keys.hash()));
+        node.members().all().stream()
+                .sorted(Comparator.comparingLong(Member::getID))
+                .forEach(member -> crc.update(member.toByteArray()));
+        node.alarms().all().stream()
+                .sorted(Comparator.comparingLong(AlarmMember::getMemberID).thenComparingInt(AlarmMember::getAlarmValue))
+                .forEach(alarm -> crc.update(alarm.toByteArray()));
+        node.observer().onHash(System.nanoTime() - startNanos);
+        return HashResponse.newBuilder()
+                .setHeader(headers.message(keys.revision()))
+                .setHash((int) crc.getValue())
+                .build();
+    }
+
+    private void hashKv(UnaryCall call, HashKVRequest request) {
+        computeHash(call, canceled -> {
+            long startNanos = System.nanoTime();
+            KvHash hash = node.store().hash(request.getRevision(), canceled);
+            node.observer().onHashKv(System.nanoTime() - startNanos);
+            return HashKVResponse.newBuilder()
+                    .setHeader(header())
+                    .setHash(hash.hash())
+                    .setCompactRevision(hash.compactedRevision())
+                    .setHashRevision(hash.revision())
+                    .build();
+        });
+    }
+
+    /** Runs a computation on the hash thread. It is canceled if the call is aborted or the member stops. */
+    private void computeHash(UnaryCall call, Function<BooleanSupplier, MessageLite> computation) {
+        call.reauthorizeBeforeResponse(Authorization.Check.NONE);
+        AtomicBoolean aborted = new AtomicBoolean();
+        call.onAbort(() -> aborted.set(true));
+        BooleanSupplier canceled = () -> aborted.get() || node.isClosing();
+        Supplier<Runnable> work = () -> {
+            try {
+                if (canceled.getAsBoolean()) {
+                    return () -> call.fail(ApiError.STOPPED);
+                }
+                MessageLite response = computation.apply(canceled);
+                return () -> call.runStep(() -> call.respond(response));
+            } catch (CancellationException e) {
+                // Reaches the client only if the member is stopping; otherwise the call is already closed.
+                return () -> call.fail(ApiError.STOPPED);
+            } catch (RevisionCompactedException e) {
+                return () -> call.fail(ApiError.COMPACTED);
+            } catch (FutureRevisionException e) {
+                return () -> call.fail(ApiError.FUTURE_REVISION);
+            } catch (RuntimeException | Error e) {
+                return () -> call.failInternal(e);
+            }
+        };
+        if (!CallTasks.tryOffload(call.raw(), node.hashExecutor(), work)) {
+            call.fail(rejectionError());
+        }
+    }
+
+    private ApiError rejectionError() {
+        return node.isClosing() ? ApiError.STOPPED : ApiError.TOO_MANY_REQUESTS;
+    }
+
+    /** Responds, without a header as in etcd, once the disk space has been freed. */
+    private void defragment(UnaryCall call) {
+        LOG.info("starting defragment");
+        node.defragment(failure -> {
+            if (failure != null) {
+                LOG.atWarn().addKeyValue("error", failure.toString()).log("failed to defragment");
+                Status status = failure instanceof RejectedExecutionException
+                        ? Errors.status(rejectionError())
+                        : Errors.status(failure, Status.UNKNOWN.withDescription(failure.getMessage()));
+                call.loop().execute(() -> call.finish(status));
+                return;
+            }
+            LOG.info("finished defragment");
+            call.loop().execute(() -> call.runStep(() -> call.respond(DefragmentResponse.getDefaultInstance())));
+        });
+    }
+
+    /** Responds, without a header as in etcd, once the target is the leader. */
+    private void moveLeader(UnaryCall call, MoveLeaderRequest request) {
+        if (!node.status().isLeader()) {
+            call.fail(ApiError.NOT_LEADER);
+            return;
+        }
+        Member member = node.members().find(request.getTargetID());
+        if (member == null || member.getIsLearner()) {
+            call.fail(ApiError.BAD_TRANSFEREE);
+            return;
+        }
+        MemberId target = new MemberId(request.getTargetID());
+        BiConsumer<Object, Throwable> onComplete = (_, failure) -> {
+            if (failure == null) {
+                call.respond(MoveLeaderResponse.getDefaultInstance());
+            } else {
+                LOG.atWarn()
+                        .addKeyValue("transferee-member-id", target.toString())
+                        .addKeyValue("error", failure.getMessage())
+                        .log("failed to move the leader");
+                call.fail(ApiError.TRANSFER_TIMEOUT);
+            }
+        };
+        var _ = node.transferLeadership(target).whenCompleteAsync(onComplete, call.loop());
+    }
+
+    /** The response carries the cluster version from before the change. */
+    private void downgrade(UnaryCall call, DowngradeRequest request) {
+        ClusterVersion version = node.registries().version();
+        switch (request.getAction()) {
+            case VALIDATE ->
+                call.afterReadBarrier(
+                        node,
+                        () -> respondDowngrade(
+                                call, version.validateDowngrade(request.getVersion()), version.current()));
+            case ENABLE, CANCEL -> {
+                String previous = version.current();
+                Consumer<Result> callback = result -> respondDowngrade(call, result.errorOrNull(), previous);
+                node.submit(PendingWrite.of(CommandType.DOWNGRADE, request.toByteArray(), call.loop(), callback));
+            }
+            case UNRECOGNIZED -> call.finish(Status.UNKNOWN.withDescription("etcdserver: unknown method"));
+        }
+    }
+
+    private void respondDowngrade(UnaryCall call, @Nullable ApiError error, String version) {
+        if (error == ApiError.NO_DOWNGRADE) {
+            // As in etcd, canceling succeeds even if no downgrade is in progress.
+            LOG.atWarn().addKeyValue("error", error.text()).log("failed to cancel downgrade");
+        } else if (error != null) {
+            LOG.atWarn().addKeyValue("error", error.text()).log("reject downgrade request");
+            call.fail(error);
+            return;
+        }
+        call.respond(DowngradeResponse.newBuilder()
+                .setHeader(header())
+                .setVersion(version)
+                .build());
+    }
+
+    private RawCall.Listener snapshot(RawCall call, Authorization authorization) {
+        if (activeSnapshots.incrementAndGet() > MAX_CONCURRENT_SNAPSHOTS) {
+            activeSnapshots.decrementAndGet();
+            call.finish(Errors.status(ApiError.TOO_MANY_REQUESTS), new Metadata());
+            return RawCall.Listener.NOOP;
+        }
+        SnapshotCall.Permit permit = new SnapshotCall.Permit() {
+            @Override
+            public boolean isContended() {
+                return activeSnapshots.get() >= MAX_CONCURRENT_SNAPSHOTS;
+            }
+
+            @Override
+            public void release(boolean complete, long nanos) {
+                activeSnapshots.decrementAndGet();
+                if (complete) {
+                    node.observer().onBackupSent(nanos);
+                }
+            }
+        };
+        return new SnapshotCall(
+                call,
+                authorization,
+                node.readExecutor(),
+                () -> StoreBackup.take(node.store(), node.registries()),
+                MinReadRate.DEFAULT,
+                permit,
+                maxThrottleDelay,
+                node.store()::publishedRevision);
+    }
+
+    private ResponseHeader header() {
+        return headers.message(node.store().publishedRevision());
+    }
+}

@@ -1,0 +1,441 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.rpc.kv;
+
+import com.google.protobuf.InvalidProtocolBufferException;
+import dev.nightjar.api.etcdserverpb.CompactionRequest;
+import dev.nightjar.api.etcdserverpb.DeleteRangeRequest;
+import dev.nightjar.api.etcdserverpb.KVGrpc;
+import dev.nightjar.api.etcdserverpb.PutRequest;
+import dev.nightjar.api.etcdserverpb.RangeRequest;
+import dev.nightjar.api.etcdserverpb.TxnRequest;
+import dev.nightjar.core.ApiError;
+import dev.nightjar.core.ProtoParser;
+import dev.nightjar.core.ProtoParser.TooManyElementsException;
+import dev.nightjar.core.apply.CommandType;
+import dev.nightjar.core.apply.PutCommand;
+import dev.nightjar.core.apply.RangeQueries;
+import dev.nightjar.core.apply.RequestChecks;
+import dev.nightjar.core.apply.Result;
+import dev.nightjar.core.apply.TxnReader;
+import dev.nightjar.core.mvcc.FutureRevisionException;
+import dev.nightjar.core.mvcc.RangeCursor;
+import dev.nightjar.core.mvcc.RangeCursor.ReadTooLargeException;
+import dev.nightjar.core.mvcc.RangeQuery;
+import dev.nightjar.core.mvcc.RangeResult;
+import dev.nightjar.core.mvcc.ReadEstimate;
+import dev.nightjar.core.mvcc.RevisionCompactedException;
+import dev.nightjar.server.node.Node;
+import dev.nightjar.server.node.maintenance.StoreMaintenance.CompactionWaiter;
+import dev.nightjar.server.node.proposal.PendingWrite;
+import dev.nightjar.server.rpc.AccessPolicy;
+import dev.nightjar.server.rpc.Authorization;
+import dev.nightjar.server.rpc.Errors;
+import dev.nightjar.server.rpc.HeaderWriter;
+import dev.nightjar.server.rpc.RequestObserver;
+import dev.nightjar.server.rpc.RequestSizeLimit;
+import dev.nightjar.server.rpc.ServiceRegistry;
+import dev.nightjar.server.rpc.UnaryCall;
+import dev.nightjar.server.rpc.kv.ResponseAdmission.Estimate;
+import dev.nightjar.server.rpc.kv.ResponseAdmission.Estimator;
+import dev.nightjar.wire.RawCall;
+import dev.nightjar.wire.RequestBudget;
+import io.grpc.Status;
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.ByteBufUtil;
+import java.io.IOException;
+import java.util.Objects;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The KV service. Writes are validated here and proposed through the {@link Node}; reads are served from the store.
+ *
+ * <p>A range with few keys and at most {@link LargeResponseSender#MAX_UNCHUNKED_BYTES} is read and encoded on the event
+ * loop. Everything larger passes {@link ResponseAdmission} and is read on a reader thread, see
+ * {@link LargeResponseSender}.
+ */
+public final class KvServer implements ServiceRegistry.Service {
+
+    /** The most keys that a range reads on the event loop; each takes about 100 ns. */
+    private static final long MAX_INLINE_KEYS = 1024;
+
+    private final Node node;
+    private final RequestObserver observer;
+    private final RequestSizeLimit maxSize;
+    private final KvEncoder encoder;
+    private final LargeResponseSender largeResponses;
+    private final ResponseAdmission admission;
+    private final ReadEstimate readEstimate;
+    private final TxnLimits txnLimits;
+
+    public KvServer(
+            Node node, HeaderWriter headers, RequestObserver observer, RequestSizeLimit maxSize, int maxTxnOps) {
+        this.node = node;
+        this.observer = observer;
+        this.maxSize = maxSize;
+        this.encoder = new KvEncoder(headers);
+        this.largeResponses = new LargeResponseSender(node.readExecutor(), node.responseBudget(), encoder);
+        this.admission = new ResponseAdmission(node.responseBudget().limitBytes() / 2);
+        this.readEstimate = new ReadEstimate(node.store());
+        this.txnLimits = new TxnLimits(maxTxnOps, readEstimate);
+    }
+
+    @Override
+    public void register(ServiceRegistry registry) {
+        registry.unary(KVGrpc.getRangeMethod(), AccessPolicy.USER, this::range);
+        registry.serverStream(
+                KVGrpc.getRangeStreamMethod(),
+                AccessPolicy.USER,
+                (call, authorization) -> new RangeStreamCall(call, authorization, node, encoder, maxSize.bytes()));
+        registry.rawUnary(KVGrpc.getPutMethod(), AccessPolicy.USER, this::put);
+        registry.rawUnary(KVGrpc.getDeleteRangeMethod(), AccessPolicy.USER, this::deleteRange);
+        registry.rawUnary(KVGrpc.getTxnMethod(), AccessPolicy.ANYONE, this::txn);
+        registry.rawUnary(KVGrpc.getCompactMethod(), AccessPolicy.ROOT_PROPOSAL, this::compact);
+    }
+
+    private void range(UnaryCall call, RangeRequest request) {
+        var _ = call.recordRequest(request.toByteArray());
+        ApiError error = RequestChecks.check(request);
+        if (error != null) {
+            call.fail(error);
+        } else if (!request.getSerializable() && node.isLearner()) {
+            call.fail(ApiError.NOT_FOR_LEARNERS);
+        } else {
+            RangeQuery query = RangeQueries.of(request);
+            read(
+                    call,
+                    request.getSerializable(),
+                    permissions -> permissions.check(request),
+                    () -> readRange(call, query));
+        }
+    }
+
+    private void put(UnaryCall call, ByteBuf message) {
+        byte[] received = ByteBufUtil.getBytes(message);
+        PutCommand put;
+        byte[] body;
+        try {
+            put = PutCommand.parse(received);
+            body = put.hasUnknownFields()
+                    ? ProtoParser.parse(PutRequest.parser(), received).toByteArray()
+                    : received;
+        } catch (IOException e) {
+            call.finish(Errors.malformed(e));
+            return;
+        }
+        var _ = call.recordRequest(body);
+        ApiError invalid = orTooLarge(put.check(), message);
+        if (!authorizeWrite(call, invalid, permissions -> permissions.checkPut(put.key(), put.lease(), put.prevKv()))) {
+            return;
+        }
+        long cost = RequestChecks.putCost(put.key().length, put.value().remaining());
+        if (node.rejectIfNoSpace(cost, call.loop(), call::fail)) {
+            return;
+        }
+        if (invalid != null) {
+            call.fail(invalid);
+        } else {
+            write(
+                    call,
+                    CommandType.PUT,
+                    body,
+                    put.prevKv() ? newEstimator().estimatePrevKv(put.key()) : Estimate.SMALL);
+        }
+    }
+
+    private void deleteRange(UnaryCall call, ByteBuf message) {
+        DeleteRangeRequest request = call.parse(DeleteRangeRequest.parser(), message);
+        if (request == null) {
+            return;
+        }
+        byte[] body = call.recordRequest(request.toByteArray());
+        ApiError invalid = orTooLarge(RequestChecks.check(request), message);
+        if (invalid != null) {
+            call.fail(invalid);
+        } else if (authorizeWrite(call, null, permissions -> permissions.check(request))) {
+            write(call, CommandType.DELETE_RANGE, body, newEstimator().estimate(request));
+        }
+    }
+
+    private void txn(UnaryCall call, ByteBuf message) {
+        // etcd serves an empty transaction to anonymous callers. Any other one is rejected before it is parsed.
+        if (message.isReadable()
+                && !call.authorizeRead(permissions -> permissions.view().checkUser(permissions.caller()))) {
+            return;
+        }
+        TxnRequest request;
+        try {
+            request = ProtoParser.parseRequest(TxnRequest.parser(), message.nioBuffer(), txnLimits.maxTotalOps());
+        } catch (TooManyElementsException e) {
+            call.fail(ApiError.TOO_MANY_OPS);
+            return;
+        } catch (InvalidProtocolBufferException e) {
+            call.finish(Errors.malformed(e));
+            return;
+        }
+        byte[] body = call.recordRequest(request.toByteArray());
+        Authorization.Check check = permissions -> permissions.check(request);
+        ApiError invalid = RequestChecks.check(request, txnLimits.maxOps());
+        if (!RequestChecks.isReadOnly(request)) {
+            writeTxn(call, request, body, orTooLarge(invalid, message), check);
+        } else if (invalid != null) {
+            call.fail(invalid);
+        } else if (!call.raw().tryRetain(body.length + TxnLimits.parsedBytes(request))) {
+            call.finish(RequestBudget.TOO_MANY_BYTES); // a read retains the parsed request while it waits
+        } else {
+            read(call, RequestChecks.isSerializable(request), check, () -> readTxn(call, request));
+        }
+    }
+
+    private void writeTxn(
+            UnaryCall call, TxnRequest request, byte[] body, @Nullable ApiError invalid, Authorization.Check check) {
+        if (!authorizeWrite(call, invalid, check)
+                || node.rejectIfNoSpace(RequestChecks.cost(request), call.loop(), call::fail)) {
+            return;
+        }
+        if (invalid != null) {
+            call.fail(invalid);
+        } else if (txnLimits.isExceededBy(request)) {
+            call.fail(ApiError.TOO_MANY_OPS);
+        } else {
+            write(call, CommandType.TXN, body, newEstimator().estimate(request));
+        }
+    }
+
+    private void compact(UnaryCall call, ByteBuf message) {
+        CompactionRequest request = call.parse(CompactionRequest.parser(), message);
+        if (request == null) {
+            return;
+        }
+        if (maxSize.isExceededBy(message.readableBytes())) {
+            call.fail(ApiError.REQUEST_TOO_LARGE);
+        } else if (request.getPhysical()) {
+            compactPhysically(call, request);
+        } else {
+            write(call, CommandType.COMPACTION, request.toByteArray(), Estimate.SMALL);
+        }
+    }
+
+    /**
+     * Responds once the history has been removed. A request for a revision that is already compacted waits too, so that
+     * clients can wait for a running compaction.
+     */
+    private void compactPhysically(UnaryCall call, CompactionRequest request) {
+        CompactionWaiter waiter = node.newCompactionWaiter(call.loop());
+        if (waiter == null) {
+            call.fail(ApiError.TOO_MANY_REQUESTS);
+            return;
+        }
+        call.onAbort(waiter::cancel);
+        Consumer<Result> callback = result -> {
+            if (result instanceof Result.Compacted) {
+                waiter.await(request.getRevision(), error -> call.runStep(() -> onCompacted(call, error)));
+            } else if (result instanceof Result.Failed(ApiError cause) && cause == ApiError.COMPACTED) {
+                waiter.await(node.store().compactedRevision(), error -> call.fail(error == null ? cause : error));
+            } else {
+                waiter.cancel();
+                respond(call, result);
+            }
+        };
+        admission.admit(
+                call, Estimate.SMALL, () -> propose(call, CommandType.COMPACTION, request.toByteArray(), callback));
+    }
+
+    private void onCompacted(UnaryCall call, @Nullable ApiError error) {
+        if (error == null) {
+            call.respond(encoder.header(call.raw(), node.store().publishedRevision()));
+        } else {
+            call.fail(error);
+        }
+    }
+
+    private Estimator newEstimator() {
+        return new Estimator(readEstimate::valueBytes, readEstimate::sortBytes);
+    }
+
+    // Writes
+
+    /** As in etcd, unknown fields count towards the size of a write. They do not enter the log. */
+    private @Nullable ApiError orTooLarge(@Nullable ApiError error, ByteBuf message) {
+        return error == null && maxSize.isExceededBy(message.readableBytes()) ? ApiError.REQUEST_TOO_LARGE : error;
+    }
+
+    /**
+     * Authorizes a write before it can raise the quota alarm or enter the log; apply checks it again. As in etcd, an
+     * invalid request is reported as such, whatever the user's permissions.
+     */
+    private boolean authorizeWrite(UnaryCall call, @Nullable ApiError invalid, Authorization.Check check) {
+        if (!node.registries().auth().view().enabled()) {
+            return true;
+        }
+        if (invalid != null) {
+            call.fail(invalid);
+            return false;
+        }
+        return call.authorizeWrite(check);
+    }
+
+    private void write(UnaryCall call, CommandType type, byte[] body, Estimate estimate) {
+        admission.admit(call, estimate, () -> propose(call, type, body, result -> respond(call, result)));
+    }
+
+    private void propose(UnaryCall call, CommandType type, byte[] body, Consumer<Result> callback) {
+        if (!call.reauthorize()) {
+            call.release();
+            return;
+        }
+        long startNanos = System.nanoTime();
+        PendingWrite pending = new PendingWrite(type, body, call.loop()) {
+            @Override
+            protected void complete(Result result) {
+                observer.onWrite(type.label(), result.errorOrNull(), System.nanoTime() - startNanos);
+                reportPhases();
+                callback.accept(result);
+            }
+        };
+        if (call.isTraced()) {
+            pending.setTracer(call::recordStep);
+        }
+        node.submit(pending.withCaller(call.caller()));
+    }
+
+    private void respond(UnaryCall call, Result result) {
+        if (result instanceof Result.Deferred deferred) {
+            largeResponses.respond(call, deferred);
+            return;
+        }
+        call.runFinalStep(() -> {
+            switch (result) {
+                case Result.Put put -> call.respond(encoder.put(call.raw(), put));
+                case Result.Deleted deleted -> call.respond(encoder.deleteRange(call.raw(), deleted));
+                case Result.Txn txn -> call.respond(encoder.txn(call.raw(), txn));
+                case Result.Compacted compacted -> call.respond(encoder.header(call.raw(), compacted.revision()));
+                case Result.Failed failed -> call.fail(failed.error());
+                default -> throw new IllegalStateException("unexpected result for a KV request: " + result);
+            }
+        });
+    }
+
+    // Reads
+
+    /** Runs an authorized read. Reads bypass the log, so permissions are checked again when the response is ready. */
+    private void read(UnaryCall call, boolean serializable, Authorization.Check check, Runnable read) {
+        Runnable authorizedRead = () -> {
+            if (call.authorizeRead(check)) {
+                call.reauthorizeBeforeResponse(permissions -> {
+                    ApiError denied = check.apply(permissions);
+                    return denied == null ? permissions.view().checkRevisionUnchanged(permissions.caller()) : denied;
+                });
+                read.run();
+            }
+        };
+        if (serializable) {
+            authorizedRead.run();
+        } else {
+            call.afterReadBarrier(node, authorizedRead);
+        }
+    }
+
+    private void readTxn(UnaryCall call, TxnRequest request) {
+        long startNanos = System.nanoTime();
+        Supplier<Runnable> work = () -> {
+            Result result = TxnReader.read(node.store(), request, node.responseBudget());
+            return () -> {
+                long endNanos = System.nanoTime();
+                observer.onReadOnlyTxn(result.errorOrNull() == null, endNanos - startNanos, call.recordedRequest());
+                call.recordStep("read", startNanos, endNanos);
+                call.onRelease(() -> node.responseBudget().release(result.reservedBytes()));
+                respond(call, result);
+            };
+        };
+        admission.admit(call, newEstimator().estimate(request), () -> call.offload(node.readExecutor(), work));
+    }
+
+    /** Reads nothing until the client has consumed enough of its earlier responses. */
+    private void readRange(UnaryCall call, RangeQuery query) {
+        RawCall raw = call.raw();
+        raw.reserveResponse(0, () -> {
+            Runnable response = observeRange(call, () -> readInline(call, query));
+            if (response != null) {
+                response.run();
+                return;
+            }
+            long responseBytes = raw.isCompressionEnabled()
+                    ? 2 * LargeResponseSender.MAX_COMPRESSED_BYTES
+                    : LargeResponseSender.MAX_UNCHUNKED_BYTES;
+            Runnable read = () -> call.offload(node.readExecutor(), () -> readLarge(call, query));
+            raw.reserveResponse(
+                    responseBytes,
+                    () -> admission.acquire(call, ResponseAdmission.zeroIfSmall(readEstimate.sortBytes(query)), read));
+        });
+    }
+
+    /** Returns the step that sends the response, or null, without having copied values, if the range is large. */
+    private @Nullable Runnable readInline(UnaryCall call, RangeQuery query) {
+        if (query.isSingleKey()) {
+            return node.store().range(query, result -> encodeSingleKey(call, query, result));
+        }
+        try (RangeCursor cursor = node.store().trySmallCursor(query, MAX_INLINE_KEYS, node.responseBudget())) {
+            if (cursor == null || cursor.bytes() > LargeResponseSender.MAX_UNCHUNKED_BYTES) {
+                return null;
+            }
+            ByteBuf response = encoder.range(call.raw(), headerRevision(query, cursor.revision()), cursor);
+            return () -> call.respond(response);
+        }
+    }
+
+    private @Nullable Runnable encodeSingleKey(UnaryCall call, RangeQuery query, RangeResult result) {
+        if (KvEncoder.maxRangeBytes(result, query.keysOnly()) > LargeResponseSender.MAX_UNCHUNKED_BYTES) {
+            return null;
+        }
+        ByteBuf response =
+                encoder.range(call.raw(), headerRevision(query, result.revision()), result, query.keysOnly());
+        return () -> call.respond(response);
+    }
+
+    /** Runs on a reader thread and returns the step that sends the response. */
+    private Runnable readLarge(UnaryCall call, RangeQuery query) {
+        Runnable response = observeRange(call, () -> {
+            RangeCursor cursor = node.store().cursor(query, node.responseBudget());
+            return largeResponses.prepare(
+                    call, encoder.rangeEnvelope(headerRevision(query, cursor.revision()), cursor), cursor);
+        });
+        return () -> call.runFinalStep(Objects.requireNonNull(response));
+    }
+
+    /** The header carries the current revision even if an older one was read. */
+    private long headerRevision(RangeQuery query, long readRevision) {
+        return query.revision() > 0 ? node.store().publishedRevision() : readRevision;
+    }
+
+    /** Runs a read, maps its exceptions to error responses, and records its latency unless it returns null. */
+    private @Nullable Runnable observeRange(UnaryCall call, Supplier<@Nullable Runnable> read) {
+        long startNanos = System.nanoTime();
+        Status failure;
+        try {
+            Runnable response = read.get();
+            if (response != null) {
+                recordRange(call, true, startNanos);
+            }
+            return response;
+        } catch (RevisionCompactedException e) {
+            failure = Errors.status(ApiError.COMPACTED);
+        } catch (FutureRevisionException e) {
+            failure = Errors.status(ApiError.FUTURE_REVISION);
+        } catch (ReadTooLargeException e) {
+            failure = LargeResponseSender.NO_MEMORY;
+        }
+        recordRange(call, false, startNanos);
+        return () -> call.finish(failure);
+    }
+
+    private void recordRange(UnaryCall call, boolean success, long startNanos) {
+        long endNanos = System.nanoTime();
+        observer.onRange(success, endNanos - startNanos, call.recordedRequest());
+        call.recordStep("read", startNanos, endNanos);
+    }
+}

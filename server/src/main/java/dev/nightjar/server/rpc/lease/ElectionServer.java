@@ -1,0 +1,234 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.rpc.lease;
+
+import com.google.protobuf.ByteString;
+import dev.nightjar.api.etcdserverpb.ResponseHeader;
+import dev.nightjar.api.etcdserverpb.TxnRequest;
+import dev.nightjar.api.mvccpb.KeyValue;
+import dev.nightjar.api.v3electionpb.CampaignRequest;
+import dev.nightjar.api.v3electionpb.CampaignResponse;
+import dev.nightjar.api.v3electionpb.ElectionGrpc;
+import dev.nightjar.api.v3electionpb.LeaderKey;
+import dev.nightjar.api.v3electionpb.LeaderRequest;
+import dev.nightjar.api.v3electionpb.LeaderResponse;
+import dev.nightjar.api.v3electionpb.ProclaimRequest;
+import dev.nightjar.api.v3electionpb.ProclaimResponse;
+import dev.nightjar.api.v3electionpb.ResignRequest;
+import dev.nightjar.api.v3electionpb.ResignResponse;
+import dev.nightjar.core.ApiError;
+import dev.nightjar.core.apply.Result;
+import dev.nightjar.core.mvcc.Change;
+import dev.nightjar.core.mvcc.RangeQuery;
+import dev.nightjar.server.node.Node;
+import dev.nightjar.server.rpc.AccessPolicy;
+import dev.nightjar.server.rpc.Authorization;
+import dev.nightjar.server.rpc.CallTasks;
+import dev.nightjar.server.rpc.Errors;
+import dev.nightjar.server.rpc.HeaderWriter;
+import dev.nightjar.server.rpc.ProtoEncoding;
+import dev.nightjar.server.rpc.RequestSizeLimit;
+import dev.nightjar.server.rpc.ServerStreamCall;
+import dev.nightjar.server.rpc.ServiceRegistry;
+import dev.nightjar.server.rpc.UnaryCall;
+import dev.nightjar.wire.RawCall;
+import dev.nightjar.wire.RequestBudget;
+import io.grpc.Status;
+import java.nio.ByteBuffer;
+import java.util.function.Consumer;
+import java.util.function.LongFunction;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** The Election service, for clients without an election library. See {@link LockQueue}. */
+public final class ElectionServer implements ServiceRegistry.Service {
+
+    private static final Logger LOG = LoggerFactory.getLogger(ElectionServer.class);
+    private static final String MISSING_LEADER_KEY = "\"leader\" field must be provided";
+
+    private final Node node;
+    private final HeaderWriter headers;
+    private final LockQueue queue;
+
+    public ElectionServer(Node node, HeaderWriter headers, LeaseServer leases, RequestSizeLimit maxSize) {
+        this.node = node;
+        this.headers = headers;
+        this.queue = new LockQueue(node, leases, maxSize);
+    }
+
+    @Override
+    public void register(ServiceRegistry registry) {
+        registry.unary(ElectionGrpc.getCampaignMethod(), AccessPolicy.LOCK_WITH_LEASE, this::campaign);
+        registry.unary(ElectionGrpc.getProclaimMethod(), AccessPolicy.LOCK_WITH_LEASE, this::proclaim);
+        registry.unary(ElectionGrpc.getLeaderMethod(), AccessPolicy.LOCK, this::leader);
+        registry.serverStream(ElectionGrpc.getObserveMethod(), AccessPolicy.LOCK, ObserveCall::new);
+        registry.unary(ElectionGrpc.getResignMethod(), AccessPolicy.LOCK, this::resign);
+    }
+
+    private void campaign(UnaryCall call, CampaignRequest request) {
+        queue.acquire(call, request.getName(), request.getLease(), request.getValue(), (entry, revision) -> {
+            LeaderKey.Builder leader = LeaderKey.newBuilder()
+                    .setName(request.getName())
+                    .setKey(entry.key())
+                    .setRev(entry.createRevision())
+                    .setLease(entry.lease());
+            call.respond(CampaignResponse.newBuilder()
+                    .setHeader(headers.message(revision))
+                    .setLeader(leader)
+                    .build());
+        });
+    }
+
+    private void proclaim(UnaryCall call, ProclaimRequest request) {
+        if (!request.hasLeader()) {
+            LockQueue.fail(call, MISSING_LEADER_KEY);
+            return;
+        }
+        LeaderKey leader = request.getLeader();
+        LongFunction<TxnRequest> put =
+                lease -> new LockQueue.Entry(leader.getKey(), lease, leader.getRev()).put(request.getValue());
+        Consumer<Result.Txn> respond = result -> {
+            if (result.response().getSucceeded()) {
+                call.respond(ProclaimResponse.newBuilder()
+                        .setHeader(headers.message(result.revision()))
+                        .build());
+            } else {
+                LockQueue.fail(call, "election: not leader");
+            }
+        };
+        queue.withLease(call, leader.getLease(), put, lease -> queue.write(call, put.apply(lease), respond));
+    }
+
+    /** Succeeds even if the client is not the leader. */
+    private void resign(UnaryCall call, ResignRequest request) {
+        if (!request.hasLeader()) {
+            LockQueue.fail(call, MISSING_LEADER_KEY);
+            return;
+        }
+        LeaderKey leader = request.getLeader();
+        queue.write(call, new LockQueue.Entry(leader.getKey(), leader.getLease(), leader.getRev()).delete(), result -> {
+            ResponseHeader header = headers.message(result.revision());
+            call.respond(ResignResponse.newBuilder().setHeader(header).build());
+        });
+    }
+
+    private void leader(UnaryCall call, LeaderRequest request) {
+        Authorization.Check check = LockQueue.readPermission(request.getName());
+        call.afterReadBarrier(node, () -> {
+            if (call.reauthorize(check)) {
+                call.reauthorizeBeforeResponse(check);
+                call.offload(node.readExecutor(), () -> readLeader(call, request.getName()));
+            }
+        });
+    }
+
+    /** Runs on a reader thread and returns the step that sends the response. */
+    private Runnable readLeader(UnaryCall call, ByteString name) {
+        KeyValue leader = queue.head(name);
+        if (leader == null) {
+            return () -> call.runFinalStep(() -> LockQueue.fail(call, "election: no leader"));
+        }
+        LeaderResponse response = leaderResponse(leader, node.store().publishedRevision());
+        return () -> call.runFinalStep(() -> call.respond(response));
+    }
+
+    private LeaderResponse leaderResponse(KeyValue leader, long revision) {
+        return LeaderResponse.newBuilder()
+                .setHeader(headers.message(revision))
+                .setKv(leader)
+                .build();
+    }
+
+    /**
+     * Streams each leader of an election and its proclamations. It finds the leader and watches that key until it is
+     * deleted, and then starts over. While there is no leader it watches the whole queue.
+     */
+    private final class ObserveCall extends ServerStreamCall<LeaderRequest> {
+        private ByteString name = ByteString.EMPTY;
+        private @Nullable KeyWatch watch;
+
+        ObserveCall(RawCall call, Authorization authorization) {
+            super(call, authorization, LeaderRequest.parser(), "an observation");
+        }
+
+        @Override
+        protected void onRequest(LeaderRequest request) {
+            if (!call.tryRetain((long) LockQueue.NAME_COPIES * request.getName().size())) {
+                finish(RequestBudget.TOO_MANY_BYTES);
+                return;
+            }
+            name = request.getName();
+            node.afterReadBarrier(call.eventLoop(), error -> {
+                if (error != null) {
+                    finish(Status.UNKNOWN.withDescription(error.text()));
+                } else if (authorize(LockQueue.readPermission(name))) {
+                    findLeader();
+                }
+            });
+        }
+
+        private void findLeader() {
+            if (!isClosed() && !CallTasks.tryOffload(call, node.readExecutor(), this::readLeader)) {
+                fail(ApiError.TOO_MANY_REQUESTS);
+            }
+        }
+
+        /** Runs on a reader thread and returns the next step for the event loop. */
+        private Runnable readLeader() {
+            try {
+                long revision = node.store().publishedRevision();
+                KeyValue leader = queue.head(name);
+                return () -> onLeader(leader, revision);
+            } catch (RuntimeException | Error e) {
+                LOG.atError().setCause(e).log("failed to read the leader of an election");
+                return () -> finish(Errors.status(e, Errors.INTERNAL_ERROR));
+            }
+        }
+
+        /** Each new leader is authorized as a new read, as in etcd. */
+        private void onLeader(@Nullable KeyValue leader, long revision) {
+            if (isClosed() || !authorize(LockQueue.readPermission(name))) {
+                return;
+            }
+            if (leader == null) {
+                watch = new KeyWatch(node, call.eventLoop(), call::isWritable, _ -> true, this::findLeader);
+                watch.start(LockQueue.allEntries(name), revision + 1);
+                return;
+            }
+            // The key was read after the revision and may be newer; if it is older, its revision may be compacted.
+            long current = Math.max(revision, leader.getModRevision());
+            send(leader, current);
+            watch = new KeyWatch(node, call.eventLoop(), call::isWritable, this::onLeaderChange, this::findLeader);
+            watch.start(RangeQuery.of(leader.getKey().toByteArray()), current + 1);
+        }
+
+        /** Forwards a proclamation, or returns true if the leader's key was deleted. */
+        private boolean onLeaderChange(Change change) {
+            if (!change.isDelete()) {
+                send(LockQueue.parse(ByteBuffer.wrap(change.keyValue())), change.revision());
+            }
+            return change.isDelete();
+        }
+
+        private void send(KeyValue leader, long revision) {
+            call.send(ProtoEncoding.frame(call, leaderResponse(leader, revision)));
+        }
+
+        @Override
+        public void onWritable() {
+            if (watch != null) {
+                watch.onWritable();
+            }
+        }
+
+        @Override
+        protected void onClose(boolean ok) {
+            if (watch != null) {
+                watch.close();
+            }
+        }
+    }
+}

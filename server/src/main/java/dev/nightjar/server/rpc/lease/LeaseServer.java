@@ -1,0 +1,253 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.rpc.lease;
+
+import com.google.protobuf.MessageLite;
+import com.google.protobuf.UnsafeByteOperations;
+import dev.nightjar.api.etcdserverpb.LeaseGrantRequest;
+import dev.nightjar.api.etcdserverpb.LeaseGrantResponse;
+import dev.nightjar.api.etcdserverpb.LeaseGrpc;
+import dev.nightjar.api.etcdserverpb.LeaseLeasesResponse;
+import dev.nightjar.api.etcdserverpb.LeaseRevokeRequest;
+import dev.nightjar.api.etcdserverpb.LeaseRevokeResponse;
+import dev.nightjar.api.etcdserverpb.LeaseStatus;
+import dev.nightjar.api.etcdserverpb.LeaseTimeToLiveRequest;
+import dev.nightjar.api.etcdserverpb.LeaseTimeToLiveResponse;
+import dev.nightjar.api.etcdserverpb.ResponseHeader;
+import dev.nightjar.core.ApiError;
+import dev.nightjar.core.apply.CommandType;
+import dev.nightjar.core.apply.LeaseCommand;
+import dev.nightjar.core.apply.Result;
+import dev.nightjar.core.auth.Access;
+import dev.nightjar.core.auth.Caller;
+import dev.nightjar.core.auth.RequestPermissions;
+import dev.nightjar.core.lease.Lease;
+import dev.nightjar.core.lease.Lessor;
+import dev.nightjar.server.node.Node;
+import dev.nightjar.server.node.proposal.RenewalRouter.LeaseRenewer;
+import dev.nightjar.server.rpc.AccessPolicy;
+import dev.nightjar.server.rpc.Authorization;
+import dev.nightjar.server.rpc.HeaderWriter;
+import dev.nightjar.server.rpc.ProtoEncoding;
+import dev.nightjar.server.rpc.RequestObserver;
+import dev.nightjar.server.rpc.ServiceRegistry;
+import dev.nightjar.server.rpc.UnaryCall;
+import dev.nightjar.wire.RawCall;
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.Unpooled;
+import io.netty.channel.EventLoop;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.Comparator;
+import java.util.NavigableSet;
+import java.util.Objects;
+import java.util.TreeSet;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/** The Lease service. Renewals are handled by {@link KeepAliveStream}. */
+public final class LeaseServer implements ServiceRegistry.Service {
+
+    /** As in etcd. */
+    private static final long MAX_TTL_SECONDS = 9_000_000_000L;
+
+    /** Bytes that a lease is charged against the storage quota. */
+    private static final long QUOTA_COST_BYTES = 64;
+
+    /** Maximum encoded size of one lease in a LeaseLeases response. */
+    private static final int MAX_STATUS_BYTES = 13;
+
+    private static final long TTL_NOT_FOUND = -1;
+
+    private final Node node;
+    private final Lessor lessor;
+    private final HeaderWriter headers;
+    private final RequestObserver observer;
+    private final long minTtlSeconds;
+    private final ConcurrentHashMap<EventLoop, LeaseRenewer> renewalsByLoop = new ConcurrentHashMap<>();
+
+    /** @param electionTimeout determines the minimum TTL, so that a lease outlasts an election */
+    public LeaseServer(Node node, HeaderWriter headers, RequestObserver observer, Duration electionTimeout) {
+        this.node = node;
+        this.lessor = node.lessor();
+        this.headers = headers;
+        this.observer = observer;
+        this.minTtlSeconds = Math.ceilDiv(electionTimeout.toMillis() * 3 / 2, 1000);
+    }
+
+    @Override
+    public void register(ServiceRegistry registry) {
+        registry.unary(LeaseGrpc.getLeaseGrantMethod(), AccessPolicy.USER_PROPOSAL, this::leaseGrant);
+        registry.unary(LeaseGrpc.getLeaseRevokeMethod(), AccessPolicy.USER, this::leaseRevoke);
+        registry.bidirectional(LeaseGrpc.getLeaseKeepAliveMethod(), this::leaseKeepAlive);
+        registry.unary(LeaseGrpc.getLeaseTimeToLiveMethod(), AccessPolicy.USER, this::leaseTimeToLive);
+        registry.unary(LeaseGrpc.getLeaseLeasesMethod(), AccessPolicy.USER, (call, _) -> leaseLeases(call));
+    }
+
+    private void leaseGrant(UnaryCall call, LeaseGrantRequest request) {
+        if (node.rejectIfNoSpace(QUOTA_COST_BYTES, call.loop(), call::fail)) {
+            return;
+        }
+        if (request.getTTL() > MAX_TTL_SECONDS) {
+            call.fail(ApiError.LEASE_TTL_TOO_LARGE);
+            return;
+        }
+        long id = request.getID() == 0 ? newLeaseId() : request.getID();
+        grant(call, id, request.getTTL(), call::fail, granted -> {
+            var response = LeaseGrantResponse.newBuilder().setID(id).setTTL(granted.ttlSeconds());
+            call.respond(response.setHeader(headers.message(granted.revision())).build());
+        });
+    }
+
+    /** Proposes a lease, with its TTL raised to the minimum if necessary. */
+    void grant(
+            UnaryCall call,
+            long id,
+            long requestedTtlSeconds,
+            Consumer<ApiError> onError,
+            Consumer<Result.Leased> onGranted) {
+        long ttlSeconds = Math.max(requestedTtlSeconds, minTtlSeconds);
+        byte[] body = new LeaseCommand(id, ttlSeconds, Lessor.NO_TIME).encode();
+        propose(call, CommandType.LEASE_GRANT, body, onError, granted -> {
+            observer.onLeaseGranted(ttlSeconds);
+            onGranted.accept(granted);
+        });
+    }
+
+    /** Returns a random ID that is not in use. */
+    long newLeaseId() {
+        long id;
+        do {
+            id = ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE);
+        } while (lessor.find(id) != null);
+        return id;
+    }
+
+    private void leaseRevoke(UnaryCall call, LeaseRevokeRequest request) {
+        if (call.authorizeWrite(permissions -> permissions.checkLease(Access.WRITE, request.getID()))) {
+            propose(call, CommandType.LEASE_REVOKE, request.toByteArray(), call::fail, revoked -> {
+                ResponseHeader header = headers.message(revoked.revision());
+                call.respond(LeaseRevokeResponse.newBuilder().setHeader(header).build());
+            });
+        }
+    }
+
+    private void propose(
+            UnaryCall call,
+            CommandType type,
+            byte[] body,
+            Consumer<ApiError> onError,
+            Consumer<Result.Leased> onSuccess) {
+        long startNanos = System.nanoTime();
+        call.propose(node, type, body, result -> {
+            ApiError error = result.errorOrNull();
+            observer.onWrite(type.label(), error, System.nanoTime() - startNanos);
+            if (error != null) {
+                onError.accept(error);
+            } else {
+                call.runStep(() -> onSuccess.accept((Result.Leased) result));
+            }
+        });
+    }
+
+    private RawCall.Listener leaseKeepAlive(RawCall call, Authorization authorization) {
+        LeaseRenewer renewals = renewalsByLoop.computeIfAbsent(call.eventLoop(), node::newLeaseRenewer);
+        return new KeepAliveStream(call, node, renewals, headers, observer, authorization);
+    }
+
+    /** Waits for a read barrier, because another member may just have granted the lease. */
+    private void leaseTimeToLive(UnaryCall call, LeaseTimeToLiveRequest request) {
+        node.afterReadBarrier(call.loop(), error -> {
+            if (error != null) {
+                call.finish(KeepAliveStream.leaderErrorStatus(node, error));
+            } else if (call.reauthorize()) {
+                call.runStep(() -> respondTimeToLive(call, request));
+            }
+        });
+    }
+
+    private void respondTimeToLive(UnaryCall call, LeaseTimeToLiveRequest request) {
+        Lease lease = lessor.find(request.getID());
+        LeaseTimeToLiveResponse.Builder response = LeaseTimeToLiveResponse.newBuilder()
+                .setHeader(headers.message(node.store().publishedRevision()))
+                .setID(request.getID())
+                .setTTL(lease == null ? TTL_NOT_FOUND : remainingSeconds(lease))
+                .setGrantedTTL(lease == null ? 0 : lease.ttlSeconds());
+        if (lease == null || !request.getKeys()) {
+            call.respond(response.build());
+            return;
+        }
+        // A copy, so that the response lists exactly the keys that were authorized.
+        NavigableSet<byte[]> keys = new TreeSet<>(Arrays::compareUnsigned);
+        Caller caller = call.caller();
+        Supplier<@Nullable ApiError> check = () -> {
+            keys.addAll(lease.keys());
+            return node.registries().permissions(caller).checkLease(Access.READ, keys);
+        };
+        respondOnReader(call, check, () -> {
+            keys.forEach(key -> response.addKeys(UnsafeByteOperations.unsafeWrap(key)));
+            return response.build();
+        });
+    }
+
+    /** Clients assume that this never exceeds the granted TTL, although a lease may last slightly longer. */
+    private long remainingSeconds(Lease lease) {
+        return Math.clamp(lessor.remainingMillis(lease) / 1000, 0, lease.ttlSeconds());
+    }
+
+    private void leaseLeases(UnaryCall call) {
+        call.raw().reserveResponse((long) MAX_STATUS_BYTES * lessor.all().size(), () -> {
+            if (call.reauthorize()) {
+                Caller caller = call.caller();
+                respondOnReader(call, () -> checkReadAllLeases(caller), this::listLeases);
+            }
+        });
+    }
+
+    /** A lease ID reveals the attached keys, so listing requires read permission on all of them. */
+    private @Nullable ApiError checkReadAllLeases(Caller caller) {
+        RequestPermissions permissions = node.registries().permissions(caller);
+        if (permissions.view().checkRoot(caller) == null) {
+            return null;
+        }
+        return lessor.all().stream()
+                .map(lease -> permissions.checkLease(Access.READ, lease.id()))
+                .filter(Objects::nonNull)
+                .findFirst()
+                .orElse(null);
+    }
+
+    /** Lists the leases in order of expiry. */
+    private LeaseLeasesResponse listLeases() {
+        record Remaining(long id, long millis) {}
+        LeaseLeasesResponse.Builder response = LeaseLeasesResponse.newBuilder()
+                .setHeader(headers.message(node.store().publishedRevision()));
+        lessor.all().stream()
+                .map(lease -> new Remaining(lease.id(), lessor.remainingMillis(lease)))
+                .sorted(Comparator.comparingLong(Remaining::millis))
+                .forEach(lease -> response.addLeases(LeaseStatus.newBuilder().setID(lease.id)));
+        return response.build();
+    }
+
+    /** Authorizes, builds and encodes a potentially large response on a reader thread. */
+    private void respondOnReader(UnaryCall call, Supplier<@Nullable ApiError> check, Supplier<MessageLite> response) {
+        call.reauthorizeBeforeResponse(Authorization.Check.NONE);
+        call.offload(node.readExecutor(), () -> {
+            ApiError denied = check.get();
+            if (denied != null) {
+                return () -> call.runFinalStep(() -> call.fail(denied));
+            }
+            MessageLite message = response.get();
+            ByteBuf framed = ProtoEncoding.frame(
+                    Unpooled.wrappedBuffer(new byte[ProtoEncoding.PREFIX_BYTES + message.getSerializedSize()])
+                            .clear(),
+                    message);
+            return () -> call.runFinalStep(() -> call.respond(framed));
+        });
+    }
+}

@@ -1,0 +1,65 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.rpc.lease;
+
+import com.google.protobuf.ByteString;
+import dev.nightjar.api.etcdserverpb.ResponseHeader;
+import dev.nightjar.api.v3lockpb.LockGrpc;
+import dev.nightjar.api.v3lockpb.LockRequest;
+import dev.nightjar.api.v3lockpb.LockResponse;
+import dev.nightjar.api.v3lockpb.UnlockRequest;
+import dev.nightjar.api.v3lockpb.UnlockResponse;
+import dev.nightjar.core.mvcc.RangeQuery;
+import dev.nightjar.server.node.Node;
+import dev.nightjar.server.rpc.AccessPolicy;
+import dev.nightjar.server.rpc.HeaderWriter;
+import dev.nightjar.server.rpc.RequestSizeLimit;
+import dev.nightjar.server.rpc.ServiceRegistry;
+import dev.nightjar.server.rpc.UnaryCall;
+
+/** The Lock service, for clients without a locking library. See {@link LockQueue}. */
+public final class LockServer implements ServiceRegistry.Service {
+
+    private final Node node;
+    private final HeaderWriter headers;
+    private final LockQueue queue;
+
+    public LockServer(Node node, HeaderWriter headers, LeaseServer leases, RequestSizeLimit maxSize) {
+        this.node = node;
+        this.headers = headers;
+        this.queue = new LockQueue(node, leases, maxSize);
+    }
+
+    @Override
+    public void register(ServiceRegistry registry) {
+        registry.unary(LockGrpc.getLockMethod(), AccessPolicy.LOCK_WITH_LEASE, this::lock);
+        registry.unary(LockGrpc.getUnlockMethod(), AccessPolicy.LOCK, this::unlock);
+    }
+
+    private void lock(UnaryCall call, LockRequest request) {
+        queue.acquire(call, request.getName(), request.getLease(), ByteString.EMPTY, (entry, _) -> {
+            if (queue.first(RangeQuery.of(entry.key().toByteArray())) == null) {
+                LockQueue.fail(call, "mutex: session is expired");
+            } else {
+                call.respond(LockResponse.newBuilder()
+                        .setHeader(header())
+                        .setKey(entry.key())
+                        .build());
+            }
+        });
+    }
+
+    private void unlock(UnaryCall call, UnlockRequest request) {
+        queue.delete(
+                call,
+                request.getKey(),
+                _ -> call.respond(
+                        UnlockResponse.newBuilder().setHeader(header()).build()));
+    }
+
+    private ResponseHeader header() {
+        return headers.message(node.store().publishedRevision());
+    }
+}

@@ -1,0 +1,43 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
+
+/** Checks for leaked server threads. */
+public final class ServerThreads {
+
+    private ServerThreads() {}
+
+    /** Waits until all server threads have exited. A thread can briefly outlive the shutdown of its pool. */
+    public static void awaitExit() {
+        awaitExit(name -> true);
+    }
+
+    /** Like {@link #awaitExit()}, but ignores event loops, for tests that own them. */
+    public static void awaitExitExceptEventLoops() {
+        awaitExit(name -> !name.startsWith("nightjar-loop"));
+    }
+
+    private static void awaitExit(Predicate<String> filter) {
+        long deadline = System.nanoTime() + TimeUnit.MINUTES.toNanos(1);
+        while (true) {
+            List<String> remaining = Thread.getAllStackTraces().keySet().stream()
+                    .filter(Thread::isAlive)
+                    .map(Thread::getName)
+                    .filter(name -> name.startsWith("nightjar-") && filter.test(name))
+                    .toList();
+            if (remaining.isEmpty()) {
+                return;
+            }
+            assertThat(System.nanoTime()).as("leaked threads: %s", remaining).isLessThan(deadline);
+            Thread.onSpinWait();
+        }
+    }
+}

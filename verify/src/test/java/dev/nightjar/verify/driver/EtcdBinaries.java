@@ -1,0 +1,69 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.verify.driver;
+
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+
+/**
+ * Locates the etcd, etcdctl and etcdutl binaries. They are built from the pinned Go module
+ * {@code verify/clients/peers}, unless the system property {@value #ETCD_PROPERTY} points to an etcd binary with the
+ * other two next to it. Thread-safe.
+ */
+public final class EtcdBinaries {
+    /** System property: path of an etcd to use instead of building one. */
+    public static final String ETCD_PROPERTY = "nightjar.verify.etcd";
+
+    private EtcdBinaries() {}
+
+    public static Path etcd() {
+        String configured = System.getProperty(ETCD_PROPERTY, "");
+        return configured.isEmpty()
+                ? build("etcd", "go.etcd.io/etcd/server/v3")
+                : requireExecutable(Path.of(configured));
+    }
+
+    public static Path etcdctl() {
+        String configured = System.getProperty(ETCD_PROPERTY, "");
+        return configured.isEmpty()
+                ? build("etcdctl", "go.etcd.io/etcd/etcdctl/v3")
+                : requireExecutable(Path.of(configured).resolveSibling("etcdctl"));
+    }
+
+    public static Path etcdutl() {
+        String configured = System.getProperty(ETCD_PROPERTY, "");
+        return configured.isEmpty()
+                ? build("etcdutl", "go.etcd.io/etcd/etcdutl/v3")
+                : requireExecutable(Path.of(configured).resolveSibling("etcdutl"));
+    }
+
+    private static Path requireExecutable(Path program) {
+        if (!Files.isExecutable(program)) {
+            throw new AssertionError(ETCD_PROPERTY + ": no executable at " + program);
+        }
+        return program.toAbsolutePath();
+    }
+
+    private static Path build(String name, String goPackage) {
+        Path module = ToolCache.clients().resolve("peers");
+        List<Path> inputs = List.of(module.resolve("go.mod"), module.resolve("go.sum"));
+        return ToolCache.get(
+                        name,
+                        inputs,
+                        target -> Commands.run(
+                                module,
+                                Duration.ofMinutes(15),
+                                List.of(
+                                        "go",
+                                        "build",
+                                        "-trimpath",
+                                        "-o",
+                                        target.resolve(name).toString(),
+                                        goPackage)))
+                .resolve(name);
+    }
+}
