@@ -18,13 +18,13 @@ import picocli.CommandLine.ParseResult;
 /**
  * Supplies global options from environment variables, for example {@code --write-out} from {@code ETCDCTL_WRITE_OUT}.
  */
-public final class EnvironmentDefaults implements IDefaultValueProvider {
+final class EnvironmentDefaults implements IDefaultValueProvider {
 
     private static final String PREFIX = "ETCDCTL_";
 
     private final Map<String, String> environment;
 
-    public EnvironmentDefaults(Map<String, String> environment) {
+    EnvironmentDefaults(Map<String, String> environment) {
         this.environment = environment;
     }
 
@@ -38,7 +38,7 @@ public final class EnvironmentDefaults implements IDefaultValueProvider {
     }
 
     /** Rejects a global option that is set both on the command line and in the environment. */
-    public void requireNoConflict(ParseResult result) {
+    void requireNoConflict(ParseResult result) {
         for (CommandLine command : result.asCommandLineList()) {
             for (OptionSpec option : command.getParseResult().matchedOptions()) {
                 if (isGlobal(option)

@@ -38,11 +38,8 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.ScopeType;
 
 /** The top-level command, which declares the global options and registers the subcommands. */
-@Command(
-        name = "nightjar ctl",
-        customSynopsis = "nightjar ctl [OPTION...] COMMAND",
-        description = "A command-line client for the etcd v3 API.")
-public final class RootCommand extends CommandGroup {
+@Command(name = "nightjar ctl", description = "A command-line client for the etcd v3 API.")
+final class RootCommand extends CommandGroup {
 
     /** Subcommands by name, in help order. */
     static final List<Map.Entry<String, Class<?>>> COMMANDS = List.of(
@@ -71,6 +68,7 @@ public final class RootCommand extends CommandGroup {
             Map.entry("version", VersionCommand.class));
 
     @Mixin(name = CommandContext.MIXIN_NAME)
+    @SuppressWarnings("UnusedVariable") // Subcommands obtain it through picocli.
     private final CommandContext context;
 
     @Option(
@@ -89,7 +87,7 @@ public final class RootCommand extends CommandGroup {
      * Creates a parser. To reduce startup time, only subcommands whose name occurs in the arguments are registered,
      * unless none occurs or help is requested.
      */
-    public static CommandLine parser(CommandContext context, List<String> arguments) {
+    static CommandLine parser(CommandContext context, List<String> arguments) {
         boolean all = arguments.contains("-h")
                 || arguments.contains("--help")
                 || COMMANDS.stream().noneMatch(command -> arguments.contains(command.getKey()));

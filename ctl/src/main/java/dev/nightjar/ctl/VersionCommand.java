@@ -13,7 +13,7 @@ import java.util.Properties;
 import picocli.CommandLine.Command;
 
 /** The {@code version} command. */
-@Command(name = "version", customSynopsis = "nightjar ctl version", description = "Prints the client and API versions.")
+@Command(name = "version", description = "Prints the client and API versions.")
 final class VersionCommand extends CtlCommand {
 
     private static final String API_VERSION = "3.7";

@@ -10,11 +10,15 @@ import dev.nightjar.ctl.client.ExitCode;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
 import picocli.CommandLine;
 import picocli.CommandLine.Help;
 import picocli.CommandLine.Help.Layout;
+import picocli.CommandLine.IHelpSectionRenderer;
 import picocli.CommandLine.MissingParameterException;
 import picocli.CommandLine.Model.ArgSpec;
+import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.Model.UsageMessageSpec;
 import picocli.CommandLine.ParameterException;
@@ -50,11 +54,31 @@ public final class CommandLines {
         }
     }
 
-    /** Configures the help of a command and its subcommands so that only the root lists the global options. */
+    /** Configures the help of a command and its subcommands. Only the root lists the global options. */
     private static void installHelp(CommandLine line) {
-        line.getHelpSectionMap().put(UsageMessageSpec.SECTION_KEY_OPTION_LIST, CommandLines::options);
-        line.getHelpSectionMap().put(UsageMessageSpec.SECTION_KEY_FOOTER, CommandLines::footer);
+        Map<String, IHelpSectionRenderer> sections = line.getHelpSectionMap();
+        sections.put(UsageMessageSpec.SECTION_KEY_SYNOPSIS, CommandLines::synopsis);
+        sections.remove(UsageMessageSpec.SECTION_KEY_PARAMETER_LIST);
+        sections.put(UsageMessageSpec.SECTION_KEY_OPTION_LIST, CommandLines::options);
+        sections.put(UsageMessageSpec.SECTION_KEY_FOOTER, CommandLines::footer);
         line.getSubcommands().values().forEach(CommandLines::installHelp);
+    }
+
+    /**
+     * Renders the synopsis. Commands collect all positional arguments in one list, whose label describes their syntax,
+     * so that they can report a wrong count with etcdctl's message.
+     */
+    private static String synopsis(Help help) {
+        CommandSpec command = help.commandSpec();
+        if (command.usageMessage().customSynopsis().length > 0) {
+            return help.customSynopsis();
+        }
+        String operands = command.positionalParameters().stream()
+                .filter(parameter -> !parameter.hidden())
+                .map(parameter -> " " + parameter.paramLabel())
+                .collect(Collectors.joining());
+        return command.qualifiedName() + " [OPTION...]" + (command.subcommands().isEmpty() ? operands : " COMMAND")
+                + "\n";
     }
 
     private static String options(Help help) {

@@ -21,7 +21,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
 /** The {@code auth} commands. */
-@Command(name = "auth", customSynopsis = "nightjar ctl auth COMMAND", description = "Authentication commands.")
+@Command(name = "auth", description = "Authentication commands.")
 public final class AuthCommand extends CommandGroup {
 
     private static final String ROOT = "root";
@@ -30,7 +30,6 @@ public final class AuthCommand extends CommandGroup {
 
     @Command(
             name = "enable",
-            customSynopsis = "nightjar ctl auth enable [OPTION...]",
             description = "Enables authentication. The root user must exist and is granted the root role if necessary.")
     void enable(@Parameters(hidden = true, arity = "0..*") @Nullable List<String> arguments) {
         Arguments.require(arguments, 0, 0, "auth enable command does not accept any arguments");
@@ -46,10 +45,7 @@ public final class AuthCommand extends CommandGroup {
         context().console().out().print("Authentication Enabled\n");
     }
 
-    @Command(
-            name = "disable",
-            customSynopsis = "nightjar ctl auth disable [OPTION...]",
-            description = "Disables authentication. Users and roles are kept.")
+    @Command(name = "disable", description = "Disables authentication. Users and roles are kept.")
     void disable(@Parameters(hidden = true, arity = "0..*") @Nullable List<String> arguments) {
         Arguments.require(arguments, 0, 0, "auth disable command does not accept any arguments");
         try (Connection connection = context().connect()) {
@@ -58,10 +54,7 @@ public final class AuthCommand extends CommandGroup {
         context().console().out().print("Authentication Disabled\n");
     }
 
-    @Command(
-            name = "status",
-            customSynopsis = "nightjar ctl auth status [OPTION...]",
-            description = "Prints whether authentication is enabled.")
+    @Command(name = "status", description = "Prints whether authentication is enabled.")
     void status(@Parameters(hidden = true, arity = "0..*") @Nullable List<String> arguments) {
         Arguments.require(arguments, 0, 0, "auth status command does not accept any arguments");
         Printer printer = context().printer(Printer.Kind.USER);

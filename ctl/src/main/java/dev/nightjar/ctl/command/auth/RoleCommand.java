@@ -27,14 +27,11 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /** The {@code role} commands. */
-@Command(name = "role", customSynopsis = "nightjar ctl role COMMAND", description = "Role commands.")
+@Command(name = "role", description = "Role commands.")
 public final class RoleCommand extends AuthCommandGroup {
 
-    @Command(
-            name = "add",
-            customSynopsis = "nightjar ctl role add [OPTION...] NAME",
-            description = "Adds a role without permissions.")
-    void add(@Parameters(hidden = true, arity = "0..*") @Nullable List<String> arguments) {
+    @Command(name = "add", description = "Adds a role without permissions.")
+    void add(@Parameters(paramLabel = "NAME", arity = "0..*") @Nullable List<String> arguments) {
         String name = Arguments.single(arguments, "role add command requires role name as its argument");
         mutate(
                 printer(),
@@ -43,11 +40,8 @@ public final class RoleCommand extends AuthCommandGroup {
                         AuthRoleAddRequest.newBuilder().setName(name).build()));
     }
 
-    @Command(
-            name = "delete",
-            customSynopsis = "nightjar ctl role delete [OPTION...] NAME",
-            description = "Deletes a role and revokes it from all users.")
-    void delete(@Parameters(hidden = true, arity = "0..*") @Nullable List<String> arguments) {
+    @Command(name = "delete", description = "Deletes a role and revokes it from all users.")
+    void delete(@Parameters(paramLabel = "NAME", arity = "0..*") @Nullable List<String> arguments) {
         String name = Arguments.single(arguments, "role delete command requires role name as its argument");
         mutate(
                 printer(),
@@ -56,11 +50,8 @@ public final class RoleCommand extends AuthCommandGroup {
                         AuthRoleDeleteRequest.newBuilder().setRole(name).build()));
     }
 
-    @Command(
-            name = "get",
-            customSynopsis = "nightjar ctl role get [OPTION...] NAME",
-            description = "Prints the permissions of a role.")
-    void get(@Parameters(hidden = true, arity = "0..*") @Nullable List<String> arguments) {
+    @Command(name = "get", description = "Prints the permissions of a role.")
+    void get(@Parameters(paramLabel = "NAME", arity = "0..*") @Nullable List<String> arguments) {
         String name = Arguments.single(arguments, "role get command requires role name as its argument");
         Printer printer = printer();
         try (Connection connection = context().connect()) {
@@ -70,7 +61,7 @@ public final class RoleCommand extends AuthCommandGroup {
         }
     }
 
-    @Command(name = "list", customSynopsis = "nightjar ctl role list [OPTION...]", description = "Lists all roles.")
+    @Command(name = "list", description = "Lists all roles.")
     void list(@Parameters(hidden = true, arity = "0..*") @Nullable List<String> arguments) {
         Arguments.require(arguments, 0, 0, "role list command requires no arguments");
         Printer printer = printer();
@@ -79,12 +70,10 @@ public final class RoleCommand extends AuthCommandGroup {
         }
     }
 
-    @Command(
-            name = "grant-permission",
-            customSynopsis = "nightjar ctl role grant-permission [OPTION...] NAME read|write|readwrite KEY [RANGE_END]",
-            description = "Grants a role access to a key or the range [KEY, RANGE_END).")
+    @Command(name = "grant-permission", description = "Grants a role access to a key or the range [KEY, RANGE_END).")
     void grantPermission(
-            @Parameters(hidden = true, arity = "0..*") @Nullable List<String> arguments,
+            @Parameters(paramLabel = "NAME read|write|readwrite KEY [RANGE_END]", arity = "0..*") @Nullable
+                    List<String> arguments,
             @Option(names = "--prefix", description = "Grant access to keys with the prefix KEY.") boolean prefix,
             @Option(names = "--from-key", description = "Grant access to keys greater than or equal to KEY.")
                     boolean fromKey) {
@@ -105,12 +94,9 @@ public final class RoleCommand extends AuthCommandGroup {
         mutate(printer(), "Role " + values.getFirst() + " updated", auth -> auth.roleGrantPermission(request));
     }
 
-    @Command(
-            name = "revoke-permission",
-            customSynopsis = "nightjar ctl role revoke-permission [OPTION...] NAME KEY [RANGE_END]",
-            description = "Revokes the permission for exactly this key or range.")
+    @Command(name = "revoke-permission", description = "Revokes the permission for exactly this key or range.")
     void revokePermission(
-            @Parameters(hidden = true, arity = "0..*") @Nullable List<String> arguments,
+            @Parameters(paramLabel = "NAME KEY [RANGE_END]", arity = "0..*") @Nullable List<String> arguments,
             @Option(names = "--prefix", description = "Revoke a permission granted with --prefix.") boolean prefix,
             @Option(names = "--from-key", description = "Revoke a permission granted with --from-key.")
                     boolean fromKey) {

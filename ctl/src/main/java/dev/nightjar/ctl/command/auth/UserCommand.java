@@ -25,15 +25,12 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /** The {@code user} commands. */
-@Command(name = "user", customSynopsis = "nightjar ctl user COMMAND", description = "User commands.")
+@Command(name = "user", description = "User commands.")
 public final class UserCommand extends AuthCommandGroup {
 
-    @Command(
-            name = "add",
-            customSynopsis = "nightjar ctl user add [OPTION...] NAME[:PASSWORD]",
-            description = "Adds a user. Prompts for the password if it is omitted.")
+    @Command(name = "add", description = "Adds a user. Prompts for the password if it is omitted.")
     void add(
-            @Parameters(hidden = true, arity = "0..*") @Nullable List<String> arguments,
+            @Parameters(paramLabel = "NAME[:PASSWORD]", arity = "0..*") @Nullable List<String> arguments,
             @Option(
                             names = "--interactive",
                             arity = "0..1",
@@ -69,11 +66,8 @@ public final class UserCommand extends AuthCommandGroup {
         mutate(printer, "User " + request.getName() + " created", auth -> auth.userAdd(request.build()));
     }
 
-    @Command(
-            name = "delete",
-            customSynopsis = "nightjar ctl user delete [OPTION...] NAME",
-            description = "Deletes a user.")
-    void delete(@Parameters(hidden = true, arity = "0..*") @Nullable List<String> arguments) {
+    @Command(name = "delete", description = "Deletes a user.")
+    void delete(@Parameters(paramLabel = "NAME", arity = "0..*") @Nullable List<String> arguments) {
         String name = Arguments.single(arguments, "user delete command requires user name as its argument");
         mutate(
                 printer(),
@@ -82,12 +76,9 @@ public final class UserCommand extends AuthCommandGroup {
                         AuthUserDeleteRequest.newBuilder().setName(name).build()));
     }
 
-    @Command(
-            name = "get",
-            customSynopsis = "nightjar ctl user get [OPTION...] NAME",
-            description = "Prints the roles of a user.")
+    @Command(name = "get", description = "Prints the roles of a user.")
     void get(
-            @Parameters(hidden = true, arity = "0..*") @Nullable List<String> arguments,
+            @Parameters(paramLabel = "NAME", arity = "0..*") @Nullable List<String> arguments,
             @Option(names = "--detail", description = "Print the permissions of each role.") boolean detail) {
         String name = Arguments.single(arguments, "user get command requires user name as its argument");
         AuthUserGetRequest request =
@@ -116,7 +107,7 @@ public final class UserCommand extends AuthCommandGroup {
         }
     }
 
-    @Command(name = "list", customSynopsis = "nightjar ctl user list [OPTION...]", description = "Lists all users.")
+    @Command(name = "list", description = "Lists all users.")
     void list(@Parameters(hidden = true, arity = "0..*") @Nullable List<String> arguments) {
         Arguments.require(arguments, 0, 0, "user list command requires no arguments");
         Printer printer = context().printer(Printer.Kind.USER);
@@ -125,12 +116,9 @@ public final class UserCommand extends AuthCommandGroup {
         }
     }
 
-    @Command(
-            name = "passwd",
-            customSynopsis = "nightjar ctl user passwd [OPTION...] NAME",
-            description = "Changes the password of a user.")
+    @Command(name = "passwd", description = "Changes the password of a user.")
     void changePassword(
-            @Parameters(hidden = true, arity = "0..*") @Nullable List<String> arguments,
+            @Parameters(paramLabel = "NAME", arity = "0..*") @Nullable List<String> arguments,
             @Option(
                             names = "--interactive",
                             arity = "0..1",
@@ -148,11 +136,8 @@ public final class UserCommand extends AuthCommandGroup {
         mutate(printer, "Password updated", auth -> auth.userChangePassword(request));
     }
 
-    @Command(
-            name = "grant-role",
-            customSynopsis = "nightjar ctl user grant-role [OPTION...] NAME ROLE",
-            description = "Grants a role to a user.")
-    void grantRole(@Parameters(hidden = true, arity = "0..*") @Nullable List<String> arguments) {
+    @Command(name = "grant-role", description = "Grants a role to a user.")
+    void grantRole(@Parameters(paramLabel = "NAME ROLE", arity = "0..*") @Nullable List<String> arguments) {
         List<String> names = Arguments.require(
                 arguments, 2, 2, "user grant command requires user name and role name as its argument");
         mutate(
@@ -164,11 +149,8 @@ public final class UserCommand extends AuthCommandGroup {
                         .build()));
     }
 
-    @Command(
-            name = "revoke-role",
-            customSynopsis = "nightjar ctl user revoke-role [OPTION...] NAME ROLE",
-            description = "Revokes a role from a user.")
-    void revokeRole(@Parameters(hidden = true, arity = "0..*") @Nullable List<String> arguments) {
+    @Command(name = "revoke-role", description = "Revokes a role from a user.")
+    void revokeRole(@Parameters(paramLabel = "NAME ROLE", arity = "0..*") @Nullable List<String> arguments) {
         List<String> names =
                 Arguments.require(arguments, 2, 2, "user revoke-role requires user name and role name as its argument");
         mutate(

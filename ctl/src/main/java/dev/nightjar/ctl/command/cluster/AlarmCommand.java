@@ -17,13 +17,10 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
 /** The {@code alarm} commands. */
-@Command(name = "alarm", customSynopsis = "nightjar ctl alarm COMMAND", description = "Alarm commands.")
+@Command(name = "alarm", description = "Alarm commands.")
 public final class AlarmCommand extends CommandGroup {
 
-    @Command(
-            name = "list",
-            customSynopsis = "nightjar ctl alarm list [OPTION...]",
-            description = "Lists all active alarms.")
+    @Command(name = "list", description = "Lists all active alarms.")
     void list(@Parameters(hidden = true, arity = "0..*") @Nullable List<String> arguments) {
         Arguments.require(arguments, 0, 0, "alarm list command accepts no arguments");
         Printer printer = context().printer(Printer.Kind.ALARM);
@@ -32,10 +29,7 @@ public final class AlarmCommand extends CommandGroup {
         }
     }
 
-    @Command(
-            name = "disarm",
-            customSynopsis = "nightjar ctl alarm disarm [OPTION...]",
-            description = "Disarms all alarms and lists them.")
+    @Command(name = "disarm", description = "Disarms all alarms and lists them.")
     void disarm(@Parameters(hidden = true, arity = "0..*") @Nullable List<String> arguments) {
         Arguments.require(arguments, 0, 0, "alarm disarm command accepts no arguments");
         Printer printer = context().printer(Printer.Kind.ALARM);

@@ -20,10 +20,7 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 /** The {@code check} commands, which put a cluster under write load. */
-@Command(
-        name = "check",
-        customSynopsis = "nightjar ctl check COMMAND",
-        description = "Load test commands. They write keys to the cluster and delete them afterwards.")
+@Command(name = "check", description = "Load test commands. They write keys to the cluster and delete them afterwards.")
 public final class CheckCommand extends CommandGroup {
 
     private static final int PERF_KEY_BYTES = 256;
@@ -37,10 +34,7 @@ public final class CheckCommand extends CommandGroup {
     private static final String MEMORY_METRIC = "process_resident_memory_bytes";
     private static final double MEGABYTE = 1 << 20;
 
-    @Command(
-            name = "perf",
-            customSynopsis = "nightjar ctl check perf [OPTION...]",
-            description = "Writes at a fixed rate and checks throughput and latency.")
+    @Command(name = "perf", description = "Writes at a fixed rate and checks throughput and latency.")
     void perf(
             @Mixin CheckFlags flags,
             @Option(
@@ -87,7 +81,6 @@ public final class CheckCommand extends CommandGroup {
 
     @Command(
             name = "datascale",
-            customSynopsis = "nightjar ctl check datascale [OPTION...]",
             description = "Writes a fixed number of keys and reports the memory growth of the first endpoint.")
     void datascale(
             @Mixin CheckFlags flags,

@@ -21,10 +21,7 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /** The {@code defrag} command. Defragments the endpoints sequentially. */
-@Command(
-        name = "defrag",
-        customSynopsis = "nightjar ctl defrag [OPTION...]",
-        description = "Defragments the storage of each endpoint to release free disk space.")
+@Command(name = "defrag", description = "Defragments the storage of each endpoint to release free disk space.")
 public final class DefragCommand extends CtlCommand {
 
     @Option(names = "--cluster", description = "Use the endpoints of all cluster members.")

@@ -17,31 +17,22 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
 /** The {@code downgrade} commands. */
-@Command(name = "downgrade", customSynopsis = "nightjar ctl downgrade COMMAND", description = "Downgrade commands.")
+@Command(name = "downgrade", description = "Downgrade commands.")
 public final class DowngradeCommand extends CommandGroup {
 
     private static final String NO_VERSION = "TARGET_VERSION not provided";
 
-    @Command(
-            name = "validate",
-            customSynopsis = "nightjar ctl downgrade validate [OPTION...] VERSION",
-            description = "Checks whether the cluster can be downgraded to a version, such as 3.6.")
-    void validate(@Parameters(hidden = true, arity = "0..*") @Nullable List<String> arguments) {
+    @Command(name = "validate", description = "Checks whether the cluster can be downgraded to a version, such as 3.6.")
+    void validate(@Parameters(paramLabel = "VERSION", arity = "0..*") @Nullable List<String> arguments) {
         send(DowngradeAction.VALIDATE, "validate", version(arguments));
     }
 
-    @Command(
-            name = "enable",
-            customSynopsis = "nightjar ctl downgrade enable [OPTION...] VERSION",
-            description = "Starts a downgrade to a version, such as 3.6.")
-    void enable(@Parameters(hidden = true, arity = "0..*") @Nullable List<String> arguments) {
+    @Command(name = "enable", description = "Starts a downgrade to a version, such as 3.6.")
+    void enable(@Parameters(paramLabel = "VERSION", arity = "0..*") @Nullable List<String> arguments) {
         send(DowngradeAction.ENABLE, "enable", version(arguments));
     }
 
-    @Command(
-            name = "cancel",
-            customSynopsis = "nightjar ctl downgrade cancel [OPTION...]",
-            description = "Cancels the downgrade in progress.")
+    @Command(name = "cancel", description = "Cancels the downgrade in progress.")
     void cancel(@Parameters(hidden = true, arity = "0..*") @Nullable List<String> ignored) {
         send(DowngradeAction.CANCEL, "cancel", "");
     }

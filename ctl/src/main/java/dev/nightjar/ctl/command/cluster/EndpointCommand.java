@@ -41,10 +41,7 @@ import picocli.CommandLine.Parameters;
 import picocli.CommandLine.ScopeType;
 
 /** The {@code endpoint} commands, which query each endpoint individually. */
-@Command(
-        name = "endpoint",
-        customSynopsis = "nightjar ctl endpoint [OPTION...] COMMAND",
-        description = "Endpoint commands.")
+@Command(name = "endpoint", description = "Endpoint commands.")
 public final class EndpointCommand extends CommandGroup {
 
     /** The key need not exist; the linearizable read itself proves that there is a quorum. */
@@ -55,7 +52,6 @@ public final class EndpointCommand extends CommandGroup {
 
     @Command(
             name = "status",
-            customSynopsis = "nightjar ctl endpoint status [OPTION...]",
             description = {
                 "Prints the status of each endpoint.",
                 "Columns of the simple format: endpoint, ID, version, storage version, DB size, size in use,"
@@ -84,7 +80,6 @@ public final class EndpointCommand extends CommandGroup {
 
     @Command(
             name = "hashkv",
-            customSynopsis = "nightjar ctl endpoint hashkv [OPTION...]",
             description = {
                 "Prints the hash of each endpoint's key-value history.",
                 "Columns of the simple format: endpoint, hash, hash revision."
@@ -114,7 +109,6 @@ public final class EndpointCommand extends CommandGroup {
 
     @Command(
             name = "health",
-            customSynopsis = "nightjar ctl endpoint health [OPTION...]",
             description = "Checks that each endpoint serves a linearizable read and reports no alarms.")
     void health() {
         Printer printer = context().printer(Printer.Kind.ENDPOINT);

@@ -29,7 +29,7 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /** The {@code member} commands. */
-@Command(name = "member", customSynopsis = "nightjar ctl member COMMAND", description = "Membership commands.")
+@Command(name = "member", description = "Membership commands.")
 public final class MemberCommand extends CommandGroup {
 
     private static final String NO_ID = "member ID is not provided";
@@ -37,7 +37,6 @@ public final class MemberCommand extends CommandGroup {
 
     @Command(
             name = "list",
-            customSynopsis = "nightjar ctl member list [OPTION...]",
             description = {
                 "Lists all members.",
                 "Columns of the simple format: ID, status, name, peer URLs, client URLs, is learner."
@@ -60,13 +59,12 @@ public final class MemberCommand extends CommandGroup {
 
     @Command(
             name = "add",
-            customSynopsis = "nightjar ctl member add [OPTION...] NAME",
             description = {
                 "Adds a member to the cluster and prints its startup settings.",
                 "The member counts as unavailable until it is started."
             })
     void add(
-            @Parameters(hidden = true, arity = "0..*") @Nullable List<String> arguments,
+            @Parameters(paramLabel = "NAME", arity = "0..*") @Nullable List<String> arguments,
             @Option(
                             names = "--peer-urls",
                             paramLabel = "URL,...",
@@ -102,22 +100,16 @@ public final class MemberCommand extends CommandGroup {
         return Arguments.single(arguments, "member name not provided");
     }
 
-    @Command(
-            name = "remove",
-            customSynopsis = "nightjar ctl member remove [OPTION...] ID",
-            description = "Removes a member from the cluster. The member shuts down.")
-    void remove(@Parameters(hidden = true, arity = "0..*") @Nullable List<String> arguments) {
+    @Command(name = "remove", description = "Removes a member from the cluster. The member shuts down.")
+    void remove(@Parameters(paramLabel = "ID", arity = "0..*") @Nullable List<String> arguments) {
         long id = Arguments.memberId(Arguments.single(arguments, NO_ID));
         MemberRemoveRequest request = MemberRemoveRequest.newBuilder().setID(id).build();
         change(id, "removed from", cluster -> cluster.memberRemove(request), MemberRemoveResponse::getHeader);
     }
 
-    @Command(
-            name = "update",
-            customSynopsis = "nightjar ctl member update [OPTION...] ID",
-            description = "Updates the peer URLs of a member.")
+    @Command(name = "update", description = "Updates the peer URLs of a member.")
     void update(
-            @Parameters(hidden = true, arity = "0..*") @Nullable List<String> arguments,
+            @Parameters(paramLabel = "ID", arity = "0..*") @Nullable List<String> arguments,
             @Option(
                             names = "--peer-urls",
                             paramLabel = "URL,...",
@@ -132,11 +124,8 @@ public final class MemberCommand extends CommandGroup {
         change(id, "updated in", cluster -> cluster.memberUpdate(request), MemberUpdateResponse::getHeader);
     }
 
-    @Command(
-            name = "promote",
-            customSynopsis = "nightjar ctl member promote [OPTION...] ID",
-            description = "Promotes a learner that has caught up to a voting member.")
-    void promote(@Parameters(hidden = true, arity = "0..*") @Nullable List<String> arguments) {
+    @Command(name = "promote", description = "Promotes a learner that has caught up to a voting member.")
+    void promote(@Parameters(paramLabel = "ID", arity = "0..*") @Nullable List<String> arguments) {
         long id = Arguments.memberId(Arguments.single(arguments, NO_ID));
         MemberPromoteRequest request =
                 MemberPromoteRequest.newBuilder().setID(id).build();

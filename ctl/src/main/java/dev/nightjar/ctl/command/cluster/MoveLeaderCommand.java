@@ -24,14 +24,13 @@ import picocli.CommandLine.Parameters;
 /** The {@code move-leader} command. */
 @Command(
         name = "move-leader",
-        customSynopsis = "nightjar ctl move-leader [OPTION...] ID",
         description = {
             "Transfers leadership to the member with the given ID.",
             "The endpoints must include the current leader."
         })
 public final class MoveLeaderCommand extends CtlCommand {
 
-    @Parameters(hidden = true, arity = "0..*")
+    @Parameters(paramLabel = "ID", arity = "0..*")
     private List<String> arguments = List.of();
 
     @Override

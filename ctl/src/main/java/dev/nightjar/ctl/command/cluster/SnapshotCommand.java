@@ -28,7 +28,6 @@ import picocli.CommandLine.Parameters;
 /** The {@code snapshot} commands. */
 @Command(
         name = "snapshot",
-        customSynopsis = "nightjar ctl snapshot COMMAND",
         description = {
             "Snapshot commands.",
             "Use 'nightjar snapshot status' and 'nightjar snapshot restore' to inspect or restore a snapshot file."
@@ -37,12 +36,11 @@ public final class SnapshotCommand extends CommandGroup {
 
     @Command(
             name = "save",
-            customSynopsis = "nightjar ctl snapshot save [OPTION...] FILE",
             description = {
                 "Saves a point-in-time snapshot of one member in etcd's file format.",
                 "The snapshot is written to FILE.part and renamed when it is complete."
             })
-    void save(@Parameters(hidden = true, arity = "0..*") @Nullable List<String> arguments) {
+    void save(@Parameters(paramLabel = "FILE", arity = "0..*") @Nullable List<String> arguments) {
         String file = Arguments.single(arguments, "snapshot save expects one argument <filename>");
         ConnectionOptions options = context().connectionOptions();
         if (options.endpoints().size() != 1) {

@@ -10,10 +10,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
 /** The {@code status} command, an alias for {@code endpoint status}. */
-@Command(
-        name = "status",
-        customSynopsis = "nightjar ctl status [OPTION...]",
-        description = "Alias for endpoint status.")
+@Command(name = "status", description = "Alias for endpoint status.")
 public final class StatusCommand extends CtlCommand {
 
     @Option(names = "--cluster", description = "Use the endpoints of all cluster members.")

@@ -16,13 +16,10 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /** The {@code compaction} command. */
-@Command(
-        name = "compaction",
-        customSynopsis = "nightjar ctl compaction [OPTION...] REVISION",
-        description = "Compacts the key-value history up to a revision.")
+@Command(name = "compaction", description = "Compacts the key-value history up to a revision.")
 public final class CompactionCommand extends CtlCommand {
 
-    @Parameters(hidden = true, arity = "0..*")
+    @Parameters(paramLabel = "REVISION", arity = "0..*")
     private List<String> arguments = List.of();
 
     @Option(names = "--physical", description = "Wait until the compaction has been applied to storage.")

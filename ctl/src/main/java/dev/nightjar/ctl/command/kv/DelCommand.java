@@ -20,16 +20,13 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /** The {@code del} command. */
-@Command(
-        name = "del",
-        customSynopsis = "nightjar ctl del [OPTION...] KEY [RANGE_END]",
-        description = "Deletes a key or the range [KEY, RANGE_END).")
+@Command(name = "del", description = "Deletes a key or the range [KEY, RANGE_END).")
 public final class DelCommand extends CtlCommand {
 
     /** Time for the user to abort an unconfirmed range deletion. */
     private static final Duration WARNING_DELAY = Duration.ofSeconds(2);
 
-    @Parameters(hidden = true, arity = "0..*")
+    @Parameters(paramLabel = "KEY [RANGE_END]", arity = "0..*")
     private List<String> arguments = List.of();
 
     @Option(names = "--prefix", description = "Delete keys with the prefix KEY.")

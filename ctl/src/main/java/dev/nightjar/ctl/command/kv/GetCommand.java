@@ -24,13 +24,10 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /** The {@code get} command. */
-@Command(
-        name = "get",
-        customSynopsis = "nightjar ctl get [OPTION...] KEY [RANGE_END]",
-        description = "Gets a key or the range [KEY, RANGE_END).")
+@Command(name = "get", description = "Gets a key or the range [KEY, RANGE_END).")
 public final class GetCommand extends CtlCommand {
 
-    @Parameters(hidden = true, arity = "0..*")
+    @Parameters(paramLabel = "KEY [RANGE_END]", arity = "0..*")
     private List<String> arguments = List.of();
 
     @Option(

@@ -24,7 +24,6 @@ import picocli.CommandLine.Parameters;
 /** The {@code put} command. */
 @Command(
         name = "put",
-        customSynopsis = "nightjar ctl put [OPTION...] KEY [VALUE]",
         description = {
             "Puts a key-value pair.",
             "If VALUE is omitted, it is read from standard input.",
@@ -34,7 +33,7 @@ public final class PutCommand extends CtlCommand {
 
     private static final String ARGUMENTS = "put command needs 1 argument and input from stdin or 2 arguments";
 
-    @Parameters(hidden = true, arity = "0..*")
+    @Parameters(paramLabel = "KEY [VALUE]", arity = "0..*")
     private List<String> arguments = List.of();
 
     @Option(

@@ -26,7 +26,6 @@ import picocli.CommandLine.Parameters;
 /** The {@code txn} command. */
 @Command(
         name = "txn",
-        customSynopsis = "nightjar ctl txn [OPTION...]",
         description = {
             "Runs a transaction read from standard input.",
             "The input has three sections, each terminated by an empty line:",

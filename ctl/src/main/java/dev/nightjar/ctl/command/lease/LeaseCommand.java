@@ -26,16 +26,13 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /** The {@code lease} commands. */
-@Command(name = "lease", customSynopsis = "nightjar ctl lease COMMAND", description = "Lease commands.")
+@Command(name = "lease", description = "Lease commands.")
 public final class LeaseCommand extends CommandGroup {
 
     private static final String NOT_FOUND = "etcdserver: requested lease not found";
 
-    @Command(
-            name = "grant",
-            customSynopsis = "nightjar ctl lease grant [OPTION...] SECONDS",
-            description = "Grants a lease with the given TTL.")
-    void grant(@Parameters(hidden = true, arity = "0..*") @Nullable List<String> arguments) {
+    @Command(name = "grant", description = "Grants a lease with the given TTL.")
+    void grant(@Parameters(paramLabel = "SECONDS", arity = "0..*") @Nullable List<String> arguments) {
         long seconds = seconds(Arguments.single(arguments, "lease grant command needs TTL argument"));
         Printer printer = printer();
         try (Connection connection = context().connect()) {
@@ -47,11 +44,8 @@ public final class LeaseCommand extends CommandGroup {
         }
     }
 
-    @Command(
-            name = "revoke",
-            customSynopsis = "nightjar ctl lease revoke [OPTION...] ID",
-            description = "Revokes a lease and deletes its keys.")
-    void revoke(@Parameters(hidden = true, arity = "0..*") @Nullable List<String> arguments) {
+    @Command(name = "revoke", description = "Revokes a lease and deletes its keys.")
+    void revoke(@Parameters(paramLabel = "ID", arity = "0..*") @Nullable List<String> arguments) {
         long lease = Arguments.leaseId(Arguments.single(arguments, "lease revoke command needs 1 argument"));
         Printer printer = printer();
         try (Connection connection = context().connect()) {
@@ -63,12 +57,9 @@ public final class LeaseCommand extends CommandGroup {
         }
     }
 
-    @Command(
-            name = "timetolive",
-            customSynopsis = "nightjar ctl lease timetolive [OPTION...] ID",
-            description = "Prints the remaining TTL of a lease.")
+    @Command(name = "timetolive", description = "Prints the remaining TTL of a lease.")
     void timeToLive(
-            @Parameters(hidden = true, arity = "0..*") @Nullable List<String> arguments,
+            @Parameters(paramLabel = "ID", arity = "0..*") @Nullable List<String> arguments,
             @Option(names = "--keys", description = "Print the keys attached to the lease.") boolean keys) {
         long lease =
                 Arguments.leaseId(Arguments.single(arguments, "lease timetolive command needs lease ID as argument"));
@@ -84,10 +75,7 @@ public final class LeaseCommand extends CommandGroup {
         }
     }
 
-    @Command(
-            name = "list",
-            customSynopsis = "nightjar ctl lease list [OPTION...]",
-            description = "Lists all active leases.")
+    @Command(name = "list", description = "Lists all active leases.")
     void list(@Parameters(hidden = true, arity = "0..*") @Nullable List<String> ignored) {
         Printer printer = printer();
         try (Connection connection = context().connect()) {
@@ -97,12 +85,9 @@ public final class LeaseCommand extends CommandGroup {
         }
     }
 
-    @Command(
-            name = "keep-alive",
-            customSynopsis = "nightjar ctl lease keep-alive [OPTION...] ID",
-            description = "Renews a lease until it is revoked or the command is interrupted.")
+    @Command(name = "keep-alive", description = "Renews a lease until it is revoked or the command is interrupted.")
     void keepAlive(
-            @Parameters(hidden = true, arity = "0..*") @Nullable List<String> arguments,
+            @Parameters(paramLabel = "ID", arity = "0..*") @Nullable List<String> arguments,
             @Option(names = "--once", description = "Renew the lease once and exit.") boolean once) {
         long lease =
                 Arguments.leaseId(Arguments.single(arguments, "lease keep-alive command needs lease ID as argument"));

@@ -24,7 +24,6 @@ import picocli.CommandLine.Parameters;
 /** The {@code lock} command. */
 @Command(
         name = "lock",
-        customSynopsis = "nightjar ctl lock [OPTION...] NAME [--] [PROGRAM [ARGUMENT...]]",
         description = {
             "Acquires a named lock and holds it while PROGRAM runs.",
             "Without PROGRAM, prints the lock key and holds the lock until interrupted.",
@@ -35,7 +34,7 @@ public final class LockCommand extends CtlCommand {
     /** Used if {@code --ttl} is not positive. */
     private static final long FALLBACK_TTL_SECONDS = 60;
 
-    @Parameters(hidden = true, arity = "0..*")
+    @Parameters(paramLabel = "NAME [--] [PROGRAM [ARGUMENT...]]", arity = "0..*")
     private List<String> arguments = List.of();
 
     @Option(

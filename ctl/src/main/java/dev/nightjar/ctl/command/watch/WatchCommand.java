@@ -22,7 +22,6 @@ import picocli.CommandLine.Parameters;
 /** The {@code watch} command. */
 @Command(
         name = "watch",
-        customSynopsis = "nightjar ctl watch [OPTION...] [KEY [RANGE_END]] [-- PROGRAM [ARGUMENT...]]",
         description = {
             "Prints the events of a key or range until interrupted.",
             "PROGRAM runs for each event and receives it in ETCD_WATCH_KEY, ETCD_WATCH_VALUE,"
@@ -35,7 +34,7 @@ public final class WatchCommand extends CtlCommand {
     private static final String END_VARIABLE = "ETCDCTL_WATCH_RANGE_END";
     private static final String SEPARATOR = "--";
 
-    @Parameters(hidden = true, arity = "0..*")
+    @Parameters(paramLabel = "[KEY [RANGE_END]] [-- PROGRAM [ARGUMENT...]]", arity = "0..*")
     private List<String> arguments = List.of();
 
     @Option(

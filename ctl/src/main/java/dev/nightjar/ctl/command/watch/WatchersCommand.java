@@ -18,7 +18,6 @@ import picocli.CommandLine.Option;
 /** The {@code watchers} command, a Nightjar extension. */
 @Command(
         name = "watchers",
-        customSynopsis = "nightjar ctl watchers [OPTION...]",
         description = {
             "Lists the watchers of each endpoint in descending order of lag.",
             "Requires a Nightjar server started with --enable-pprof."
