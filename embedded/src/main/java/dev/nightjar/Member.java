@@ -12,9 +12,9 @@ import java.util.List;
  *
  * @param id hexadecimal, as in logs and the output of {@code etcdctl}
  * @param name empty until the member has started for the first time
- * @param peerUrls where the other members reach it
- * @param clientUrls where clients reach it; empty until it has started, or if it has no client port
- * @param learner whether it replicates without a vote
+ * @param peerUrls the advertised peer URLs
+ * @param clientUrls the advertised client URLs; empty until the member has started, or if it has no client port
+ * @param learner whether the member is a non-voting learner
  */
 public record Member(String id, String name, List<URI> peerUrls, List<URI> clientUrls, boolean learner) {
     /** Copies the lists. */

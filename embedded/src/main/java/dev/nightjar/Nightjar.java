@@ -47,15 +47,17 @@ public interface Nightjar extends AutoCloseable {
     Store store();
 
     /**
-     * Returns the store, for requests of a user. It logs in when it first has to, and again when its token expires; wrong
-     * credentials make requests throw {@link AuthException}. Also works while authentication is disabled.
+     * Returns the store, for requests on behalf of a user. Authenticates on first use and again when the token expires.
+     * With wrong credentials, requests throw {@link AuthException}. Also works while authentication is disabled.
      */
     Store store(String user, String password);
 
     /** Returns the id of this member, as in {@link Member#id}. */
     String memberId();
 
-    /** Returns whether this member currently believes that it is the leader. This is a hint, not a lock. */
+    /**
+     * Returns whether this member currently acts as the leader. The result may be stale, so do not use it as a lock.
+     */
     boolean isLeader();
 
     /**
@@ -85,22 +87,22 @@ public interface Nightjar extends AutoCloseable {
     void removeMember(String id);
 
     /**
-     * Returns a stage that completes when the server has stopped: normally after {@link #close}, and exceptionally with
-     * a {@link NightjarException} if it stopped by itself, after a disk error or its removal from the cluster.
+     * Returns a stage that completes when the server has stopped: normally after {@link #close}, or exceptionally with
+     * a {@link NightjarException} after a disk error or removal from the cluster.
      */
     CompletionStage<Void> stopped();
 
     /**
-     * Stops the server and waits for that. Calls and watches of {@link #store} fail with {@link UnavailableException},
-     * requests of network clients may finish, leadership is transferred, and a temporary data directory is deleted.
-     * Callbacks that still run two seconds later are interrupted. Idempotent. A callback may call this too; other
-     * callbacks are then neither awaited nor interrupted.
+     * Stops the server and waits for it to terminate. Calls and watches on {@link #store} fail with
+     * {@link UnavailableException}, in-flight requests of network clients may finish, leadership is transferred, and a
+     * temporary data directory is deleted. Callbacks still running after two seconds are interrupted. Idempotent. May
+     * be called from a callback, in which case other callbacks are neither awaited nor interrupted.
      */
     @Override
     void close();
 
     /**
-     * Configures a server. Most setters set flags of the command line, and a later call overrides an earlier one.
+     * Configures a server. Most setters map to command-line flags, and a later call overrides an earlier one.
      * Environment variables are not read. Not thread-safe; may be reused.
      */
     final class Builder {
@@ -123,7 +125,7 @@ public interface Nightjar extends AutoCloseable {
             return flag("data-dir", directory.toString());
         }
 
-        /** Serves clients on a port of the loopback interface. The default, 0, takes a free one. */
+        /** Serves clients on a loopback port. The default, 0, selects a free port. */
         public Builder clientPort(int port) {
             return clientUrls(URI.create("http://127.0.0.1:" + port));
         }
@@ -136,7 +138,7 @@ public interface Nightjar extends AutoCloseable {
             return flag("listen-client-urls", join(urls));
         }
 
-        /** Sets the client URLs that the member list shows. */
+        /** Sets the client URLs that are published in the member list. */
         public Builder advertiseClientUrls(URI... urls) {
             return flag("advertise-client-urls", join(urls));
         }
@@ -147,9 +149,10 @@ public interface Nightjar extends AutoCloseable {
         }
 
         /**
-         * Listens for other members on these URLs, whose hosts are IP addresses or {@code localhost}. They are also
-         * advertised, unless {@link #advertisePeerUrls} is called. The default is this member's URL in {@link #cluster}
-         * or {@link #join}, or else no peer port at all. Port 0 takes a free one, which suits only a temporary member.
+         * Listens for peers on these URLs, whose hosts are IP addresses or {@code localhost}. They are also advertised,
+         * unless {@link #advertisePeerUrls} is called. Defaults to this member's URL in {@link #cluster} or
+         * {@link #join}, or else to no peer port. Port 0 selects a free port, which is suitable only for a temporary
+         * member.
          */
         public Builder peerUrls(URI... urls) {
             return flag("listen-peer-urls", join(urls));
@@ -209,12 +212,12 @@ public interface Nightjar extends AutoCloseable {
                     .flag("auto-compaction-retention", positive(retention).toNanos() + "ns");
         }
 
-        /** Sets whether writes wait for the disk (the default). Without it, a power loss can destroy the data. */
+        /** Sets whether writes wait for fsync. Default true. Without fsync, a power loss can destroy the data. */
         public Builder fsync(boolean enabled) {
             return flag("unsafe-no-fsync", Boolean.toString(!enabled));
         }
 
-        /** Sets how long a call of {@link Store} may take. Default 30 seconds; the server may give up earlier. */
+        /** Sets the timeout for {@link Store} calls. Default 30 seconds; the server may time out earlier. */
         public Builder requestTimeout(Duration timeout) {
             requestTimeout = positive(timeout);
             return this;
@@ -227,8 +230,8 @@ public interface Nightjar extends AutoCloseable {
         }
 
         /**
-         * Sets any flag of the command line, such as {@code flag("max-txn-ops", "1024")}. Names and values are etcd's, and
-         * are checked by {@link #start}. Flags for log outputs have no effect, because the host configures logging.
+         * Sets any command-line flag, such as {@code flag("max-txn-ops", "1024")}. Names and values are etcd's, and are
+         * validated by {@link #start}. Log output flags have no effect, because the application configures logging.
          *
          * @param name with or without leading dashes
          */

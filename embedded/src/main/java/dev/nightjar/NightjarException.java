@@ -7,8 +7,8 @@ package dev.nightjar;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The base class of all errors of this library. For a failed request the message is the one that an etcd client gets.
- * Thrown directly for internal errors and corrupt data.
+ * The base class of all exceptions of this library. For a failed request, the message is the error text that an etcd
+ * client would receive. Thrown directly for internal errors and corrupt data.
  */
 public class NightjarException extends RuntimeException {
     /** Creates an exception with a message and an optional cause. */

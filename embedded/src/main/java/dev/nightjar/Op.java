@@ -61,9 +61,9 @@ public sealed interface Op {
      * @param revision the revision to read at; 0 for the current one
      * @param limit the maximum number of keys to return; 0 for no limit
      * @param sort the field to sort by
-     * @param descending whether the greatest comes first
+     * @param descending whether to sort in descending order
      * @param content what to return
-     * @param serializable whether this member may respond without asking the leader, possibly with stale data
+     * @param serializable whether to read local state, which may be stale, without contacting the leader
      */
     record Range(
             KeyRange range,
@@ -118,12 +118,12 @@ public sealed interface Op {
             return new Range(range, revision, limit, sort, descending, content, serializable);
         }
 
-        /** Sorts by a field, the least first. The limit applies after sorting. */
+        /** Sorts by a field in ascending order. The limit applies after sorting. */
         public Range withAscending(Sort sort) {
             return new Range(range, revision, limit, sort, false, content, serializable);
         }
 
-        /** Sorts by a field, the greatest first. The limit applies after sorting. */
+        /** Sorts by a field in descending order. The limit applies after sorting. */
         public Range withDescending(Sort sort) {
             return new Range(range, revision, limit, sort, true, content, serializable);
         }

@@ -9,17 +9,17 @@ import java.util.Optional;
 
 /** The result of an {@link Op} of the same name. */
 public sealed interface Result {
-    /** Returns the revision of the store after the operation. For a write that changed something, it is its revision. */
+    /** Returns the revision of the store after the operation. If the operation changed a key, this is its revision. */
     long revision();
 
     /**
      * The result of a read.
      *
-     * @param revision the current revision of the store, also if an earlier one was read; to follow a read of the
+     * @param revision the current revision of the store, even if an earlier one was read; to follow a read of the
      *     current state without a gap, watch from {@code revision + 1}
      * @param entries the entries, in the requested order
      * @param count the number of keys in the range, regardless of the limit
-     * @param more whether the limit cut entries off
+     * @param more whether the limit truncated the result
      */
     record Range(long revision, List<KeyValue> entries, long count, boolean more) implements Result {
         /** Copies the list. */

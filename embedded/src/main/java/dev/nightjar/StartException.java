@@ -6,9 +6,7 @@ package dev.nightjar;
 
 import org.jspecify.annotations.Nullable;
 
-/**
- * The server could not start, and nothing of it is left running. The message says why.
- */
+/** The server failed to start. No part of it is left running. */
 public final class StartException extends NightjarException {
     /** Creates an exception with a message and an optional cause. */
     public StartException(String message, @Nullable Throwable cause) {

@@ -12,12 +12,12 @@ import java.util.concurrent.Flow;
 /**
  * The watchable key-value store of a server in this JVM. Thread-safe.
  *
- * <p>Requests pass the same validation, authorization, quota and Raft log as those of network clients, without a socket.
- * They work on every member of a cluster. Reads are linearizable unless they ask otherwise, and a write returns once a
- * quorum has it on disk. Strings are encoded as UTF-8.
+ * <p>Requests go through the same validation, authorization, quota and Raft log as those of network clients, but use no
+ * socket. They work on every member of a cluster. Reads are linearizable by default, and a write returns once it is
+ * durable on a quorum. Strings are encoded as UTF-8.
  *
- * <p>Methods block, at most for the {@linkplain Nightjar.Builder#requestTimeout request timeout}.
- * Each may throw {@link UnavailableException}, {@link AuthException} and {@link InvalidRequestException}.
+ * <p>Methods block for at most the {@linkplain Nightjar.Builder#requestTimeout request timeout}. Each may throw
+ * {@link UnavailableException}, {@link AuthException} and {@link InvalidRequestException}.
  */
 public interface Store {
     /** Reads one key. */
@@ -73,13 +73,13 @@ public interface Store {
     /** Deletes keys with options. */
     Result.Delete delete(Op.Delete deletion);
 
-    /** Runs a transaction. It throws what its operations throw; a condition that does not hold is not an error. */
+    /** Runs a transaction. Throws the exceptions of its operations; a condition that does not hold is not an error. */
     Result.Txn txn(Op.Txn transaction);
 
     /**
-     * Discards the history before a revision. Current values stay.
+     * Discards the history before a revision. Current values are kept.
      *
-     * @throws CompactedException if that has already happened
+     * @throws CompactedException if the revision has already been compacted
      * @throws InvalidRequestException if the revision is in the future
      */
     void compact(long revision);
@@ -94,20 +94,20 @@ public interface Store {
     Lease grantLease(Duration ttl);
 
     /**
-     * Restarts the time to live of a lease, once. To keep a lease, call this about three times per time to live.
+     * Renews a lease once. To keep a lease alive, call this about three times per time to live.
      *
-     * @throws LeaseNotFoundException if the lease has ended
+     * @throws LeaseNotFoundException if the lease has expired or was revoked
      */
     Lease renewLease(long id);
 
     /**
-     * Ends a lease and deletes its keys.
+     * Revokes a lease and deletes its keys.
      *
-     * @throws LeaseNotFoundException if the lease has ended already
+     * @throws LeaseNotFoundException if the lease has already expired or was revoked
      */
     void revokeLease(long id);
 
-    /** Returns a lease with its keys, or nothing if it has ended. */
+    /** Returns a lease with its keys, or an empty optional if it does not exist. */
     Optional<Lease> lease(long id);
 
     /** Returns the ids of all leases. */
@@ -117,22 +117,23 @@ public interface Store {
      * Watches a key range.
      *
      * <p>Events arrive in revision order, each exactly once; the events of one transaction arrive in one batch. Without
-     * a start revision, a subscriber gets every write that begins after {@code subscribe} returns. A subscriber that
-     * does not request more costs constant memory and delays nobody: it later catches up from the history on disk.
-     * {@code subscribe} blocks until the watch is registered and calls {@code onSubscribe} itself. Batches are delivered on
-     * callback threads, which a subscriber may block.
+     * a start revision, a subscriber receives every write that begins after {@code subscribe} returns. A subscriber
+     * without demand costs constant memory and delays neither writers nor other watches: it later catches up from the
+     * history on disk. {@code subscribe} blocks until the watch is registered, and calls {@code onSubscribe} on the
+     * calling thread. Batches are delivered on callback threads, which a subscriber may block.
      *
-     * <p>A watch follows this member. While the member is cut off from the cluster, the watch is silent.
+     * <p>A watch observes the state of this member, so it receives no events while the member is partitioned from the
+     * cluster.
      *
      * @return a cold publisher that never completes normally. It fails with {@link CompactedException} if history that
-     *     the subscriber still needs is gone, {@link AuthException}, {@link InvalidRequestException}, or {@link
-     *     UnavailableException} when the server stops or one batch exceeds a sixth of the maximum heap
+     *     the subscriber still needs is gone, {@link AuthException}, {@link InvalidRequestException}, or
+     *     {@link UnavailableException} when the server stops or one batch exceeds a sixth of the maximum heap
      */
     Flow.Publisher<WatchBatch> watch(Watch watch);
 
     /**
-     * Like {@link #watch(Watch)}, with a listener that gets the next batch when it returns from the previous one. Returns
-     * once the watch is registered, and throws if it is rejected. Compaction is always reported to the listener.
+     * Like {@link #watch(Watch)}, with a listener that receives one batch at a time. Returns once the watch is
+     * registered, and throws if it is rejected. Compaction is always reported to the listener.
      */
     WatchListener.Registration watch(Watch watch, WatchListener listener);
 }

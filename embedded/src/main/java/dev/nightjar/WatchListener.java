@@ -14,16 +14,17 @@ public interface WatchListener {
     void onEvents(WatchBatch batch);
 
     /**
-     * Called at most once, when the watch ends for another reason than {@link Registration#close}. Does nothing by
+     * Called at most once, when the watch ends for any reason other than {@link Registration#close}. Does nothing by
      * default; the error is also logged, unless the server was closed.
      *
-     * @param error see {@link Store#watch(Watch)}; a plain {@link NightjarException} wraps what {@link #onEvents} threw
+     * @param error see {@link Store#watch(Watch)}; a plain {@link NightjarException} wraps an exception from
+     *     {@link #onEvents}
      */
     default void onError(NightjarException error) {}
 
     /** A running watch. Thread-safe. */
     interface Registration extends AutoCloseable {
-        /** Ends the watch. Does not wait for a call of the listener that is already under way. Idempotent. */
+        /** Cancels the watch. Does not wait for a listener call that is in progress. Idempotent. */
         @Override
         void close();
     }

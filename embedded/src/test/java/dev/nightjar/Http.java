@@ -9,7 +9,7 @@ import java.io.OutputStream;
 import java.net.HttpURLConnection;
 import java.nio.charset.StandardCharsets;
 
-/** Reaches a server as a network client does. */
+/** An HTTP client for the metrics endpoint and the JSON gateway. */
 final class Http {
     private Http() {}
 

@@ -72,7 +72,7 @@ class NightjarTest {
     }
 
     @Test
-    void a_failed_start_says_why() {
+    void a_failed_start_reports_its_cause() {
         assertStartFails(Nightjar.builder().flag("--no-such-flag", "1"), "not defined: -no-such-flag");
         assertStartFails(Nightjar.builder().flag("max-txn-ops", "many"), "invalid value \"many\"");
         assertStartFails(Nightjar.builder().flag("config-file", "x.yaml"), "only on the command line");
@@ -88,7 +88,7 @@ class NightjarTest {
     /** Closing a second descriptor of the lock file would release the first server's POSIX lock. */
     @Test
     @EnabledOnOs(OS.LINUX)
-    void a_refused_start_leaves_the_directory_locked_against_other_processes() throws IOException {
+    void a_rejected_start_leaves_the_directory_locked_against_other_processes() throws IOException {
         try (Nightjar running = Nightjar.builder().dataDirectory(directory).start()) {
             assertStartFails(Nightjar.builder().dataDirectory(directory), "another server in this process");
             Object inode = Files.getAttribute(running.dataDirectory().resolve("LOCK"), "unix:ino");

@@ -208,7 +208,7 @@ class StoreTest {
     }
 
     @Test
-    void an_interrupt_ends_a_call_and_stays_set() {
+    void an_interrupt_aborts_a_call_and_preserves_the_interrupt_status() {
         Lease lease = store.grantLease(Duration.ofMinutes(1));
         assertThatThrownBy(() -> {
                     while (true) { // a response may arrive before the caller has to wait

@@ -72,7 +72,7 @@ class WatchTest {
     }
 
     @Test
-    void an_idle_watch_reports_progress_if_it_asks() throws Exception {
+    void an_idle_watch_receives_requested_progress_notifications() throws Exception {
         Recorder watch =
                 Recorder.subscribe(store, Watch.key("a").withProgress()).request(1);
         assertThat(watch.batches.take()).isEqualTo(new WatchBatch(1, List.of()));
@@ -123,7 +123,7 @@ class WatchTest {
     }
 
     @Test
-    void a_blocked_listener_becomes_a_victim_and_delays_nobody() throws Exception {
+    void a_blocked_listener_becomes_a_victim_and_delays_no_other_watch() throws Exception {
         Semaphore gate = new Semaphore(0);
         BlockingQueue<Long> revisions = new LinkedBlockingQueue<>();
         store.watch(Watch.key("a"), batch -> {
@@ -208,7 +208,7 @@ class WatchTest {
     }
 
     @Test
-    void errors_need_no_demand() throws Exception {
+    void errors_are_delivered_without_demand() throws Exception {
         store.put("a", "1");
         store.compact(store.put("a", "2").revision());
         assertThat(Recorder.subscribe(store, Watch.key("a").withStartRevision(2))
@@ -239,7 +239,7 @@ class WatchTest {
                 closed.countDown();
             });
         }
-        Lease lease = store.grantLease(Duration.ofSeconds(1)); // no call of ours is open when it expires
+        Lease lease = store.grantLease(Duration.ofSeconds(1)); // the expiry fires while the test has no call open
         store.put(Op.put("a", "1").withLease(lease.id()));
         closed.await();
         assertThat(server.stopped().toCompletableFuture()).isCompleted();

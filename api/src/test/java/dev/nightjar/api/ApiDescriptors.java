@@ -25,7 +25,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 
-/** Everything that the generated code declares, by full name; immutable, any thread. The health service is left out. */
+/** The descriptors of the generated code by full name, excluding the health service. */
 final class ApiDescriptors {
 
     static final List<FileDescriptor> FILES = List.of(

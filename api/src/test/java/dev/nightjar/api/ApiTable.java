@@ -10,15 +10,17 @@ import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 
-/** The table of facts about the API, one row a service, rpc, message field, enum value or option; any thread. */
+/**
+ * Reads {@code api-fields.tsv}, which describes etcd's API with one row per service, RPC, field, enum value or option.
+ */
 final class ApiTable {
 
     /**
-     * One row. Columns that do not apply are empty.
+     * A row of the table. Columns that do not apply are empty.
      *
-     * @param owner the service, message or enum around the named thing, nested names with dots; for an option, what it
-     *     extends
-     * @param since the etcd minor release that brought it
+     * @param owner the enclosing service, message or enum, with dots between nested names; for an option, the extended
+     *     type
+     * @param since the etcd minor release that introduced the element
      */
     record Row(
             String packageName,
@@ -38,7 +40,7 @@ final class ApiTable {
             return kind.equals("message") && !isOption() && !number.isEmpty();
         }
 
-        /** A name for messages: `package.owner.name`. */
+        /** Returns the qualified name, {@code package.owner.name}. */
         String path() {
             return packageName + "." + owner + (name.isEmpty() ? "" : "." + name);
         }

@@ -32,7 +32,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Compares the generated descriptors with the table of facts, row by row, and the other way round. */
+/** Checks that the generated descriptors and {@link ApiTable} match in both directions. */
 class ApiTableTest {
 
     private static final int ROWS = 366;
@@ -204,10 +204,7 @@ class ApiTableTest {
         return "POST " + rule.getPost() + " body=" + rule.getBody();
     }
 
-    /**
-     * The type in the words of the table: names without the package, and for nested types without the message, of the
-     * row.
-     */
+    /** Formats the type of a field as the table does: relative to the package and message of the row. */
     private static String typeOf(FieldDescriptor field, Row row) {
         String name = switch (field.getJavaType()) {
             case MESSAGE -> shortName(field.getMessageType().getFullName(), row);

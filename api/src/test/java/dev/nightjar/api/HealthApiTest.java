@@ -12,7 +12,7 @@ import dev.nightjar.api.health.HealthCheckResponse.ServingStatus;
 import dev.nightjar.api.health.HealthGrpc;
 import org.junit.jupiter.api.Test;
 
-/** The health service is fixed by gRPC, not by etcd: names and bytes as every gRPC health client sends them. */
+/** Checks the method names and wire format of the health service against the gRPC standard. */
 class HealthApiTest {
 
     @Test

@@ -15,7 +15,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
-/** The .proto sources are the reference of the API: whoever adds a declaration says what it means. */
+/** The .proto files are the API reference, so every declaration must be documented. */
 class ProtoDocumentationTest {
 
     private static final Pattern DECLARATION = Pattern.compile(

@@ -2,9 +2,6 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-/**
- * Checks of the API definition: the generated descriptors against a table of facts, and the documentation of the
- * sources.
- */
+/** Checks the generated descriptors against etcd's API, and that the .proto files are documented. */
 @org.jspecify.annotations.NullMarked
 package dev.nightjar.api;

@@ -72,4 +72,19 @@ public final class ThreadTracker {
         }
         return null;
     }
+
+    /** Waits for one thread to exit, without a timeout. Preserves the interrupt status. */
+    public static void joinUninterruptibly(Thread thread) {
+        boolean interrupted = false;
+        while (thread.isAlive()) {
+            try {
+                thread.join();
+            } catch (InterruptedException e) {
+                interrupted = true;
+            }
+        }
+        if (interrupted) {
+            Thread.currentThread().interrupt();
+        }
+    }
 }

@@ -43,8 +43,8 @@ final class CallbackThreads implements Executor {
     }
 
     /**
-     * Ends the threads: waits for running callbacks, interrupts those that take too long, and waits once more. Called
-     * from a callback, it does not wait. Later tasks still run, so that a late subscriber gets its error.
+     * Stops the threads: waits for running callbacks, interrupts them after a timeout, and waits again. Does not wait
+     * if called from a callback. Tasks submitted later still run, so that a late subscriber receives its error.
      */
     void close() {
         pool.setKeepAliveTime(1, TimeUnit.NANOSECONDS);

@@ -17,7 +17,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
 
-/** The defaults in which an embedded server differs from the command line: it takes no well-known port. Stateless. */
+/** Applies the flag defaults of an embedded server, which binds no well-known port. */
 final class Defaults {
     private static final String LISTEN_CLIENTS = "listen-client-urls";
     private static final String LISTEN_PEERS = "listen-peer-urls";
@@ -25,7 +25,7 @@ final class Defaults {
 
     private Defaults() {}
 
-    /** Completes the user's flags and checks them. */
+    /** Adds the defaults to the user's flags and validates the result. */
     static ServerConfig apply(Map<String, String> given) throws ConfigException, IOException {
         for (String name : List.of("config-file", "version")) {
             if (given.containsKey(name)) {

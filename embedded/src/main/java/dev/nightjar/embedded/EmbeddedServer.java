@@ -39,7 +39,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The life cycle of an embedded server. Thread-safe. */
+/** Implements {@link Nightjar} and manages the lifecycle of the server. Thread-safe. */
 public final class EmbeddedServer implements Nightjar {
     private static final Logger LOG = LoggerFactory.getLogger(EmbeddedServer.class);
     private static final String DATA_DIR = "data-dir";
@@ -95,7 +95,7 @@ public final class EmbeddedServer implements Nightjar {
         }
     }
 
-    /** Runs on one of the server's threads, which must not wait for their own end. */
+    /** Closes the server on a new thread, because this runs on a server thread, which {@link #close} would join. */
     private synchronized void closeAfterFailure(Throwable cause) {
         if (closed) {
             return;
@@ -173,8 +173,8 @@ public final class EmbeddedServer implements Nightjar {
     }
 
     /**
-     * The membership has the peer URLs of the first start, which may have had another peer port or none. A second
-     * member could not join at those, and the cluster would never have a quorum again.
+     * Updates the peer URLs in the membership. They date from the first start, which may have used another peer port or
+     * none. A second member could not connect to stale URLs, and the cluster would lose its quorum permanently.
      */
     private void updatePeerUrlsIfAlone() {
         if (members().size() == 1) {

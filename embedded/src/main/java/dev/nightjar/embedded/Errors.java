@@ -29,7 +29,7 @@ final class Errors {
         return byCode(status.getCode(), text);
     }
 
-    /** Converts the reason for which a watch was rejected. It may wrap an error's text in that of a gRPC status. */
+    /** Converts the cancel reason of a rejected watch. The reason may wrap the error text in a gRPC status string. */
     static NightjarException ofRejectedWatch(String reason) {
         for (ApiError error : ApiError.values()) {
             if (reason.endsWith(error.text())) {

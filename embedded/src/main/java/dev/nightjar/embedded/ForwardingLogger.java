@@ -20,25 +20,25 @@ import org.slf4j.helpers.MessageFormatter;
 import org.slf4j.spi.LoggingEventAware;
 
 /**
- * Forwards the lines of the server and its libraries to the host's SLF4J and to {@link ServerLog}. Key-value pairs
- * become part of the message, because ordinary patterns do not show them. Thread-safe.
+ * Forwards log events of the server and its libraries to the host application's SLF4J and to {@link ServerLog}.
+ * Key-value pairs are appended to the message, because common log patterns omit them. Thread-safe.
  */
 final class ForwardingLogger extends LegacyAbstractLogger implements LoggingEventAware {
-    /** Clients choose some values, such as the user name of a failed login. */
+    /** Bounds values that clients control, such as the user name of a failed login. */
     static final int MAX_VALUE_CHARS = 4096;
 
     private static final Pattern OWN_NAME = Pattern.compile(
-            "dev\\.nightjar\\.(?:internal\\.)?((?:wire|consensus|core|server|embedded|testkit|junit)\\..*)");
+            "dev\\.nightjar\\.(?:internal\\.)?((?:common|wire|consensus|core|server|embedded|testkit|junit)\\..*)");
     private static final Pattern NEEDLESSLY_QUOTED = Pattern.compile("\"[^\\s\"\\\\=]+\"");
 
-    /** JRaft's warnings and errors for late votes and overlapping elections, which are routine and lose nothing. */
+    /** Matches JRaft's warnings and errors about late votes and overlapping elections, which are harmless. */
     private static final Pattern ROUTINE = Pattern.compile("received invalid (Pre|Request)VoteResponse"
             + "|ConfigurationChangeDone, status: Status\\[EPERM<1008>: Leader stepped down]");
 
     private final HostLogger host;
     private final boolean library;
 
-    /** The lowest level of a library that is worth the host's attention. */
+    /** Library events below this level are demoted to TRACE or dropped. */
     private final Level threshold;
 
     ForwardingLogger(String name) {

@@ -173,7 +173,7 @@ public final class InProcessStore implements Store, AutoCloseable {
         return subscription::cancel;
     }
 
-    /** Ends the callback threads. Close the server first, so that the watches have got their errors. */
+    /** Stops the callback threads. Close the server first, so that open watches receive their errors. */
     @Override
     public void close() {
         callbacks.close();

@@ -198,6 +198,6 @@ final class Messages {
     }
 
     private static ByteString wrap(Bytes bytes) {
-        return UnsafeByteOperations.unsafeWrap(bytes.toByteArray()); // nobody else has this copy
+        return UnsafeByteOperations.unsafeWrap(bytes.toByteArray()); // the array is a private copy
     }
 }

@@ -41,7 +41,7 @@ public final class Rpc {
     /**
      * Creates a client.
      *
-     * @param server is asked for each call
+     * @param server supplies the target of each call
      * @param login null to send no credentials
      * @param timeout for each call, including its login
      */
@@ -87,7 +87,7 @@ public final class Rpc {
         }
     }
 
-    /** One try of a request, with a fixed server and token. */
+    /** One attempt of a request, with a fixed server and token. */
     record Attempt(NightjarServer server, @Nullable String token, long deadlineNanos) {
         InProcessResponses start(MethodDescriptor<?, ?> method, Message request) {
             Map<String, String> metadata = token == null ? Map.of() : Map.of("token", token);

@@ -22,10 +22,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One watch, on an in-process stream of its own. Thread-safe.
+ * The subscription of one watch, on a dedicated in-process stream. Thread-safe.
  *
- * <p>Without demand the stream is paused. The watch engine then treats the watcher like one of a network client that
- * does not read: it becomes a victim, which is a revision number, and catches up from history when demand returns.
+ * <p>The stream is paused while there is no demand. The watch engine then applies the same backpressure as to a network
+ * client that stops reading: the watcher becomes a victim, retains only its next revision, and catches up from history
+ * when demand returns.
  */
 final class WatchSubscription implements Flow.Subscription {
     private static final Logger LOG = LoggerFactory.getLogger(WatchSubscription.class);
@@ -34,7 +35,9 @@ final class WatchSubscription implements Flow.Subscription {
     private final Executor callbacks;
     private final AtomicLong demand = new AtomicLong();
 
-    /** Counts reasons to drain. The thread that raises it from 0 schedules the drain, so signals never overlap. */
+    /**
+     * Counts unprocessed signals. The thread that increments it from 0 schedules the drain, so drains never overlap.
+     */
     private final AtomicInteger pendingSignals = new AtomicInteger(1);
 
     /** Null once the subscription has ended. */
@@ -42,7 +45,7 @@ final class WatchSubscription implements Flow.Subscription {
 
     private volatile @Nullable IllegalArgumentException badRequest;
 
-    /** Has been taken from the queue and waits for demand. Owned by the drain. */
+    /** A dequeued batch that is waiting for demand. Accessed only by the drain. */
     private @Nullable WatchBatch next;
 
     private WatchSubscription(

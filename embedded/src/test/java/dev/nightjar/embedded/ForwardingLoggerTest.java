@@ -84,7 +84,7 @@ class ForwardingLoggerTest {
     }
 
     @Test
-    void libraries_are_heard_only_if_something_is_wrong() {
+    void library_events_are_demoted_to_trace_except_significant_warnings() {
         String library = "dev.nightjar.internal.com.alipay.sofa.jraft.core";
         listen(library, Level.TRACE);
         var node = new ForwardingLogger(library + ".NodeImpl");
@@ -107,7 +107,7 @@ class ForwardingLoggerTest {
     }
 
     @Test
-    void capture_follows_the_threads_of_an_action_although_the_host_logs_nothing() throws Exception {
+    void capture_includes_child_threads_and_ignores_the_host_log_level() throws Exception {
         listen("dev.nightjar.server.Captured", Level.OFF);
         var log = new ForwardingLogger("dev.nightjar.internal.server.Captured");
         List<String> captured = new CopyOnWriteArrayList<>();

@@ -7,7 +7,7 @@ import io.etcd.jetcd.Client;
 import io.etcd.jetcd.KeyValue;
 import java.util.List;
 
-/** Production code: it knows etcd, and nothing of Nightjar. */
+/** Production code that uses an etcd client and does not depend on Nightjar. */
 public final class Greeter implements AutoCloseable {
     private static final ByteSequence KEY = ByteSequence.from("greeting", UTF_8);
 

@@ -27,8 +27,8 @@ import org.junit.jupiter.api.extension.ParameterResolver;
 import org.junit.platform.commons.support.AnnotationSupport;
 
 /**
- * Implements {@link NightjarTest}. Stateless: a fixture is kept in the store of the context that it lives as long as,
- * with the annotated element as its key.
+ * Implements {@link NightjarTest}. Stateless: each fixture is kept in the store of the context that determines its
+ * lifetime, keyed by the annotated element.
  */
 final class AnnotationExtension
         implements ExecutionCondition,
@@ -40,21 +40,25 @@ final class AnnotationExtension
     private static final ExtensionContext.Namespace NAMESPACE =
             ExtensionContext.Namespace.create(AnnotationExtension.class);
 
-    /** An annotation, with the context of the class or method that has it. */
+    /** An annotation, with the context of the annotated class or method. */
     private record Declaration(NightjarTest annotation, AnnotatedElement element, ExtensionContext context) {
         boolean isPerMethod() {
             return annotation.scope() == Scope.METHOD;
         }
 
-        /** The key of a fixture that a constructor has received, until the test on the same thread takes it over. */
+        /**
+         * Returns the key under which a fixture injected into a constructor is kept until the test on the same thread
+         * starts.
+         */
         Object constructorKey() {
             return List.of(element, Thread.currentThread());
         }
     }
 
     /**
-     * The first callback for a class. With {@code PER_CLASS}, Spring loads its context before {@code beforeAll}, and may
-     * read a static handle. Injecting a handle starts nothing, so a disabled class costs nothing.
+     * Injects static cluster handles in the earliest callback for a class. With {@code PER_CLASS}, Spring loads its
+     * context before {@code beforeAll} and may read such a handle. Handles start lazily, so a disabled class starts no
+     * cluster.
      */
     @Override
     public ConditionEvaluationResult evaluateExecutionCondition(ExtensionContext context) {

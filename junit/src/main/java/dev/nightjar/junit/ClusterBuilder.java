@@ -19,8 +19,8 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The settings that {@link NightjarCluster#builder} and {@link NightjarExtension#builder} have in common. The default is
- * one empty member without TLS or authentication. Not thread-safe; may be reused.
+ * The settings that {@link NightjarCluster#builder} and {@link NightjarExtension#builder} have in common. The default
+ * is one empty member without TLS or authentication. Not thread-safe; may be reused.
  *
  * @param <B> the type of the builder
  */
@@ -100,12 +100,13 @@ public abstract sealed class ClusterBuilder<B extends ClusterBuilder<B>>
     }
 
     /**
-     * Sets a flag of etcd's command line for all members, such as {@code flag("max-txn-ops", "1024")}. It is checked at
-     * the start. The defaults differ from a real server's in {@code election-timeout=500}, {@code heartbeat-interval=50}
-     * and {@code bcrypt-cost=4}.
+     * Sets an etcd command-line flag for all members, such as {@code flag("max-txn-ops", "1024")}. Flags are validated
+     * when the cluster starts. Unlike a production server, the cluster defaults to {@code election-timeout=500},
+     * {@code heartbeat-interval=50} and {@code bcrypt-cost=4}.
      *
      * @param name with or without leading dashes
-     * @throws IllegalArgumentException for the flags that set names, URLs and data directories, which the cluster manages
+     * @throws IllegalArgumentException for the flags that set names, URLs and data directories, which the cluster
+     *     manages
      */
     public final B flag(String name, String value) {
         String bare = name.replaceFirst("^--?", "");
@@ -117,8 +118,8 @@ public abstract sealed class ClusterBuilder<B extends ClusterBuilder<B>>
     }
 
     /**
-     * Serves clients over TLS, with a generated certificate for {@code 127.0.0.1} and {@code localhost}. Clients have to
-     * trust {@link NightjarCluster#caFile}.
+     * Serves clients over TLS, with a generated certificate for {@code 127.0.0.1} and {@code localhost}. Clients have
+     * to trust {@link NightjarCluster#caFile}.
      */
     public final B tls() {
         tls = true;
@@ -151,8 +152,8 @@ public abstract sealed class ClusterBuilder<B extends ClusterBuilder<B>>
     }
 
     /**
-     * Runs the servers in a child process even on Java 25, as it always happens on older versions. The setting {@code
-     * nightjar.child.process=true} does this for all clusters.
+     * Runs the servers in a child process even on Java 25; older versions always use one. The setting
+     * {@code nightjar.child.process=true} does this for all clusters.
      */
     public final B childProcess() {
         childProcess = true;

@@ -11,8 +11,8 @@ import java.util.List;
 /**
  * One server of a {@link NightjarCluster}. It keeps its endpoint and its data across restarts. Thread-safe.
  *
- * <p>Every method returns when its effect is in place, and does nothing if the member is in the requested state already.
- * None waits for the election that it causes; {@link NightjarCluster#leader} does.
+ * <p>Every method returns once it has taken effect, and does nothing if the member is already in the requested state.
+ * No method waits for an election that it triggers; use {@link NightjarCluster#leader} for that.
  */
 public final class ClusterMember {
     private final LazyBackend backend;
@@ -43,14 +43,14 @@ public final class ClusterMember {
         backend.get().stop(index);
     }
 
-    /** Stops the member as a power loss does: connections break, and writes that were not synced are lost. */
+    /** Simulates a power loss: connections break, and unsynced writes are lost. */
     public void kill() {
         backend.get().kill(index);
     }
 
     /**
-     * Starts a member that is down, and waits until it serves. A member needs a quorum to start. If it cannot reach one,
-     * this returns at once, and the call that restores the quorum waits for this member too.
+     * Starts a member that is down, and waits until it is ready. If the member cannot reach a quorum, this returns
+     * immediately, and the call that later restores the quorum waits for this member too.
      *
      * @throws dev.nightjar.StartException if the member cannot start
      */
@@ -79,7 +79,7 @@ public final class ClusterMember {
         backend.get().resume(index);
     }
 
-    /** Cuts the member off from all others until {@link NightjarCluster#heal}. Clients still reach it. */
+    /** Partitions the member from all others until {@link NightjarCluster#heal}. Clients can still connect to it. */
     public void isolate() {
         backend.get().partition(List.of(index));
     }

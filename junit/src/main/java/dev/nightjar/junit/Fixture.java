@@ -15,7 +15,7 @@ import java.util.concurrent.locks.ReentrantLock;
 import org.junit.jupiter.api.extension.ExtensionContext;
 import org.opentest4j.TestAbortedException;
 
-/** A cluster that JUnit manages, and what happens to it around each test. It starts on first use. Thread-safe. */
+/** A JUnit-managed cluster and its per-test lifecycle. The cluster starts on first use. Thread-safe. */
 final class Fixture {
     private static final Map<Key, Fixture> SHARED = new ConcurrentHashMap<>();
 
@@ -23,7 +23,7 @@ final class Fixture {
     private final boolean shared;
     private final boolean resetBeforeEach;
 
-    /** Held during a test if tests reset the cluster, which would otherwise delete each other's data. */
+    /** Serializes tests that reset the cluster, which would otherwise delete each other's data. */
     private final Lock testLock = new ReentrantLock();
 
     private record Key(ClusterSpec spec, Launcher launcher, boolean resetBeforeEach) {}

@@ -19,7 +19,7 @@ import org.junit.jupiter.api.extension.ParameterContext;
 import org.junit.platform.commons.support.HierarchyTraversalMode;
 import org.junit.platform.commons.support.ReflectionSupport;
 
-/** The values of injected parameters and fields. Stateless. */
+/** Resolves the values of injected parameters and fields. */
 final class Injection {
     private Injection() {}
 

@@ -28,9 +28,9 @@ import javax.net.ssl.SSLContext;
 import javax.net.ssl.TrustManagerFactory;
 
 /**
- * A cluster of one or more etcd-compatible servers for a test, and the faults that the test can inject. Thread-safe.
+ * A cluster of one or more etcd-compatible servers for a test, with fault injection. Thread-safe.
  *
- * <p>{@link NightjarTest} and {@link NightjarExtension} start and close one. It also works without JUnit:
+ * <p>{@link NightjarTest} and {@link NightjarExtension} manage its lifecycle. It also works without JUnit:
  *
  * <pre>{@code
  * try (NightjarCluster cluster = NightjarCluster.builder().members(3).start()) {
@@ -42,10 +42,10 @@ import javax.net.ssl.TrustManagerFactory;
  * <p>On Java 25 the servers run in this JVM, and on older versions in a child process. Everything but {@link #store}
  * works in both modes.
  *
- * <p>Every method returns when its effect is in place. Methods that read or write data wait for a leader and act as
- * {@code root}. They throw {@link dev.nightjar.UnavailableException} at once if the injected faults leave no quorum, and
- * after a minute if there is no leader for another reason. After {@link #close}, methods throw {@link
- * IllegalStateException}.
+ * <p>Every method returns once it has taken effect. Methods that read or write data wait for a leader and act as
+ * {@code root}. They throw {@link dev.nightjar.UnavailableException} immediately if the injected faults leave no
+ * quorum, and after a minute if there is no leader for another reason. After {@link #close}, methods throw
+ * {@link IllegalStateException}.
  */
 public final class NightjarCluster implements AutoCloseable {
     private final LazyBackend backend;
@@ -150,9 +150,9 @@ public final class NightjarCluster implements AutoCloseable {
      * Restores the initial state, normally in milliseconds: partitions are healed, all members run, alarms are cleared,
      * leases are revoked, and the keys are exactly the seed.
      *
-     * <p>The endpoints and client connections stay. Revisions keep growing, and open watches see the deletions and then
-     * the seed as ordinary events. History is kept, unless the store has used more than half of its quota: then it is
-     * compacted and defragmented. Changes to users, roles and membership are not undone.
+     * <p>Endpoints and client connections are preserved. Revisions keep increasing, and open watches see the deletions
+     * and then the seed as ordinary events. History is kept, unless the store has used more than half of its quota, in
+     * which case it is compacted and defragmented. Changes to users, roles and membership are not undone.
      */
     public void reset() {
         backend.get().reset();
@@ -174,7 +174,9 @@ public final class NightjarCluster implements AutoCloseable {
         return members.get(index);
     }
 
-    /** Returns the leader, after waiting for an election if needed. A paused or cut-off member does not count. */
+    /**
+     * Returns the leader, after waiting for an election if needed. Ignores paused members and those without a quorum.
+     */
     public ClusterMember leader() {
         return member(backend.get().leader());
     }
@@ -186,17 +188,17 @@ public final class NightjarCluster implements AutoCloseable {
     }
 
     /**
-     * Transfers the leadership to a member. Does nothing if it leads already.
+     * Transfers leadership to a member. Does nothing if it is already the leader.
      *
-     * @throws IllegalStateException if the member is down, paused or cut off from the quorum
+     * @throws IllegalStateException if the member is down, paused or partitioned from the quorum
      */
     public void moveLeader(ClusterMember target) {
         backend.get().moveLeader(indexOf(target));
     }
 
     /**
-     * Cuts the given members off from all others, in both directions, until {@link #heal}. They still reach each other,
-     * unless an earlier partition separates them, and clients still reach them.
+     * Partitions the given members from all others, in both directions, until {@link #heal}. They can still reach each
+     * other, unless an earlier partition separates them. Client connections are not affected.
      */
     public void partition(ClusterMember... side) {
         backend.get().partition(Arrays.stream(side).map(this::indexOf).toList());
@@ -217,16 +219,16 @@ public final class NightjarCluster implements AutoCloseable {
     // Leases
 
     /**
-     * Ends a lease now. Clients see what they see when it expires: its keys are deleted, and renewals fail.
+     * Expires a lease immediately: its keys are deleted, and renewals fail.
      *
-     * @throws dev.nightjar.LeaseNotFoundException if the lease has ended already
+     * @throws dev.nightjar.LeaseNotFoundException if the lease does not exist
      */
     public void expireLease(long id) {
         backend.get().expireLease(id);
     }
 
     /**
-     * Ends the lease to which a key is attached; see {@link #expireLease}.
+     * Expires the lease to which a key is attached; see {@link #expireLease}.
      *
      * @throws IllegalArgumentException if the key does not exist or has no lease
      */
@@ -235,11 +237,11 @@ public final class NightjarCluster implements AutoCloseable {
     }
 
     /**
-     * Moves the clock of all leases forward, without waiting, and returns when the leases that are then due have ended.
-     * Other clocks, such as those of elections and tokens, are not affected.
+     * Advances the lease clock, and returns once the leases that are then due have expired. Other clocks, such as those
+     * of elections and tokens, are not affected.
      *
-     * <p>The time passes at once, so a lease with less time left expires even if a client is keeping it alive. Other
-     * leases can be renewed as before. A change of leader gives each lease up to a second more.
+     * <p>The clock jumps, so a lease with less time left expires even if a client is keeping it alive. Other leases can
+     * be renewed as before. A leader change extends each lease by up to a second.
      *
      * @throws IllegalArgumentException if the time is negative or longer than 1000 years
      */
@@ -271,12 +273,13 @@ public final class NightjarCluster implements AutoCloseable {
     }
 
     /**
-     * Makes all open watches miss some writes, and then fails them with etcd's "compacted" error, as it happens to a
-     * client that falls behind. The watches of a member outside the quorum are not affected.
+     * Makes all open watches miss some writes, and then fails them with etcd's "compacted" error, as happens to a
+     * client that falls behind. Watches on a member outside the quorum are not affected.
      *
-     * <p>Earlier writes are delivered. Then delivery stops, {@code missedWrites} runs, the history is compacted, and the watches are canceled. If {@code
-     * missedWrites} makes fewer than two revisions, the key {@code nightjar-junit/compaction} is first written and
-     * deleted, so that a client cannot resume from where it was either.
+     * <p>Earlier writes are delivered. Then delivery stops, {@code missedWrites} runs, the history is compacted, and
+     * the watches are canceled. If {@code missedWrites} creates fewer than two revisions, the key
+     * {@code nightjar-junit/compaction} is first written and deleted, so that a client cannot resume from its last
+     * revision either.
      *
      * @param missedWrites runs on the calling thread. If it throws, the watches continue without a gap
      * @return the revision of the compaction

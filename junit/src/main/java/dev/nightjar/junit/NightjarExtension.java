@@ -20,8 +20,8 @@ import org.junit.jupiter.api.extension.ParameterContext;
 import org.junit.jupiter.api.extension.ParameterResolver;
 
 /**
- * The programmatic form of {@link NightjarTest}. A static field gives a cluster for the class, and an instance field one
- * for each test instance. Parameters are injected as with the annotation. Thread-safe.
+ * The programmatic form of {@link NightjarTest}. A static field gives a cluster for the class, and an instance field
+ * one for each test instance. Parameters are injected as with the annotation. Thread-safe.
  *
  * <pre>{@code
  * @RegisterExtension
@@ -50,7 +50,7 @@ public final class NightjarExtension
     private Launcher launcher = Launcher.fromSystemProperties();
     private @Nullable Fixture fixture;
 
-    /** The classes and tests that use the fixture now. Nested classes and subclasses see the same static field. */
+    /** The number of classes and tests using the fixture. Nested classes and subclasses share a static field. */
     private int users;
 
     private NightjarExtension(ClusterSpec spec, boolean shared, boolean resetBeforeEach) {

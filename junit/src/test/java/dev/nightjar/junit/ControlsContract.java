@@ -38,7 +38,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 
-/** The controls as a network client sees them. The tests share one cluster, so each of them also tests the reset. */
+/** Tests the fault controls through a network client. The tests share one cluster, so each also exercises the reset. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 abstract class ControlsContract {
     private NightjarCluster cluster;

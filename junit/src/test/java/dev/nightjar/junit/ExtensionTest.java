@@ -42,7 +42,7 @@ import org.junit.platform.engine.TestExecutionResult;
 import org.junit.platform.testkit.engine.EngineExecutionResults;
 import org.junit.platform.testkit.engine.EngineTestKit;
 
-/** Runs the static nested classes as a user's tests. They record the clusters that they get. */
+/** Runs the static nested classes as user tests. Each of them records the clusters that it receives. */
 class ExtensionTest {
     private static final Map<String, String> PARALLEL = Map.of(
             "junit.jupiter.execution.parallel.enabled", "true",
@@ -276,7 +276,7 @@ class ExtensionTest {
         assertAllClosed();
     }
 
-    /** Does what Spring does with a {@code PER_CLASS} instance: it reads properties before any {@code beforeAll}. */
+    /** Imitates Spring, which reads the properties of a {@code PER_CLASS} instance before any {@code beforeAll}. */
     static class ContextLoader implements TestInstancePostProcessor {
         @Override
         public void postProcessTestInstance(Object instance, ExtensionContext context) {

@@ -114,7 +114,9 @@ class JarContentsTest {
                 .containsExactly(INTERNAL + "log/JulLogger");
     }
 
-    /** The original libraries are on the class path, which tells a dropped class from one that never existed. */
+    /**
+     * The original libraries are on the class path, which distinguishes a dropped class from one that never existed.
+     */
     @Test
     void no_class_that_is_linked_or_loaded_by_name_was_dropped() {
         Set<String> dropped = new TreeSet<>();
@@ -141,8 +143,8 @@ class JarContentsTest {
                 .map(found -> INTERNAL + found.group(1).replace('.', '/') + "/")
                 .toList();
         assertThat(CLASSES.keySet())
-                .filteredOn(
-                        name -> name.matches(INTERNAL + "(?!api|wire|consensus|core|server|embedded|log|testkit).*"))
+                .filteredOn(name ->
+                        name.matches(INTERNAL + "(?!api|common|wire|consensus|core|server|embedded|log|testkit).*"))
                 .isNotEmpty()
                 .filteredOn(name -> named.stream().noneMatch(name::startsWith))
                 .isEmpty();

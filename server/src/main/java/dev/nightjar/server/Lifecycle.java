@@ -65,7 +65,7 @@ final class Lifecycle {
         if (abandoned) {
             thread.interrupt();
         }
-        joinUninterruptibly(thread);
+        ThreadTracker.joinUninterruptibly(thread);
         PRELOADER.join();
         if (result.isCompletedExceptionally()) {
             if (Thread.currentThread()
@@ -96,7 +96,7 @@ final class Lifecycle {
                 result.completeExceptionally(e);
             }
         });
-        joinUninterruptibly(thread);
+        ThreadTracker.joinUninterruptibly(thread);
         var _ = get(result);
     }
 
@@ -107,20 +107,6 @@ final class Lifecycle {
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             return false;
-        }
-    }
-
-    private static void joinUninterruptibly(Thread thread) {
-        boolean interrupted = false;
-        while (thread.isAlive()) {
-            try {
-                thread.join();
-            } catch (InterruptedException e) {
-                interrupted = true;
-            }
-        }
-        if (interrupted) {
-            Thread.currentThread().interrupt();
         }
     }
 

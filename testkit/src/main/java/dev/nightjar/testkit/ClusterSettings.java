@@ -15,11 +15,11 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a {@link LocalCluster} is started with; a value.
+ * The settings of a {@link LocalCluster}. Immutable.
  *
- * @param places where its members listen, one for each
- * @param directory of their data, which is kept for the next time; null for a temporary one
- * @param flags of the command line for all members, without the dashes
+ * @param places the ports of each member
+ * @param directory the parent of the data directories, which is kept on close; null for a temporary directory
+ * @param flags command-line flags for all members, without leading dashes
  */
 public record ClusterSettings(List<Place> places, @Nullable Path directory, Map<String, String> flags) {
 
@@ -28,7 +28,7 @@ public record ClusterSettings(List<Place> places, @Nullable Path directory, Map<
         flags = Map.copyOf(flags);
     }
 
-    /** So many members on free ports, with the usual flags and a temporary directory. */
+    /** Returns settings for {@code members} members on free ports, with default flags and a temporary directory. */
     public static ClusterSettings of(int members) {
         List<Place> places = new ArrayList<>();
         for (int i = 0; i < members; i++) {
@@ -37,14 +37,14 @@ public record ClusterSettings(List<Place> places, @Nullable Path directory, Map<
         return new ClusterSettings(places, null, Map.of());
     }
 
-    /** The same with one flag more, such as {@code "snapshot-count", "100"}. */
+    /** Returns a copy with a flag set, for example {@code with("snapshot-count", "100")}. */
     public ClusterSettings with(String flag, String value) {
         Map<String, String> more = new HashMap<>(flags);
         more.put(flag, value);
         return new ClusterSettings(places, directory, more);
     }
 
-    /** The two ports of a member on this machine. */
+    /** The client port and peer port of a member, both on the loopback interface. */
     public record Place(int clientPort, int peerPort) {
         private static final ReservedPorts PORTS = new ReservedPorts();
 
@@ -53,23 +53,21 @@ public record ClusterSettings(List<Place> places, @Nullable Path directory, Map<
             return new Place(PORTS.next(), PORTS.next());
         }
 
-        /** Where other members reach it. */
         public String peerUrl() {
             return "http://127.0.0.1:" + peerPort;
         }
 
-        /** Where clients reach it. */
         public String clientUrl() {
             return "http://127.0.0.1:" + clientPort;
         }
     }
 
-    /** URLs as they are with TLS, if there is a certificate for it. */
+    /** Returns the URLs with the scheme {@code https} if the given certificate flag is set. */
     private String secured(String certificate, String urls) {
         return flags.containsKey(certificate) ? urls.replace("http://", "https://") : urls;
     }
 
-    /** The configuration of one member. */
+    /** Builds the configuration of one member. */
     ServerConfig config(String name, Path dataDirectory, Place place, String initialCluster, String state)
             throws StartupException {
         String client = secured("cert-file", place.clientUrl());

@@ -19,11 +19,11 @@ import java.util.function.UnaryOperator;
 import java.util.random.RandomGenerator;
 
 /**
- * What stands between the members of a {@link LocalCluster}: it lets all pass until it is told otherwise, for each
- * direction between two members. Clients reach the members past it. Any thread.
+ * Drops, duplicates and delays messages between the members of a {@link LocalCluster}. Rules apply to one direction
+ * between two members, and by default all messages pass. Client traffic is not affected. Thread-safe.
  *
- * <p>What it holds back vanishes without a word, requests and answers alike: whoever waits for an answer learns after a
- * second that there will be none. What it delays stays in order.
+ * <p>Requests and responses are dropped silently; the sender's call fails after at most one second. Delayed messages
+ * keep their order within a channel.
  */
 public final class Firewall {
     private final RandomGenerator random;
@@ -38,46 +38,46 @@ public final class Firewall {
 
     private record Line(Direction direction, PeerChannel lane) {}
 
-    /** The shares, from 0 to 1, of what is dropped and of what comes twice. */
+    /** The faults of one direction. Probabilities range from 0 to 1. */
     private record Rule(double dropped, double doubled, Duration delay) {
         static final Rule NONE = new Rule(0, 0, Duration.ZERO);
     }
 
-    /** What is on its way on a line that is or was slow. Guarded by itself. */
+    /** The delayed messages of one route, in order of delivery. Guarded by its own monitor. */
     private static final class Delayed {
         final Queue<Runnable> arrivals = new ArrayDeque<>();
         long lastNanos;
     }
 
-    /** @param random thread safe */
+    /** @param random must be thread-safe */
     Firewall(RandomGenerator random) {
         this.random = random;
     }
 
-    /** Lets nothing through from one member to another; the other direction stays as it is. */
+    /** Drops all messages from one member to another. The opposite direction is not affected. */
     public void cut(int from, int to) {
         drop(from, to, 1);
     }
 
-    /** Cuts a member off from all others, in both directions. */
+    /** Drops all messages to and from a member. */
     public void isolate(int member) {
         isolated.add(member);
     }
 
-    /** Drops a share of all messages, from 0 for none to 1 for all. */
+    /** Drops each message with a probability between 0 and 1. */
     public void drop(int from, int to, double share) {
         change(from, to, rule -> new Rule(share, rule.doubled, rule.delay));
     }
 
     /**
-     * Lets a share of all requests of the log arrive twice. Not those that hand over clients' writes: they travel on
-     * connections that repeat nothing, and the members count on it.
+     * Delivers each request twice with a probability between 0 and 1. Forwarded client writes are exempt, because the
+     * members rely on their connections to deliver them at most once.
      */
     public void duplicate(int from, int to, double share) {
         change(from, to, rule -> new Rule(rule.dropped, share, rule.delay));
     }
 
-    /** Lets all messages arrive so much later. */
+    /** Adds latency to all messages. */
     public void delay(int from, int to, Duration delay) {
         change(from, to, rule -> new Rule(rule.dropped, rule.doubled, delay));
     }
@@ -86,7 +86,7 @@ public final class Firewall {
         Rule _ = rules.compute(new Direction(from, to), (_, rule) -> change.apply(rule == null ? Rule.NONE : rule));
     }
 
-    /** Lets all pass again. */
+    /** Removes all rules. Messages that are already delayed keep their delivery time. */
     public void heal() {
         isolated.clear();
         rules.clear();
@@ -97,14 +97,12 @@ public final class Firewall {
         clock.close();
     }
 
-    // ---- what the members' plugs ask
-
-    /** Notes which number a member has. */
+    /** Associates a member ID with its index in the cluster. */
     void register(MemberId member, int number) {
         numbers.put(member, number);
     }
 
-    /** The number of a member, -1 if it has never been started. */
+    /** Returns the index of a member, or -1 if it has never been started. */
     int numberOf(MemberId member) {
         return numbers.getOrDefault(member, -1);
     }
@@ -113,7 +111,7 @@ public final class Firewall {
         return rules.getOrDefault(direction, Rule.NONE);
     }
 
-    /** Whether at least something gets through in both directions. */
+    /** Returns whether at least some messages pass in both directions. */
     public boolean isOpen(int one, int other) {
         return !isolated.contains(one)
                 && !isolated.contains(other)
@@ -121,13 +119,17 @@ public final class Firewall {
                 && rule(new Direction(other, one)).dropped < 1;
     }
 
-    /** Whether the next request is to arrive twice. */
+    /** Decides at random whether to duplicate the next request. */
     boolean doubles(int from, int to) {
         double share = rule(new Direction(from, to)).doubled;
         return share > 0 && random.nextDouble() < share;
     }
 
-    /** Lets a message travel; false if it will never arrive. */
+    /**
+     * Applies the rules to a message, and runs its delivery now or after the delay.
+     *
+     * @return false if the message was dropped
+     */
     boolean travel(int from, int to, PeerChannel lane, Runnable arrival) {
         Direction direction = new Direction(from, to);
         Rule rule = rule(direction);
@@ -152,7 +154,10 @@ public final class Firewall {
         return true;
     }
 
-    /** Lets the first one arrive, which stands in the way of later ones until it has. Clock thread. */
+    /**
+     * Delivers the head of the queue, on the scheduler thread. The head is removed only afterwards, so that later
+     * messages cannot overtake it.
+     */
     private static void arrive(Delayed delayed) {
         Runnable first;
         synchronized (delayed) {
@@ -167,8 +172,8 @@ public final class Firewall {
         }
     }
 
-    /** Runs something short after a while, unless the cluster is closed by then. */
-    @SuppressWarnings("FutureReturnValueIgnored") // the task is the whole reaction
+    /** Schedules a short task, unless the firewall is closed. */
+    @SuppressWarnings("FutureReturnValueIgnored") // tasks have no result and are never cancelled
     void later(long nanos, Runnable task) {
         if (!clock.isShutdown()) {
             clock.schedule(task, nanos, TimeUnit.NANOSECONDS);

@@ -27,8 +27,8 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * Several members in this process, each a whole server with ports and files of its own. They are numbered from 0. Used
- * by one thread at a time.
+ * A cluster in this JVM. Each member is a complete server with its own ports and data directory, and is identified by
+ * an index starting at 0. Not thread-safe.
  *
  * <pre>{@code
  * try (LocalCluster cluster = LocalCluster.start(3)) {
@@ -43,7 +43,7 @@ import java.util.stream.Stream;
  * }</pre>
  */
 public final class LocalCluster implements AutoCloseable {
-    /** How long {@link #leader} waits: many elections on a machine that is busy with other things. */
+    /** The timeout of {@link #leader}. Allows for many election rounds on a loaded machine. */
     private static final Duration ELECTION_LIMIT = Duration.ofSeconds(60);
 
     private static final long LOOK_NANOS = Duration.ofMillis(5).toNanos();
@@ -60,16 +60,16 @@ public final class LocalCluster implements AutoCloseable {
     }
 
     /**
-     * Starts a new cluster on free ports and a temporary directory, and waits until all its members serve.
+     * Starts a new cluster on free ports in a temporary directory, and waits until all members are ready.
      *
-     * @throws StartupException if one of them cannot; none runs then
+     * @throws StartFailure if a member fails to start; the other members are stopped
      */
     public static LocalCluster start(int members) throws StartupException {
         return start(ClusterSettings.of(members));
     }
 
-    /** The same with other settings. */
-    public static LocalCluster start(ClusterSettings settings) throws StartupException {
+    /** Like {@link #start(int)}, with the given settings. */
+    public static LocalCluster start(ClusterSettings settings) throws StartFailure {
         LocalCluster cluster = create(settings, directoryOf(settings));
         boolean started = false;
         try {
@@ -110,7 +110,7 @@ public final class LocalCluster implements AutoCloseable {
             Path given = settings.directory();
             return given == null ? Files.createTempDirectory("nightjar-cluster") : given;
         } catch (IOException e) {
-            throw new StartupException("cannot make a temporary directory: " + e.getMessage(), e);
+            throw new StartFailure("cannot create a temporary directory: " + e.getMessage(), e);
         }
     }
 
@@ -132,12 +132,12 @@ public final class LocalCluster implements AutoCloseable {
         return settings.config(name(number), directory.resolve(name(number)), place, initialCluster, state);
     }
 
-    /** Where the members listen for clients, as URLs, in the order of their numbers. */
+    /** Returns the client URLs of the members, in index order. */
     public List<String> endpoints() {
         return members.stream().map(LocalMember::endpoint).toList();
     }
 
-    /** All members that there ever were, in the order of their numbers. */
+    /** Returns all members in index order, including stopped and removed ones. */
     public List<LocalMember> members() {
         return List.copyOf(members);
     }
@@ -151,15 +151,15 @@ public final class LocalCluster implements AutoCloseable {
         return directory;
     }
 
-    /** What stands between the members. */
+    /** Returns the firewall that filters peer traffic. */
     public Firewall firewall() {
         return firewall;
     }
 
     /**
-     * The number of the member that leads; waits until there is one.
+     * Waits for a leader and returns its index. If several members act as leader, the highest term wins.
      *
-     * @param besides members that do not count, such as one that is cut off and does not know yet that others go on
+     * @param besides members to ignore, such as an isolated leader that has not stepped down yet
      */
     public int leader(int... besides) {
         long end = System.nanoTime() + ELECTION_LIMIT.toNanos();
@@ -177,10 +177,10 @@ public final class LocalCluster implements AutoCloseable {
     }
 
     /**
-     * Starts all members that do not run, beside one another as each needs a majority, and waits until they serve.
-     * Members that were removed from the cluster stay as they are.
+     * Starts all stopped members that have not been removed, and waits until they are ready. They start concurrently,
+     * because each one blocks until there is a quorum.
      *
-     * @throws StartupException if one of them cannot; the others may run then
+     * @throws StartFailure if a member fails to start; the others may be left running
      */
     public void startAll() throws StartupException {
         List<LocalMember> down = members.stream()
@@ -200,21 +200,21 @@ public final class LocalCluster implements AutoCloseable {
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new StartupException("interrupted while members start", e);
+            throw new StartFailure("interrupted while starting the members", e);
         } catch (ExecutionException e) {
             throw e.getCause() instanceof StartupException failure
                     ? failure
                     : new StartupException("a member cannot start: " + e.getCause(), e);
         } finally {
-            threads.shutdownNow(); // whoever still waits for the others gives up
+            threads.shutdownNow(); // interrupts members that are still waiting for a quorum
             threads.close();
         }
     }
 
     /**
-     * Starts one more member and waits until it serves.
+     * Starts an additional member and waits until it is ready.
      *
-     * @param place from {@link ClusterSettings.Place#free}; its peer URL is what the others were told with MemberAdd
+     * @param place from {@link ClusterSettings.Place#free}; its peer URL must have been added with MemberAdd
      */
     public LocalMember join(ClusterSettings.Place place) throws StartupException {
         LocalMember member = add(place, initialCluster(members.size(), place, others(members.size())), "existing");
@@ -232,8 +232,11 @@ public final class LocalCluster implements AutoCloseable {
         rejoin(number, others(number));
     }
 
-    /** The same with only the given other members in {@code --initial-cluster}, after some were removed and killed. */
-    public void rejoin(int number, List<Integer> others) throws StartupException {
+    /**
+     * Like {@link #rejoin(int)}, but lists only the given peers in {@code --initial-cluster}. Use this after members
+     * were killed before they could observe their own removal.
+     */
+    public void rejoin(int number, List<Integer> others) throws StartFailure {
         ClusterSettings.Place place = places.get(number);
         LocalMember member = members.get(number);
         member.reconfigure(config(number, place, initialCluster(number, place, others), "existing"));

@@ -18,17 +18,17 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 
 /**
- * The disk of a {@link LocalMember}, with its log and its store, and what can go wrong with it. Any thread.
+ * A simulated disk for the Raft log and the store of a {@link LocalMember}, with fault injection. Thread-safe.
  *
- * <p>It knows for each file what a loss of power would take back. In a temporary directory that is all there is to a
- * sync, so that tests need not wait for the machine's own disk.
+ * <p>Tracks the unsynced changes of each file, so that a simulated power loss can roll them back. In a temporary
+ * directory a sync only updates that record and skips the real fsync, which keeps tests fast.
  */
 public final class LocalDisk {
     private final Path directory;
     private final boolean lasting;
     private final Map<Path, UnsyncedChanges> files = new ConcurrentHashMap<>();
 
-    /** Bytes that the directory may hold. Guarded by this, as all that follows. */
+    /** The maximum total size of the directory. This and the following fields are guarded by this. */
     private long capacityBytes = Long.MAX_VALUE;
 
     private long syncNanos;
@@ -37,18 +37,18 @@ public final class LocalDisk {
     private boolean storeFrozen;
     private boolean powerless;
 
-    /** @param lasting whether syncs go through to the machine's disk */
+    /** @param lasting whether syncs are passed on to the real file system */
     LocalDisk(Path directory, boolean lasting) {
         this.directory = directory;
         this.lasting = lasting;
     }
 
-    /** From now on there is no more room than what the member itself gives back. */
+    /** Limits the capacity to the current usage. Files can then grow only into space that the member frees. */
     public synchronized void fill() {
         capacityBytes = usedBytes();
     }
 
-    /** From now on each sync takes so much longer. */
+    /** Adds latency to every sync. */
     public synchronized void slowDown(Duration sync) {
         syncNanos = sync.toNanos();
     }
@@ -63,12 +63,12 @@ public final class LocalDisk {
         storeFrozen = true;
     }
 
-    /** The next sync fails, after which the member goes down: nobody can tell what such a disk holds. */
+    /** Fails the next sync. The member then stops, because the file contents are undefined after a failed fsync. */
     public synchronized void failNextSync() {
         failsNextSync = true;
     }
 
-    /** All is well again. */
+    /** Clears all injected faults. */
     public synchronized void repair() {
         capacityBytes = Long.MAX_VALUE;
         syncNanos = 0;
@@ -78,13 +78,13 @@ public final class LocalDisk {
         notifyAll();
     }
 
-    /** From now on every change fails. */
+    /** Fails all writes and syncs until {@link #restorePower}. */
     synchronized void cutPower() {
         repair();
         powerless = true;
     }
 
-    /** Takes back what was not synced; once nobody uses the files any more. */
+    /** Rolls back all unsynced changes. The files must no longer be in use. */
     synchronized void restorePower() {
         try {
             for (Map.Entry<Path, UnsyncedChanges> file : files.entrySet()) {
@@ -125,9 +125,9 @@ public final class LocalDisk {
         }
     }
 
-    // ---- what its files ask
+    // Called by LocalFileSystem
 
-    /** What would be taken back from a file. */
+    /** Returns the undo log of a file. */
     UnsyncedChanges changesOf(Path file) {
         return files.computeIfAbsent(file, _ -> new UnsyncedChanges());
     }
@@ -147,11 +147,11 @@ public final class LocalDisk {
         files.remove(file);
     }
 
-    /** Has to be asked before every change, with the bytes by which a file grows. */
+    /** Applies the injected faults. Must be called before every modification, with the resulting growth of the file. */
     synchronized void change(long growthBytes) throws IOException {
         awaitThaw(false);
         if (powerless) {
-            throw new IOException("the power is gone");
+            throw new IOException("simulated power loss");
         }
         if (growthBytes > 0 && usableBytes() < growthBytes) {
             throw new IOException("No space left on device");
@@ -176,7 +176,7 @@ public final class LocalDisk {
         void run() throws IOException;
     }
 
-    /** Makes what was changed so far durable. */
+    /** Syncs a file, and marks the changes made before this call as durable. */
     void sync(UnsyncedChanges changes, Sync real) throws IOException {
         int before = changes.count();
         sync(real);
@@ -200,7 +200,7 @@ public final class LocalDisk {
     private synchronized void awaitSlowness() throws IOException {
         long end = System.nanoTime() + syncNanos;
         try {
-            // A repair ends it at once.
+            // repair() ends the wait early.
             for (long left = syncNanos; left > 0 && syncNanos > 0; left = end - System.nanoTime()) {
                 TimeUnit.NANOSECONDS.timedWait(this, left);
             }

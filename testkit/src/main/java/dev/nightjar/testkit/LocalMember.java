@@ -21,11 +21,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One member of a {@link LocalCluster}: runs, stands still, or is down. Any thread; nothing may end it while
- * {@link #start} is under way.
+ * A member of a {@link LocalCluster}, which is running, paused or down. Thread-safe, except that it must not be stopped
+ * or killed while {@link #start} is in progress.
  *
- * <p>A member that fails by itself, as one does whose disk has an error, goes down as a process would: {@link #start}
- * it again.
+ * <p>After a fatal error, such as a disk failure, the member goes down as a process would, and can be started again.
  */
 public final class LocalMember {
     private static final Logger LOG = LoggerFactory.getLogger(LocalMember.class);
@@ -38,12 +37,12 @@ public final class LocalMember {
     private volatile boolean removed;
     private volatile CompletableFuture<Throwable> stopped = new CompletableFuture<>();
 
-    /** Opened to let a member go on that stands still; null if it does not. Written under this. */
+    /** Blocks the event loops while the member is paused; null otherwise. Writes are guarded by this. */
     private volatile @Nullable CountDownLatch gate;
 
     private record Running(NightjarServer server, EventLoops loops, Plug plug, WatchStreams watches) {}
 
-    /** @param lasting whether its files are for another process, too */
+    /** @param lasting whether the data must outlive this process */
     LocalMember(int number, ServerConfig config, Firewall firewall, boolean lasting) {
         this.number = number;
         this.config = config;
@@ -51,38 +50,37 @@ public final class LocalMember {
         this.disk = new LocalDisk(config.member().dataDir(), lasting);
     }
 
-    /** Its number in the cluster, from 0. */
+    /** Returns the index of this member in its cluster. */
     public int number() {
         return number;
     }
 
-    /** Where clients reach it, as a URL. */
+    /** Returns the advertised client URL. */
     public String endpoint() {
         return config.client().advertiseUrls().getFirst().toString();
     }
 
-    /** Where other members reach it. */
     public String peerUrl() {
         return config.peer().advertiseUrls().getFirst().toString();
     }
 
-    /** What its files are on. */
+    /** Returns the simulated disk, for fault injection. */
     public LocalDisk disk() {
         return disk;
     }
 
-    /** Whether it has been started and is not down. */
+    /** Returns whether the member has started and has not stopped since. A paused member is running. */
     public boolean isRunning() {
         Running now = running;
         return now != null && !now.server.stopped().isDone();
     }
 
-    /** Completes with the reason when the most recently started server stops by itself. */
+    /** Returns a future that completes with the cause when the most recently started server fails. */
     CompletableFuture<Throwable> stopped() {
         return stopped;
     }
 
-    /** Whether it has stopped because it was removed from the cluster. */
+    /** Returns whether the member has stopped because it was removed from the cluster. */
     public boolean isRemoved() {
         Running now = running;
         return removed
@@ -112,26 +110,26 @@ public final class LocalMember {
         return gate != null;
     }
 
-    /** The term in which it leads, as far as it knows; 0 if it does not. */
+    /** Returns the term in which this member acts as leader, or 0. A deposed leader may still report its old term. */
     public long leadingTerm() {
         Running now = running;
         return now == null ? 0 : now.server.leaderTerm();
     }
 
     /**
-     * Starts it and waits until it serves, which needs a majority that runs: {@link LocalCluster#startAll} starts
-     * several.
+     * Starts the member and waits until it is ready, which requires a quorum. Use {@link LocalCluster#startAll} to
+     * start several members.
      *
-     * @throws StartupException if it cannot; it is down then
+     * @throws StartupException if the member fails to start
      */
     public void start() throws StartupException {
         synchronized (this) {
             if (isRunning()) {
-                throw new IllegalStateException(this + " runs already");
+                throw new IllegalStateException(this + " is already running");
             }
-            kill(); // unless it has ended already
+            kill(); // cleans up after a server that has failed
         }
-        CompletableFuture<EventLoops> loops = new CompletableFuture<>(); // made by the server, which closes them
+        CompletableFuture<EventLoops> loops = new CompletableFuture<>(); // created and closed by the server
         Supplier<EventLoops> maker = () -> {
             loops.complete(EventLoops.create(1));
             return loops.join();
@@ -156,14 +154,14 @@ public final class LocalMember {
         Running now = running;
         removed |= isRemoval(reason);
         if (now != null && now.server == server) {
-            LOG.warn("{} has ended by itself: {}", this, reason.toString());
+            LOG.warn("{} stopped unexpectedly: {}", this, reason.toString());
             kill();
         }
     }
 
     /**
-     * Lets it stand still, as a machine does that is busy with something else: it hears nothing and says nothing until
-     * {@link #resume}, while its clocks go on. Returns when that is so.
+     * Blocks the event loops until {@link #resume}, as a long GC pause would. The member neither receives nor sends,
+     * but its clocks keep running. Returns once all event loops are blocked.
      */
     public synchronized void pause() {
         Running now = running;
@@ -190,7 +188,7 @@ public final class LocalMember {
         }
     }
 
-    /** Lets it go on after {@link #pause}, with all that has reached it meanwhile. */
+    /** Ends a {@link #pause}. The member then processes the input that has accumulated. */
     public synchronized void resume() {
         CountDownLatch closed = gate;
         if (closed != null) {
@@ -200,8 +198,8 @@ public final class LocalMember {
     }
 
     /**
-     * Ends it as a loss of power does: nobody is told, nothing is written any more, and what its disk had not made
-     * durable is gone. Returns when it can be started again.
+     * Simulates a power loss: stops the member without notifying its peers, and discards unsynced writes. Returns once
+     * the member can be started again.
      */
     public synchronized void kill() {
         Running now = running;
@@ -215,7 +213,7 @@ public final class LocalMember {
         }
     }
 
-    /** Ends it as an operator does: calls under way are answered, and another member leads. */
+    /** Stops the member gracefully: in-flight calls complete, and a leader transfers its leadership. */
     public synchronized void stop() {
         Running now = running;
         if (now != null) {
@@ -225,7 +223,7 @@ public final class LocalMember {
         }
     }
 
-    /** Its data directory. Tests may change the files while the member is down. */
+    /** Returns the data directory. Tests may modify the files while the member is down. */
     public Path dataDirectory() {
         return config.member().dataDir();
     }

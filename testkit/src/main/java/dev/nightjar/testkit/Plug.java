@@ -15,11 +15,14 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
-/** Connects one run of a member with the others through the {@link Firewall}. Any thread. */
+/**
+ * Routes the peer traffic of a member through the {@link Firewall}. Each start of a member uses a new instance.
+ * Thread-safe.
+ */
 final class Plug {
     /**
-     * When a connection is given up of which nothing is heard, and with it all that was sent on it. Real ones take some
-     * seconds, for which no test should have to wait.
+     * The time after which a call fails if its request or response was dropped. A real connection takes several seconds
+     * to time out, which would slow down the tests.
      */
     private static final long SILENCE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
@@ -32,13 +35,13 @@ final class Plug {
         this.number = number;
     }
 
-    /** What the member is to use in place of its real network. */
+    /** Returns a network that applies the firewall to {@code real}. */
     PeerNetwork connect(MemberId self, PeerNetwork real) {
         firewall.register(self, number);
         return new Filtered(real);
     }
 
-    /** From now on the member neither hears anything nor is heard. */
+    /** Drops all further traffic to and from the member. */
     void pull() {
         pulled = true;
     }
@@ -58,7 +61,7 @@ final class Plug {
             Runnable silence = () -> firewall.later(
                     Math.min(timeout.toNanos(), SILENCE_NANOS),
                     () -> answer.completeExceptionally(
-                            new PeerException(PeerException.Reason.LOST, "no answer of member " + target, null)));
+                            new PeerException(PeerException.Reason.LOST, "no response from member " + target, null)));
             if (lane != PeerChannel.WRITES && lane != PeerChannel.URGENT && firewall.doubles(number, to)) {
                 travel(number, to, lane, () -> {
                     CompletableFuture<ByteBuffer> _ = real.send(target, lane, request.duplicate(), timeout);
@@ -98,7 +101,7 @@ final class Plug {
                             : handler.handle(from, request).thenCompose(this::unlessPulled));
         }
 
-        /** What a member answers that is gone never leaves it. */
+        /** Discards the response if the member was killed while handling the request. */
         private CompletableFuture<ByteBuffer> unlessPulled(ByteBuffer answer) {
             return pulled ? new CompletableFuture<>() : CompletableFuture.completedFuture(answer);
         }

@@ -13,8 +13,8 @@ import java.util.List;
 import java.util.concurrent.ThreadLocalRandom;
 
 /**
- * Free TCP ports that no other instance hands out, in this or any other process, even while nothing listens on them. The
- * reservation is a UDP socket with the same number, so it ends with its process. Thread-safe.
+ * Reserves free TCP ports against all other instances, in any process, even while the ports are not bound. A
+ * reservation is a UDP socket on the same port number, so it is released when its process exits. Thread-safe.
  */
 public final class ReservedPorts implements AutoCloseable {
     // Below the ephemeral range: a client that keeps dialing a stopped member could otherwise connect to itself.

@@ -16,13 +16,16 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Looks at directories whose files come and go meanwhile, and removes them. Stateless. */
+/** Utilities for the data directories of test members. */
 final class TemporaryFiles {
     private static final Logger LOG = LoggerFactory.getLogger(TemporaryFiles.class);
 
     private TemporaryFiles() {}
 
-    /** Bytes of all files in a directory; one with several names counts once. */
+    /**
+     * Returns the total size of the files below a directory. Counts hard links once, and tolerates concurrent
+     * deletions.
+     */
     static long bytes(Path directory) throws IOException {
         Map<Object, Long> sizes = new HashMap<>();
         Path _ = Files.walkFileTree(directory, new SimpleFileVisitor<>() {
@@ -41,7 +44,7 @@ final class TemporaryFiles {
         return sizes.values().stream().mapToLong(Long::longValue).sum();
     }
 
-    /** Removes a directory with all that it holds. */
+    /** Deletes a directory recursively. Logs a warning on failure. */
     static void delete(Path directory) {
         try {
             Path _ = Files.walkFileTree(directory, new SimpleFileVisitor<>() {

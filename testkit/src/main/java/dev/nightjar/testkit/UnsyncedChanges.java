@@ -14,21 +14,20 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * What a loss of power takes back from a file: all changes since its last sync. Thread safe.
+ * An undo log of the changes to a file since its last sync, used to simulate a power loss. Thread-safe.
  *
- * <p>Not for long many, as log and store sync what they write after a moment. What is written behind the end of the
- * file needs no copy of what was there.
+ * <p>It stays small, because the Raft log and the store sync soon after writing, and appends overwrite no data.
  */
 final class UnsyncedChanges {
     private final List<Change> changes = new ArrayList<>();
 
     /**
-     * @param sizeBefore of the file
-     * @param bytes that were there
+     * @param sizeBefore the file size before the change
+     * @param bytes the previous contents at {@code position}
      */
     private record Change(long sizeBefore, long position, ByteBuffer bytes) {}
 
-    /** Notes that bytes of a file are about to be written over or cut away. */
+    /** Saves a range of the file that is about to be overwritten or truncated. */
     synchronized void begin(long size, long position, long length, FileHandle file) throws IOException {
         ByteBuffer bytes = ByteBuffer.allocate((int) Math.clamp(size - position, 0, length));
         file.readFully(bytes, position);
@@ -39,12 +38,12 @@ final class UnsyncedChanges {
         return changes.size();
     }
 
-    /** The first so many changes are durable. */
+    /** Discards the first {@code count} changes, which are now durable. */
     synchronized void synced(int count) {
         changes.subList(0, Math.min(count, changes.size())).clear();
     }
 
-    /** Makes the file what it was at its last sync. */
+    /** Restores the file to its state at the last sync. */
     synchronized void takeBack(Path path) throws IOException {
         if (changes.isEmpty()) {
             return;

@@ -15,8 +15,8 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 
 /**
- * The open Watch calls of one server, which a test can break or stall. Thread-safe. Streams are changed on their event
- * loops, so not while the member is paused.
+ * Drops or stalls the open watch streams of one server. Thread-safe. Operations run on the event loop of each stream,
+ * so they do not complete while the member is paused.
  */
 public final class WatchStreams {
     private static final String METHOD = "etcdserverpb.Watch/Watch";
@@ -68,7 +68,7 @@ public final class WatchStreams {
                 .toArray(CompletableFuture[]::new));
     }
 
-    /** Owned by its event loop. */
+    /** Not thread-safe; confined to the event loop of the call. */
     private final class Stream extends ForwardingCall {
         private RawCall.Listener listener = RawCall.Listener.NOOP;
 

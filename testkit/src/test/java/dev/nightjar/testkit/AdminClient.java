@@ -20,7 +20,7 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 
-/** Sends administrative requests to one member, each on a new connection and without retries, as a script does. */
+/** Sends administrative requests to one member. Like a script, it opens a connection per request and never retries. */
 record AdminClient(LocalMember member) {
     private static final long TIMEOUT_SECONDS = 60;
 
@@ -44,7 +44,7 @@ record AdminClient(LocalMember member) {
         return cluster(stub -> stub.memberUpdate(request.build())).getMembersList();
     }
 
-    /** The member's local list: not linearizable. */
+    /** Returns the member list from local state, which may be stale. */
     List<Member> list() {
         return cluster(stub -> stub.memberList(MemberListRequest.getDefaultInstance()))
                 .getMembersList();

@@ -42,7 +42,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** A member with a flipped byte in its store never serves or applies it, and stops. */
+/** A member whose store has a flipped bit stops, and never serves or applies the corrupt record. */
 @Tag("full")
 class CorruptMemberTest {
     private static final ByteString KEY = copyFromUtf8("key");
@@ -104,7 +104,7 @@ class CorruptMemberTest {
         return MaintenanceGrpc.newBlockingStub(channel);
     }
 
-    /** Returns when the event of the key has arrived. */
+    /** Blocks until the first event for the key arrives. */
     private static void watchFromTheStart(ManagedChannel channel) {
         WatchRequest create = WatchRequest.newBuilder()
                 .setCreateRequest(WatchCreateRequest.newBuilder().setKey(KEY).setStartRevision(1))
@@ -129,7 +129,7 @@ class CorruptMemberTest {
         return ClusterSettings.of(members).with("scrub-interval", "0");
     }
 
-    /** Writes the key after enough data for a chunked response and an index image, and seals its segment. */
+    /** Writes enough data for a chunked response and an index snapshot, then the key, and seals the segment. */
     private static void write(LocalMember member) {
         try (TextClient client = new TextClient(member)) {
             client.put("b", "x".repeat(700_000));
@@ -195,7 +195,7 @@ class CorruptMemberTest {
     }
 
     @Test
-    void follower_stops_at_a_compare_and_the_others_serve() throws Exception {
+    void follower_stops_on_a_compare_and_the_other_members_keep_serving() throws Exception {
         try (LocalCluster cluster = LocalCluster.start(withoutScrubbing(3))) {
             LocalMember follower = cluster.member((cluster.leader() + 1) % 3);
             LocalMember healthy = cluster.member((follower.number() + 1) % 3);
@@ -219,7 +219,7 @@ class CorruptMemberTest {
     }
 
     @Test
-    void scrubber_finds_it_without_a_read() throws Exception {
+    void scrubber_detects_corruption_without_a_read() throws Exception {
         try (LocalCluster cluster = LocalCluster.start(ClusterSettings.of(1).with("scrub-interval", "50ms"))) {
             LocalMember member = cluster.member(0);
             write(member);

@@ -109,7 +109,7 @@ class DiskFaultTest {
     }
 
     @Test
-    void a_lease_ends_although_the_idle_leader_cannot_apply() throws Exception {
+    void a_lease_expires_although_the_idle_leader_cannot_apply() throws Exception {
         start(ClusterSettings.of(3));
         assertThat(follower().put("leased", 1, follower().grant(1), LIMIT)).isEqualTo(Status.OK);
         cluster.member(first).disk().freezeStore();
@@ -127,7 +127,7 @@ class DiskFaultTest {
         assertThat(follower().put("leased", 1, follower().grant(1), LIMIT)).isEqualTo(Status.OK);
         cluster.member(first).disk().fill();
 
-        for (int i = 0; i < 24; i++) { // more than the reserve holds
+        for (int i = 0; i < 24; i++) { // exceeds the disk reserve
             await("a write", () -> follower().put("large", LARGE).isOk());
             assertThat(firstLeader().put("small", 1, 0, Duration.ofMillis(20)).getDescription())
                     .isNotEqualTo(NO_SPACE);
@@ -159,7 +159,7 @@ class DiskFaultTest {
     void a_leader_is_removed_although_its_first_choice_of_successor_is_full() throws Exception {
         start(ClusterSettings.of(4).with("strict-reconfig-check", "false"));
         AdminClient leader = new AdminClient(cluster.member(first));
-        // Of equally current voters, the one with the lowest ID is tried first.
+        // Among equally up-to-date voters, the one with the lowest ID is tried first.
         LocalMember full = cluster.members().stream()
                 .filter(member -> !member.equals(leader.member()))
                 .min(Comparator.comparing(member -> new AdminClient(member).id(), Long::compareUnsigned))
@@ -189,7 +189,7 @@ class DiskFaultTest {
     }
 
     @Test
-    void the_leader_stays_while_all_disks_are_frozen() throws Exception {
+    void the_leader_does_not_change_while_all_disks_are_frozen() throws Exception {
         start(ClusterSettings.of(3));
         long term = follower().status().getRaftTerm();
         everyDisk(LocalDisk::freeze);

@@ -77,7 +77,7 @@ class DistanceTest {
                         .build());
     }
 
-    /** The median round trips of a put, of writers that start at different times within one round trip. */
+    /** Returns the median put latency in round trips, for writers whose starts are staggered within one round trip. */
     private static double roundTripsPerPut(ManagedChannel channel) throws Exception {
         int writers = 10;
         var starts = Executors.newScheduledThreadPool(writers);
@@ -100,7 +100,7 @@ class DistanceTest {
         }
     }
 
-    /** The best of three runs: a busy machine only adds time. */
+    /** Takes the best of three runs, because load on the machine can only add latency. */
     private static void assertRoundTrips(ManagedChannel channel, int expected) throws Exception {
         double best = Double.MAX_VALUE;
         for (int run = 0; run < 3 && best > expected + 0.4; run++) {

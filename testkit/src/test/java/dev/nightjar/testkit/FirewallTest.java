@@ -26,7 +26,7 @@ class FirewallTest {
     private final List<Integer> arrived = new ArrayList<>();
     private final PeerNetwork network = network();
 
-    /** That of member 0; member 1 answers with what it is asked. */
+    /** Returns the network of member 0. Member 1 echoes each request. */
     private PeerNetwork network() {
         firewall.register(OTHER, 1);
         return new Plug(firewall, 0).connect(new MemberId(1), new PeerNetwork() {
@@ -62,12 +62,12 @@ class FirewallTest {
     }
 
     @Test
-    void a_cut_is_silent_and_for_one_direction() {
+    void cut_drops_messages_silently_in_one_direction() {
         firewall.cut(1, 0);
         assertThat(send(PeerChannel.LOG, 7, Duration.ofMinutes(5)))
                 .failsWithin(Duration.ofSeconds(30))
                 .withThrowableThat()
-                .withMessageContaining("no answer");
+                .withMessageContaining("no response");
         assertThat(arrived).containsExactly(7);
         assertThat(network.connectedSinceNanos(OTHER)).isZero();
         firewall.heal();
@@ -77,7 +77,7 @@ class FirewallTest {
     }
 
     @Test
-    void what_is_delayed_stays_in_order_also_when_the_delay_ends() throws Exception {
+    void delayed_messages_keep_their_order_when_the_delay_is_removed() throws Exception {
         firewall.delay(0, 1, Duration.ofMillis(50));
         List<CompletableFuture<ByteBuffer>> answers = new ArrayList<>();
         for (int i = 0; i < 100; i++) {
@@ -91,7 +91,7 @@ class FirewallTest {
     }
 
     @Test
-    void requests_may_come_twice_but_never_those_that_hand_over_writes() {
+    void requests_are_duplicated_except_forwarded_writes() {
         firewall.duplicate(0, 1, 1);
         assertThat(send(PeerChannel.CONTROL, 1, Duration.ofSeconds(30))).isCompleted();
         assertThat(send(PeerChannel.WRITES, 2, Duration.ofSeconds(30))).isCompleted();

@@ -25,7 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 @Timeout(120)
 class LocalClusterTest {
-    /** Elections soon, as these tests wait for them. */
+    /** Returns settings with a short election timeout, because these tests wait for elections. */
     private static ClusterSettings hasty() {
         return ClusterSettings.of(3).with("heartbeat-interval", "50").with("election-timeout", "500");
     }
@@ -33,14 +33,14 @@ class LocalClusterTest {
     private static void await(BooleanSupplier condition) {
         while (!condition.getAsBoolean()) {
             assertThat(Thread.currentThread().isInterrupted())
-                    .as("time is over")
+                    .as("interrupted by the test timeout")
                     .isFalse();
             Thread.onSpinWait();
         }
     }
 
     @Test
-    void what_one_member_is_told_the_others_know_also_after_a_restart(@TempDir Path directory) throws Exception {
+    void write_is_replicated_to_all_members_and_survives_a_restart(@TempDir Path directory) throws Exception {
         ClusterSettings settings = new ClusterSettings(ClusterSettings.of(3).places(), directory, Map.of());
         try (LocalCluster cluster = LocalCluster.start(settings);
                 TextClient client = new TextClient(cluster.member(0))) {
@@ -56,7 +56,7 @@ class LocalClusterTest {
     }
 
     @Test
-    void if_one_member_cannot_start_none_is_left() throws Exception {
+    void start_failure_of_one_member_stops_all_members() throws Exception {
         List<Place> places = new ArrayList<>(ClusterSettings.of(3).places());
         places.set(1, new Place(places.getFirst().clientPort(), places.get(1).peerPort()));
         assertThatThrownBy(() -> LocalCluster.start(new ClusterSettings(places, null, Map.of())))
@@ -68,7 +68,7 @@ class LocalClusterTest {
     }
 
     @Test
-    void a_leader_that_is_cut_off_answers_no_read_with_old_data() throws Exception {
+    void isolated_leader_serves_no_stale_linearizable_read() throws Exception {
         try (LocalCluster cluster = LocalCluster.start(hasty())) {
             int old = cluster.leader();
             try (TextClient before = new TextClient(cluster.member(old))) {
@@ -87,7 +87,7 @@ class LocalClusterTest {
     }
 
     @Test
-    void a_leader_that_stood_still_answers_no_read_with_old_data() throws Exception {
+    void paused_leader_serves_no_stale_linearizable_read() throws Exception {
         try (LocalCluster cluster = LocalCluster.start(hasty())) {
             int old = cluster.leader();
             try (TextClient before = new TextClient(cluster.member(old))) {
@@ -105,7 +105,7 @@ class LocalClusterTest {
     }
 
     @Test
-    void a_leader_that_hears_nobody_makes_room_for_another() throws Exception {
+    void leader_that_receives_no_messages_is_replaced() throws Exception {
         try (LocalCluster cluster = LocalCluster.start(hasty())) {
             int deaf = cluster.leader();
             for (LocalMember other : cluster.members()) {
@@ -120,7 +120,7 @@ class LocalClusterTest {
     }
 
     @Test
-    void what_was_acknowledged_is_there_after_all_members_have_lost_their_power() throws Exception {
+    void acknowledged_writes_survive_a_power_loss_on_all_members() throws Exception {
         try (LocalCluster cluster = LocalCluster.start(hasty())) {
             try (TextClient client = new TextClient(cluster.member(0))) {
                 for (int i = 0; i < 100; i++) {
@@ -137,15 +137,15 @@ class LocalClusterTest {
         }
     }
 
-    /** Its store may go back to a snapshot that was taken before it came. */
+    /** The store of the new member may revert to a Raft snapshot that predates its addition. */
     @Test
-    void a_new_member_may_lose_its_power() throws Exception {
+    void new_member_recovers_from_a_power_loss() throws Exception {
         ClusterSettings settings = hasty().with("snapshot-count", "40")
                 .with("snapshot-catchup-entries", "1")
-                .with("strict-reconfig-check", "false"); // it wants members to be well for seconds
+                .with("strict-reconfig-check", "false"); // the check requires five seconds of connectivity
         try (LocalCluster cluster = LocalCluster.start(settings);
                 TextClient client = new TextClient(cluster.member(0))) {
-            for (int i = 0; i < 100; i++) { // two snapshots, and the log begins behind the first
+            for (int i = 0; i < 100; i++) { // triggers two snapshots, so the log is truncated at the first
                 client.put("key", "value" + i);
             }
             Place place = Place.free();
@@ -159,9 +159,9 @@ class LocalClusterTest {
         }
     }
 
-    /** Its removal needs its own vote. */
+    /** The removal commits only with the vote of the removed leader. */
     @Test
-    void the_leader_of_two_is_removed_and_the_other_one_goes_on() throws Exception {
+    void remaining_member_serves_after_the_leader_of_two_is_removed() throws Exception {
         ClusterSettings settings = new ClusterSettings(
                 hasty().places().subList(0, 2),
                 null,
@@ -182,7 +182,7 @@ class LocalClusterTest {
     }
 
     @Test
-    void a_new_member_that_could_not_serve_does_not_join() throws Exception {
+    void new_member_that_cannot_bind_its_client_port_does_not_join() throws Exception {
         try (LocalCluster cluster = LocalCluster.start(hasty().with("strict-reconfig-check", "false"));
                 TextClient client = new TextClient(cluster.member(0))) {
             Place place = Place.free();
@@ -197,13 +197,13 @@ class LocalClusterTest {
     }
 
     @Test
-    void a_wrong_address_of_the_leader_in_the_list_of_members_keeps_nobody_from_serving() throws Exception {
+    void members_serve_despite_a_wrong_peer_url_for_the_leader() throws Exception {
         try (LocalCluster cluster = LocalCluster.start(hasty())) {
             try (TextClient client = new TextClient(cluster.member(0))) {
                 client.update(cluster.member(0), Place.free().peerUrl());
             }
             for (int leader = cluster.leader(); leader != 0; leader = cluster.leader()) {
-                cluster.member(leader).stop(); // the one that has run for longest leads then
+                cluster.member(leader).stop(); // transfers leadership to the longest-running member
                 cluster.member(leader).start();
             }
             cluster.member(1).kill();
@@ -216,7 +216,7 @@ class LocalClusterTest {
     }
 
     @Test
-    void two_of_three_are_removed_in_a_hurry_and_the_last_one_goes_on() throws Exception {
+    void last_member_serves_after_two_of_three_are_removed_in_quick_succession() throws Exception {
         try (LocalCluster cluster = LocalCluster.start(hasty().with("strict-reconfig-check", "false"))) {
             int leader = cluster.leader();
             try (TextClient client = new TextClient(cluster.member(leader))) {
@@ -231,7 +231,7 @@ class LocalClusterTest {
     }
 
     @Test
-    void a_member_whose_disk_fails_goes_down_and_can_be_started_again() throws Exception {
+    void member_stops_after_a_failed_sync_and_can_be_restarted() throws Exception {
         try (LocalCluster cluster = LocalCluster.start(hasty())) {
             int leader = cluster.leader();
             LocalMember broken = cluster.member((leader + 1) % 3);

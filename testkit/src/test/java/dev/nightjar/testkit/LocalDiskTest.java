@@ -38,7 +38,7 @@ class LocalDiskTest {
     }
 
     @Test
-    void a_loss_of_power_takes_back_what_was_not_synced() throws IOException {
+    void power_loss_rolls_back_unsynced_changes() throws IOException {
         FileSystem log = files.log(failure -> false);
         FileSystem store = files.store(failure -> false);
         try (FileHandle one = log.open(directory.resolve("one"), OpenMode.OVERWRITE);
@@ -52,8 +52,8 @@ class LocalDiskTest {
             two.setSize(2);
             store.rename(directory.resolve("two"), directory.resolve("three"));
             disk.cutPower();
-            assertThatThrownBy(() -> one.writeFully(bytes("late"), 0)).hasMessage("the power is gone");
-            assertThatThrownBy(two::sync).hasMessage("the power is gone");
+            assertThatThrownBy(() -> one.writeFully(bytes("late"), 0)).hasMessage("simulated power loss");
+            assertThatThrownBy(two::sync).hasMessage("simulated power loss");
         }
         disk.restorePower();
         assertThat(directory.resolve("one")).hasContent("durable");
@@ -61,7 +61,7 @@ class LocalDiskTest {
     }
 
     @Test
-    void a_full_disk_has_room_for_what_is_there_and_for_what_is_given_back() throws IOException {
+    void full_disk_allows_overwrites_and_reuse_of_freed_space() throws IOException {
         FileSystem log = files.log(failure -> false);
         Files.writeString(directory.resolve("reserve"), "12345");
         try (FileHandle file = log.open(directory.resolve("file"), OpenMode.OVERWRITE)) {

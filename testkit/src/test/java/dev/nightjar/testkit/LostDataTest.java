@@ -29,7 +29,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A member that lost its data exits instead of voting, whichever peers are up. */
+/** A member that has lost its data exits instead of voting, regardless of which peers are running. */
 @Tag("full")
 @Timeout(180)
 final class LostDataTest {
@@ -105,7 +105,7 @@ final class LostDataTest {
         }
     }
 
-    /** Leaves all members down, and C without the last write. */
+    /** Stops all members such that C misses the last write. */
     private void stopAllWithStaleC() {
         c.stop();
         int _ = cluster.leader();
@@ -159,7 +159,7 @@ final class LostDataTest {
     }
 
     @Test
-    void a_wiped_member_that_starts_before_its_peers_exits_when_it_meets_one() throws Exception {
+    void a_wiped_member_that_starts_before_its_peers_exits_on_first_contact() throws Exception {
         stopAllWithStaleC();
         b.wipe();
         Future<LocalMember> wiped = startInBackground(b);
@@ -178,7 +178,7 @@ final class LostDataTest {
         copy(b.dataDirectory(), backups.resolve("old"));
         b.start();
         c.stop();
-        c.start(); // certain to have dialed B when it can read through B alone
+        c.start(); // a read with only B running proves that C has connected to B
         a.stop();
         int _ = cluster.leader();
         assertThat(get(c)).isEqualTo("first");
@@ -200,7 +200,7 @@ final class LostDataTest {
 
     /** Peers cannot detect a copy that was taken during the member's last run, so the histories do fork. */
     @Test
-    void a_member_whose_applied_entries_the_leader_lacks_stops() throws Exception {
+    void a_member_stops_if_the_leader_lacks_its_applied_entries() throws Exception {
         c.stop();
         int _ = cluster.leader();
         assertThat(get(b)).isEqualTo("first");
@@ -209,7 +209,7 @@ final class LostDataTest {
         a.stop();
         b.wipe();
         copy(backups.resolve("live"), b.dataDirectory());
-        for (int restart = 0; restart < 2; restart++) { // to a term above any that A has seen
+        for (int restart = 0; restart < 2; restart++) { // raises the term above any that A has seen
             b.kill();
             c.kill();
             startTogether(b, c);
@@ -223,9 +223,9 @@ final class LostDataTest {
         assertThat(get(c)).isEqualTo("third");
     }
 
-    /** Both branches normally elect in the same term here, so their entries have equal indexes and terms. */
+    /** Both forks normally elect a leader in the same term here, so their entries have equal indexes and terms. */
     @Test
-    void a_member_of_another_branch_with_the_same_terms_stops() throws Exception {
+    void a_member_with_a_forked_history_stops_even_if_the_terms_match() throws Exception {
         cluster.members().forEach(LocalMember::kill);
         copy(b.dataDirectory(), backups.resolve("old"));
         startTogether(a, b);

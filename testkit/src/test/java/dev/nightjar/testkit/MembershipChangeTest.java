@@ -37,7 +37,7 @@ final class MembershipChangeTest {
     private static final Logger LOG = LoggerFactory.getLogger(MembershipChangeTest.class);
     private static final Duration LAG = Duration.ofMillis(100);
 
-    /** Without the strict check, which refuses changes during a cluster's first five seconds. */
+    /** Disables the strict reconfiguration check, which rejects changes during the first five seconds of a cluster. */
     private static ClusterSettings settings(int members) {
         return ClusterSettings.of(members).with("strict-reconfig-check", "false");
     }
@@ -66,7 +66,7 @@ final class MembershipChangeTest {
 
     @ParameterizedTest
     @CsvSource({"follower, leader", "leader, leader"})
-    void three_shrink_to_one_though_each_is_killed_as_soon_as_it_is_removed(String removed, String asked)
+    void three_members_shrink_to_one_when_each_is_killed_right_after_its_removal(String removed, String asked)
             throws StartupException {
         try (LocalCluster cluster = LocalCluster.start(settings(3))) {
             List<Integer> left = new ArrayList<>(List.of(0, 1, 2));
@@ -89,7 +89,7 @@ final class MembershipChangeTest {
     }
 
     @Test
-    void five_shrink_to_one_in_random_order() throws StartupException {
+    void five_members_shrink_to_one_in_random_order() throws StartupException {
         Random random = seeded();
         try (LocalCluster cluster = LocalCluster.start(settings(5))) {
             List<Integer> left = new ArrayList<>(List.of(0, 1, 2, 3, 4));
@@ -113,7 +113,7 @@ final class MembershipChangeTest {
     }
 
     @Test
-    void concurrent_removals_of_all_members_leave_one_that_works() throws Exception {
+    void concurrent_removals_of_all_members_leave_one_working_member() throws Exception {
         try (LocalCluster cluster = LocalCluster.start(settings(3));
                 ExecutorService threads = Executors.newCachedThreadPool()) {
             List<Long> ids =
@@ -137,7 +137,7 @@ final class MembershipChangeTest {
     }
 
     @Test
-    void a_removal_that_would_leave_no_running_majority_is_refused() throws StartupException {
+    void a_removal_that_would_leave_no_running_quorum_is_rejected() throws StartupException {
         try (LocalCluster cluster = LocalCluster.start(settings(3))) {
             int leader = cluster.leader();
             cluster.firewall().isolate((leader + 1) % 3);
@@ -162,7 +162,7 @@ final class MembershipChangeTest {
     }
 
     @Test
-    void a_promotion_survives_the_death_of_the_leader_at_any_step() throws StartupException {
+    void a_promotion_survives_a_leader_crash_at_any_step() throws StartupException {
         try (LocalCluster cluster = LocalCluster.start(settings(3))) {
             ClusterSettings.Place place = ClusterSettings.Place.free();
             long id = admin(cluster, 0).add(place.peerUrl(), true);
@@ -175,12 +175,12 @@ final class MembershipChangeTest {
 
             via.remove(dead);
             via.member().kill();
-            assertWritable(learner); // only with its own vote
+            assertWritable(learner); // the quorum now depends on the promoted member
         }
     }
 
     @Test
-    void a_removal_survives_the_death_of_the_leader_at_any_step() throws StartupException {
+    void a_removal_survives_a_leader_crash_at_any_step() throws StartupException {
         try (LocalCluster cluster = LocalCluster.start(settings(5))) {
             int leader = cluster.leader();
             int target = (leader + 1) % 5;
@@ -200,7 +200,7 @@ final class MembershipChangeTest {
     }
 
     @Test
-    void one_grows_to_three_and_each_new_voter_counts_once_it_is_ready() throws StartupException {
+    void one_member_grows_to_three_and_each_new_voter_counts_once_it_is_ready() throws StartupException {
         try (LocalCluster cluster = LocalCluster.start(settings(1))) {
             for (int i = 0; i < 2; i++) {
                 ClusterSettings.Place place = ClusterSettings.Place.free();
@@ -215,7 +215,7 @@ final class MembershipChangeTest {
     }
 
     @Test
-    void a_ready_learner_can_be_promoted_and_serves_at_once_though_it_lags() throws StartupException {
+    void a_promoted_learner_serves_immediately_despite_replication_lag() throws StartupException {
         try (LocalCluster cluster = LocalCluster.start(settings(3))) {
             int leader = cluster.leader();
             int via = (leader + 1) % 3;
@@ -236,7 +236,7 @@ final class MembershipChangeTest {
     }
 
     @Test
-    void a_learner_that_is_down_is_not_promoted_and_campaigns_once_it_is() throws StartupException {
+    void a_learner_is_promoted_only_while_running_and_can_then_become_leader() throws StartupException {
         try (LocalCluster cluster = LocalCluster.start(settings(2))) {
             ClusterSettings.Place place = ClusterSettings.Place.free();
             long id = admin(cluster, 0).add(place.peerUrl(), true);

@@ -34,7 +34,7 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** Client of one member for tests of health checks and alarms. Thread-safe. */
+/** A client of one member, for tests of health checks and alarms. Thread-safe. */
 final class OperatorClient implements AutoCloseable {
     private static final Duration TIMEOUT = Duration.ofSeconds(30);
 

@@ -21,7 +21,7 @@ import io.grpc.netty.NettyChannelBuilder;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 
-/** A client of one member that knows texts only. Any thread. */
+/** A client of one member, with string keys and values. Thread-safe. */
 final class TextClient implements AutoCloseable {
     private static final long LIMIT_SECONDS = 60;
 
@@ -44,7 +44,7 @@ final class TextClient implements AutoCloseable {
                 .build());
     }
 
-    /** Has the cluster take in a learner. */
+    /** Adds a learner. */
     void add(String peerUrl) {
         var _ = cluster()
                 .memberAdd(MemberAddRequest.newBuilder()
@@ -65,21 +65,20 @@ final class TextClient implements AutoCloseable {
                 .getID();
     }
 
-    /** What the members call themselves; empty for one that has never served. */
+    /** Returns the member names. The name of a member that has never started is empty. */
     List<String> names() {
         return cluster().memberList(MemberListRequest.getDefaultInstance()).getMembersList().stream()
                 .map(Member::getName)
                 .toList();
     }
 
-    /** Has the cluster remove a member. */
     void remove(LocalMember member) {
         var _ = cluster()
                 .memberRemove(
                         MemberRemoveRequest.newBuilder().setID(idOf(member)).build());
     }
 
-    /** Tells the cluster another address of a member. */
+    /** Changes the peer URL of a member. */
     void update(LocalMember member, String peerUrl) {
         var _ = cluster()
                 .memberUpdate(MemberUpdateRequest.newBuilder()
@@ -99,17 +98,17 @@ final class TextClient implements AutoCloseable {
         return response.getKvsCount() == 0 ? "" : response.getKvs(0).getValue().toStringUtf8();
     }
 
-    /** What was written last, empty if there is nothing. */
+    /** Returns the value from a linearizable read, or an empty string if the key does not exist. */
     String get(String key) {
         return value(kv().range(read(key, false)));
     }
 
-    /** What the member has of it. */
+    /** Like {@link #get}, with a serializable read. */
     String getStale(String key) {
         return value(kv().range(read(key, true)));
     }
 
-    /** Begins to ask for what was written last. */
+    /** Starts a linearizable read. */
     ListenableFuture<RangeResponse> ask(String key) {
         return KVGrpc.newFutureStub(channel)
                 .withDeadlineAfter(LIMIT_SECONDS, TimeUnit.SECONDS)

@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** A logger of the host's SLF4J, version 1.7 or 2, behind JDK types. DEBUG is not used. Thread-safe. */
+/** Wraps a logger of the host application's SLF4J, version 1.7 or 2, in JDK types. DEBUG is not used. Thread-safe. */
 public final class HostLogger {
     private final Logger logger;
 
@@ -18,7 +18,7 @@ public final class HostLogger {
     }
 
     public boolean isEnabled(Level level) {
-        // No switch: over an enum it would need a nested class.
+        // A switch over an enum would generate a nested class, which this package must not have.
         if (level == Level.ERROR) {
             return logger.isErrorEnabled();
         } else if (level == Level.WARNING) {

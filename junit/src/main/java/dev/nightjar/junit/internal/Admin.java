@@ -52,21 +52,21 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The requests that the controls send, as {@code root} and without sockets. They are repeated after a change of leader,
+ * Sends the in-process requests behind the fault controls, as {@code root}. Requests are retried after a leader change,
  * so each must be idempotent. Thread-safe.
  */
 final class Admin {
-    /** A member that has lost a request in a partition does not respond at all, so reads are repeated early. */
+    /** Short, because a member never responds to a read that was lost in a partition. */
     private static final Duration READ_TIMEOUT = Duration.ofSeconds(1);
 
     private static final int MAX_ATTEMPTS = 5;
 
     private static final ByteString FIRST_KEY = ByteString.copyFrom(new byte[] {0});
 
-    /** As the end of a range: no upper bound. */
+    /** The range end that means "no upper bound". */
     private static final ByteString NO_END = FIRST_KEY;
 
-    /** Half of the server's default for a transaction. */
+    /** Half of the default of {@code --max-txn-ops}. */
     private static final int MAX_BATCH_PUTS = 64;
 
     private static final int MAX_BATCH_BYTES = 256 * 1024;
@@ -119,7 +119,7 @@ final class Admin {
             readers.get(index).call(KVGrpc.getRangeMethod(), countRequest());
             return true;
         } catch (AuthException e) {
-            // A test has changed root's access. The leader knows best, and controls that need no request still work.
+            // A test has changed root's credentials. Rely on local leader state, so that fault controls still work.
             return members.leaderNow() >= 0;
         } catch (UnavailableException e) {
             return false;
@@ -143,7 +143,7 @@ final class Admin {
                         MaintenanceGrpc.getMoveLeaderMethod(),
                         MoveLeaderRequest.newBuilder().setTargetID(id(target)).build());
             } catch (UnavailableException | InvalidRequestException transferFailed) {
-                return false; // an election has interfered
+                return false; // a concurrent election aborted the transfer
             }
             return leader() == target;
         });
@@ -283,7 +283,7 @@ final class Admin {
         }
     }
 
-    /** Revokes the leases that are due itself: the leader would do that only at a later tick. */
+    /** Advances the lease clock and revokes overdue leases directly, without waiting for the leader's next tick. */
     void advanceLeaseTime(Duration time) {
         long target = members.server(leader()).faultHooks().leaseClockMillis() + time.toMillis();
         List<Long> due = Poll.forValue("the lease clock to advance", () -> {
@@ -324,7 +324,7 @@ final class Admin {
 
     // Authentication
 
-    /** Not repeated, because adding a user is not idempotent. */
+    /** Never retries, because adding a user is not idempotent. */
     void enableAuth(String rootPassword, List<ClusterSpec.User> users) {
         addUser(ClusterSpec.ROOT, rootPassword);
         for (ClusterSpec.User user : users) {

@@ -25,8 +25,8 @@ import java.util.concurrent.Executors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The child process: serves {@link Protocol} requests until its standard input closes. The operating system closes it
- * when the test JVM ends, however that happens.
+ * The main class of the child process. Serves {@link Protocol} requests until standard input closes, which the
+ * operating system guarantees when the test JVM exits or is killed.
  */
 public final class ChildMain {
     private static final long CLOSE_MILLIS = 3000;

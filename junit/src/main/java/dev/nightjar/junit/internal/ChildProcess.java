@@ -36,20 +36,20 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A JVM that runs {@link ChildMain}, seen from the test JVM. All clusters share it, and it lives until the test JVM ends,
- * so that only the first cluster pays for its start. Thread-safe.
+ * A handle to the JVM that runs {@link ChildMain}. All clusters share the child, which lives until the test JVM exits,
+ * so only the first cluster incurs its startup time. Thread-safe.
  */
 final class ChildProcess {
-    /** Longer than any call can take in a child that works. */
+    /** Exceeds the duration of any call to a healthy child. */
     private static final long CALL_SECONDS = 300;
 
     private static final long EXIT_SECONDS = 5;
 
-    /** They are meant for the test JVM: agents, debugger ports, and flags that Java 25 may reject. */
+    /** Not passed to the child, because they may contain agents, debugger ports and flags that Java 25 rejects. */
     private static final Set<String> JVM_OPTION_VARIABLES =
             Set.of("JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS");
 
-    /** By executable. Guarded by the class. */
+    /** Keyed by {@code java} executable. Guarded by the class lock. */
     private static final Map<Path, ChildProcess> SHARED = new HashMap<>();
 
     private final Path java;
@@ -59,7 +59,7 @@ final class ChildProcess {
     private final AtomicLong ids = new AtomicLong();
     private final Map<Long, CompletableFuture<Response>> pending = new ConcurrentHashMap<>();
 
-    /** Why the process is gone; null while it runs. */
+    /** The exit code and last output of the process; null while it runs. */
     private volatile @Nullable String exitReport;
 
     private ChildProcess(Path java, Path directory, Process process) {
@@ -109,8 +109,8 @@ final class ChildProcess {
     }
 
     /**
-     * Only our jars, so that the project's logging set-up and service providers stay out of the child. When an IDE runs
-     * Nightjar's own tests there are no shaded jars, and the whole class path is needed.
+     * Returns only Nightjar's jars and SLF4J, to keep the project's logging setup and service providers out of the
+     * child. When an IDE runs Nightjar's own tests there are no shaded jars, and the whole class path is needed.
      */
     private static String classPath() throws URISyntaxException, ClassNotFoundException {
         // Assembled at run time, because shading relocates string constants too.

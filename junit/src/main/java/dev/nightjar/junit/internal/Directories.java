@@ -8,7 +8,7 @@ import java.io.File;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
-/** Deletes temporary directories as far as possible, while files may still come and go. Stateless. */
+/** Best-effort deletion of temporary directories that may still be modified concurrently. */
 final class Directories {
     private Directories() {}
 
@@ -19,7 +19,9 @@ final class Directories {
         directory.toFile().delete();
     }
 
-    /** Deletes the files that exist now after all shutdown hooks have run. Can be called from a shutdown hook. */
+    /**
+     * Schedules the current files for deletion after all shutdown hooks have run. May be called from a shutdown hook.
+     */
     static void deleteOnExit(Path directory) {
         directory.toFile().deleteOnExit(); // in reverse order of registration
         for (File child : children(directory)) {

@@ -60,7 +60,7 @@ final class JdkFinder {
     private static final List<String> WINDOWS_VENDORS =
             List.of("Java", "Eclipse Adoptium", "Microsoft", "Amazon Corretto", "Zulu", "BellSoft", "Semeru");
 
-    /** Where a JDK's home is below the directory of its package. */
+    /** Possible locations of the JDK home, relative to an installation directory. */
     private static final List<String> LAYOUTS =
             List.of("", "Contents/Home", "libexec/openjdk.jdk/Contents/Home", "libexec", "current");
 
@@ -68,7 +68,7 @@ final class JdkFinder {
     private final Properties properties;
     private final Path root;
 
-    /** Where to look, and the JDKs that are there. */
+    /** A search location and the JDKs found there. */
     private record Source(String name, List<Jdk> jdks) {}
 
     private record Jdk(Path java, int version) {}
@@ -150,7 +150,7 @@ final class JdkFinder {
                 .flatMap(paths -> paths);
     }
 
-    /** The subdirectories, highest name first. Gradle unpacks an archive one level deeper. */
+    /** Returns the subdirectories in descending name order. Gradle unpacks archives one level deeper. */
     private static Stream<Path> packages(Path directory) {
         return directory.endsWith("jdks")
                 ? children(directory).flatMap(child -> Stream.concat(Stream.of(child), children(child)))

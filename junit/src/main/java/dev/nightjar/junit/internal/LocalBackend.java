@@ -53,7 +53,9 @@ final class LocalBackend implements Backend {
     private final Admin admin;
     private final InProcessStore store;
 
-    /** The servers keep running, because other shutdown hooks, such as Spring's, may still need them. */
+    /**
+     * Deletes the files but leaves the servers running, because other shutdown hooks, such as Spring's, may need them.
+     */
     private final Thread shutdownHook;
 
     private LocalBackend(ClusterSpec spec, LocalCluster cluster, ReservedPorts ports) {
@@ -143,12 +145,12 @@ final class LocalBackend implements Backend {
         admin.putAll(spec.seed(), !flags.containsKey("max-txn-ops") && !flags.containsKey("max-request-bytes"));
     }
 
-    /** Puts a control into the log, between the lines of the members. */
+    /** Records a test action in the log, interleaved with the output of the members. */
     private void note(String control) {
         log.add("test " + TIME.format(LocalTime.now(ZoneId.systemDefault())) + " " + control);
     }
 
-    /** Waits for the members that a control has brought back into the quorum. */
+    /** Waits until the members that have rejoined the quorum have started and caught up. */
     private void awaitQuorum() {
         members.awaitStarts();
         admin.awaitCatchUp();
@@ -390,7 +392,7 @@ final class LocalBackend implements Backend {
         try {
             Runtime.getRuntime().removeShutdownHook(shutdownHook);
         } catch (IllegalStateException shuttingDown) {
-            // The hook runs, and finds nothing to delete.
+            // The hook will run and find nothing to delete.
         }
     }
 }

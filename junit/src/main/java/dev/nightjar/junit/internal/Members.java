@@ -6,6 +6,7 @@ package dev.nightjar.junit.internal;
 
 import dev.nightjar.StartException;
 import dev.nightjar.UnavailableException;
+import dev.nightjar.common.ThreadTracker;
 import dev.nightjar.embedded.ServerLog;
 import dev.nightjar.server.NightjarServer;
 import dev.nightjar.testkit.LocalCluster;
@@ -17,15 +18,15 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.IntStream;
 
 /**
- * Starts and stops the members of a {@link LocalCluster}, and knows which of them can form a quorum. A member starts on
- * a thread of its own, because its start blocks until it has reached a quorum. Thread-safe.
+ * Starts and stops the members of a {@link LocalCluster}, and computes which of them form a quorum. Each member starts
+ * on its own thread, because startup blocks until there is a quorum. Thread-safe.
  */
 final class Members {
     private final LocalCluster cluster;
     private final LogTail log;
     private final int count;
 
-    /** The starts whose outcome no caller has seen yet. Changed under this. */
+    /** The starts whose outcome has not been reported yet, by member index. Writes are guarded by this. */
     private final Map<Integer, Start> starts = new ConcurrentHashMap<>();
 
     private boolean closed;
@@ -105,7 +106,7 @@ final class Members {
             return;
         }
         starts.remove(index);
-        join(start.thread());
+        ThreadTracker.joinUninterruptibly(start.thread());
         Throwable failure = start.done().handle((ok, thrown) -> thrown).join();
         if (failure != null) {
             String reason = failure instanceof Error ? failure.toString() : failure.getMessage();
@@ -127,21 +128,7 @@ final class Members {
         Start start = starts.remove(index);
         if (start != null) {
             start.thread().interrupt();
-            join(start.thread());
-        }
-    }
-
-    private static void join(Thread thread) {
-        boolean interrupted = false;
-        while (thread.isAlive()) {
-            try {
-                thread.join();
-            } catch (InterruptedException e) {
-                interrupted = true;
-            }
-        }
-        if (interrupted) {
-            Thread.currentThread().interrupt();
+            ThreadTracker.joinUninterruptibly(start.thread());
         }
     }
 
@@ -192,7 +179,7 @@ final class Members {
     }
 
     /**
-     * Returns the member of the quorum that leads in the highest term, or -1 during an election.
+     * Returns the index of the leader with the highest term in the quorum, or -1 during an election.
      *
      * @throws UnavailableException if there is no quorum
      */

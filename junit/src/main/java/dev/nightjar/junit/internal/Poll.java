@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Bounded waits. A timeout or an interrupt throws {@link UnavailableException}. Stateless. */
 final class Poll {
-    /** Many elections on a busy machine. */
+    /** Allows for many election rounds on a loaded machine. */
     static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     private static final long INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(2);

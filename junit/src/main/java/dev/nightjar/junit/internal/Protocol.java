@@ -50,7 +50,7 @@ final class Protocol {
                     thrown.getClass().getSimpleName(), String.valueOf(thrown.getMessage()), trace.toString());
         }
 
-        /** Returns what the caller would have caught without a child process. */
+        /** Returns the exception that the same call would have thrown in-process. */
         RuntimeException toException() {
             Throwable cause = new NightjarException("in the child process: " + stackTrace, null);
             cause.setStackTrace(new StackTraceElement[0]);

@@ -109,7 +109,7 @@ class ChildProcessTest {
                         JAVA.toString(), option, "-Djava.io.tmpdir=" + temporary, User.class.getName())
                 .redirectErrorStream(true);
         builder.environment().put("CLASSPATH", System.getProperty("java.class.path"));
-        // The child has another collector, and would not start if it inherited this.
+        // The child selects another garbage collector, and would fail to start if it inherited these options.
         builder.environment().put("JAVA_TOOL_OPTIONS", "-XX:+UseParallelGC -XX:TieredStopAtLevel=1");
         return builder.start();
     }
@@ -125,7 +125,7 @@ class ChildProcessTest {
         return output;
     }
 
-    /** Starts a cluster, never closes it, and ends when its standard input does. */
+    /** Starts a cluster without ever closing it, and exits when standard input closes. */
     static final class User {
         private User() {}
 
