@@ -8,7 +8,7 @@
   <version>0.1.0-SNAPSHOT</version>
   <packaging>pom</packaging>
   <name>Nightjar</name>
-  <description>A replicated key-value server that speaks the etcd v3 API and is built around its watches.</description>
+  <description>A replicated key-value server that implements the etcd v3 API, with a focus on watches.</description>
   <licenses>
     <license>
       <name>Apache-2.0</name>
@@ -33,13 +33,13 @@
   </modules>
 
   <properties>
-    <!-- While writing: ./mvnw -Dspotless.goal=apply … formats in place instead of failing. -->
+    <!-- Pass -Dspotless.goal=apply to reformat the sources instead of failing the build. -->
     <spotless.goal>check</spotless.goal>
     <maven.compiler.release>25</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <project.build.outputTimestamp>2026-11-30T00:00:00Z</project.build.outputTimestamp>
 
-    <!-- Libraries that ship -->
+    <!-- Runtime dependencies -->
     <protobuf.version>4.36.2</protobuf.version>
     <grpc.version>1.85.1</grpc.version>
     <grpc.generator.version>1.82.2</grpc.generator.version>
@@ -57,20 +57,20 @@
     <snakeyaml.version>3.2</snakeyaml.version>
     <opentelemetry.version>1.68.0</opentelemetry.version>
 
-    <!-- Tests only -->
+    <!-- Test dependencies -->
     <junit.version>6.1.3</junit.version>
     <assertj.version>3.27.7</assertj.version>
     <archunit.version>1.5.1</archunit.version>
     <jetcd.version>0.8.6</jetcd.version>
     <jazzer.version>0.30.0</jazzer.version>
 
-    <!-- Checks -->
+    <!-- Static analysis -->
     <errorprone.version>2.52.0</errorprone.version>
     <nullaway.version>0.14.3</nullaway.version>
     <palantir.version>2.103.0</palantir.version>
     <checkstyle.version>13.5.0</checkstyle.version>
 
-    <!-- Not part of a build: measurements (figures), comparison with an installed etcdctl (etcdctl). Run them with
+    <!-- Excluded by default: benchmarks (figures) and comparisons with an installed etcdctl (etcdctl). Run them with
          -Dnightjar.excludedTags=none -Dtest=… -->
     <nightjar.excludedTags>figures,etcdctl</nightjar.excludedTags>
 
@@ -320,7 +320,7 @@
           <artifactId>maven-shade-plugin</artifactId>
           <version>3.6.2</version>
           <configuration>
-            <!-- What ./nightjar runs from: one jar with the whole class path. A JVM asks and checks each jar for each package. -->
+            <!-- The uber jar that ./nightjar runs. One jar starts faster, because class loading searches every jar. -->
             <outputFile>${project.build.directory}/dist/${project.artifactId}.jar</outputFile>
             <createDependencyReducedPom>false</createDependencyReducedPom>
             <transformers>
@@ -332,7 +332,7 @@
               <filter>
                 <artifact>*:*</artifact>
                 <excludes>
-                  <!-- Other releases of Java have only descriptions of modules there. -->
+                  <!-- The multi-release directories contain only module descriptors. -->
                   <exclude>META-INF/versions/**</exclude>
                   <exclude>META-INF/maven/**</exclude>
                   <exclude>META-INF/MANIFEST.MF</exclude>
@@ -342,7 +342,7 @@
               <filter>
                 <artifact>com.google.api.grpc:proto-google-common-protos</artifact>
                 <includes>
-                  <!-- What etcd's messages are annotated with. The rest describes services of Google. -->
+                  <!-- Only the HTTP annotations of the etcd API are needed. -->
                   <include>com/google/api/Annotations*</include>
                   <include>com/google/api/CustomHttp*</include>
                   <include>com/google/api/Http*</include>
@@ -351,7 +351,7 @@
               <filter>
                 <artifact>io.grpc:grpc-services</artifact>
                 <excludes>
-                  <!-- Services that nobody has registered. -->
+                  <!-- Unused services. -->
                   <exclude>io/grpc/binarylog/**</exclude>
                   <exclude>io/grpc/channelz/**</exclude>
                 </excludes>
@@ -359,7 +359,7 @@
               <filter>
                 <artifact>com.alipay.sofa:jraft-core</artifact>
                 <excludes>
-                  <!-- A transport that is not on the class path: each start would look for it. Ours stands in the same place. -->
+                  <!-- Registers JRaft's default transport, which is not on the class path. Nightjar registers its own. -->
                   <exclude>META-INF/services/com.alipay.sofa.jraft.rpc.RaftRpcFactory</exclude>
                   <!-- The consensus module has replacements for these classes. -->
                   <exclude>com/alipay/sofa/jraft/NodeManager.class</exclude>
@@ -369,11 +369,11 @@
                   <exclude>com/alipay/sofa/jraft/util/SignalHelper*</exclude>
                   <exclude>com/alipay/sofa/jraft/util/SystemPropertyUtil*</exclude>
                   <exclude>com/alipay/sofa/jraft/util/ThreadPoolsFactory*</exclude>
-                  <!-- It generates these again. -->
+                  <!-- The consensus module regenerates these classes. -->
                   <exclude>com/alipay/sofa/jraft/**/*Outter*</exclude>
                   <exclude>com/alipay/sofa/jraft/rpc/CliRequests*</exclude>
                   <exclude>com/alipay/sofa/jraft/rpc/RpcRequests*</exclude>
-                  <!-- Only the originals need these. -->
+                  <!-- Needed only by the replaced classes. -->
                   <exclude>META-INF/services/com.alipay.sofa.jraft.util.JRaftSignalHandler</exclude>
                   <exclude>raft.desc</exclude>
                 </excludes>
@@ -387,7 +387,7 @@
           <version>5.1.12</version>
         </plugin>
         <plugin>
-          <!-- Called by dist/build: lists what ships. -->
+          <!-- Invoked by dist/build to list the licenses of the bundled dependencies. -->
           <groupId>org.codehaus.mojo</groupId>
           <artifactId>license-maven-plugin</artifactId>
           <version>2.7.1</version>
@@ -415,7 +415,7 @@
               <rules>
                 <requireJavaVersion>
                   <version>[25,26)</version>
-                  <message>Nightjar is built with a JDK 25: point JAVA_HOME at one (export JAVA_HOME=$(bash config/find-jdk) looks for it), or use ./nightjar and ./check.</message>
+                  <message>Building Nightjar requires JDK 25. Set JAVA_HOME (for example, export JAVA_HOME=$(bash config/find-jdk)), or use ./nightjar and ./check.</message>
                 </requireJavaVersion>
               </rules>
             </configuration>
@@ -488,7 +488,7 @@
 
   <profiles>
     <profile>
-      <!-- ./check without the full tier: leaves out tests tagged "full", and most of the verify module. -->
+      <!-- The quick tier of ./check: skips tests tagged "full", and most of the verify module. -->
       <id>quick</id>
       <properties>
         <nightjar.excludedTags>figures,etcdctl,full</nightjar.excludedTags>

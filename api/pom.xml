@@ -10,7 +10,7 @@
   </parent>
 
   <artifactId>nightjar-api</artifactId>
-  <name>Nightjar api</name>
+  <name>Nightjar API</name>
   <description>The messages and services of the etcd v3 API, and the code generated from them.</description>
 
   <dependencies>
@@ -35,7 +35,7 @@
   <build>
     <plugins>
       <plugin>
-        <!-- All main code here is generated: it is compiled without the lints that our own code must pass. -->
+        <!-- All main code in this module is generated, so it is compiled without lint checks. -->
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-compiler-plugin</artifactId>
         <executions>

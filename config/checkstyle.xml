@@ -1,17 +1,17 @@
 <?xml version="1.0"?>
 <!DOCTYPE module PUBLIC "-//Checkstyle//DTD Checkstyle Configuration 1.3//EN" "https://checkstyle.org/dtds/configuration_1_3.dtd">
-<!-- Sizes and bans. The formatter owns layout, the compiler plug-ins own correctness. -->
+<!-- Size limits and banned constructs. Spotless checks formatting; Error Prone and NullAway check correctness. -->
 <module name="Checker">
   <property name="severity" value="error"/>
   <module name="JavadocPackage"/>
   <module name="RegexpSingleline">
     <property name="format" value="Thread\.sleep|TimeUnit\.[A-Z]+\.sleep"/>
-    <property name="message" value="No sleeps: wait on a condition, or move a test clock."/>
+    <property name="message" value="Do not sleep; wait for a condition or advance a test clock."/>
     <property name="fileExtensions" value="java"/>
   </module>
   <module name="RegexpSingleline">
     <property name="format" value="System\.(out|err)\.print"/>
-    <property name="message" value="Print through the stream that was handed in, or log."/>
+    <property name="message" value="Use a logger or an injected PrintStream."/>
     <property name="fileExtensions" value="java"/>
   </module>
   <module name="TreeWalker">

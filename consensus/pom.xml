@@ -78,7 +78,7 @@
   <build>
     <plugins>
       <plugin>
-        <!-- JRaft's message classes come from a protoc that protobuf warns about (CVE-2022-3171). These replace them. -->
+        <!-- Regenerates JRaft's message classes, which were built with a protoc affected by CVE-2022-3171. -->
         <groupId>io.github.ascopes</groupId>
         <artifactId>protobuf-maven-plugin</artifactId>
         <configuration>

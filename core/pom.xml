@@ -11,7 +11,7 @@
 
   <artifactId>nightjar-core</artifactId>
   <name>Nightjar core</name>
-  <description>The replicated state machine: keys, watches; no network, no clock, no thread of its own.</description>
+  <description>The replicated state machine: MVCC store, watches, leases and auth. Contains no networking code.</description>
 
   <dependencies>
     <dependency>

@@ -11,7 +11,7 @@
 
   <artifactId>nightjar-ctl</artifactId>
   <name>Nightjar ctl</name>
-  <description>The command line client; sees only the API.</description>
+  <description>The command-line client. Depends only on the API module.</description>
 
   <dependencies>
     <dependency>

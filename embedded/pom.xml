@@ -87,7 +87,7 @@
                   <excludes>
                     <exclude>META-INF/services/*.RaftRpcFactory</exclude>
                     <exclude>com/alipay/sofa/jraft/rpc/impl/Bolt*</exclude>
-                    <!-- The consensus module has its own versions of these; the root POM has the same list. -->
+                    <!-- Replaced by the consensus module; keep this list in sync with the root POM. -->
                     <exclude>com/alipay/sofa/jraft/NodeManager.class</exclude>
                     <exclude>com/alipay/sofa/jraft/rpc/ProtobufMsgFactory.class</exclude>
                     <exclude>com/alipay/sofa/jraft/rpc/RpcUtils.class</exclude>

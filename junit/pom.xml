@@ -63,7 +63,7 @@
         <artifactId>maven-surefire-plugin</artifactId>
         <executions>
           <execution>
-            <!-- The tests see what a user sees: the two shaded jars, and no JVM flags. -->
+            <!-- Runs the tests as a user would: against the two shaded jars, without JVM flags. -->
             <id>default-test</id>
             <phase>integration-test</phase>
             <configuration>

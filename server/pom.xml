@@ -76,7 +76,7 @@
       <artifactId>opentelemetry-exporter-otlp</artifactId>
       <exclusions>
         <exclusion>
-          <!-- An HTTP client of its own, with Kotlin. -->
+          <!-- Would pull in OkHttp and the Kotlin runtime. -->
           <groupId>io.opentelemetry</groupId>
           <artifactId>opentelemetry-exporter-sender-okhttp</artifactId>
         </exclusion>
@@ -88,7 +88,7 @@
       <scope>runtime</scope>
     </dependency>
     <dependency>
-      <!-- What traces are sent with. -->
+      <!-- The transport for exporting traces. -->
       <groupId>io.grpc</groupId>
       <artifactId>grpc-netty</artifactId>
       <scope>runtime</scope>

@@ -11,7 +11,7 @@
 
   <artifactId>nightjar-verify</artifactId>
   <name>Nightjar verify</name>
-  <description>Cross-module tests: layering, real clients, kills, watch guarantees; not published.</description>
+  <description>Cross-module tests: layering, client compatibility, fault injection and watch guarantees. Not published.</description>
 
   <dependencies>
     <dependency>
@@ -114,7 +114,7 @@
       </activation>
       <dependencies>
         <dependency>
-          <!-- Only orders the build. -->
+          <!-- Declared only to order the reactor build. -->
           <groupId>dev.nightjar</groupId>
           <artifactId>nightjar-junit</artifactId>
           <version>${project.version}</version>
@@ -155,7 +155,7 @@
       </build>
     </profile>
     <profile>
-      <!-- Nearly all tests here start servers or foreign clients, so the quick tier names the exceptions. -->
+      <!-- Most tests here start servers or external clients, so the quick tier lists the few that it runs. -->
       <id>quick</id>
       <build>
         <plugins>
@@ -174,7 +174,7 @@
       </build>
     </profile>
     <profile>
-      <!-- ./check with the full tier. Tests that measure time or memory run alone. The others mostly wait for timers and
+      <!-- The full tier of ./check. Tests that measure time or memory run alone. The others mostly wait for timers and
            processes, so they run in two JVMs. -->
       <id>full</id>
       <properties>

@@ -11,7 +11,7 @@
 
   <artifactId>nightjar-wire</artifactId>
   <name>Nightjar wire</name>
-  <description>One port for HTTP/2, gRPC and HTTP/1.1 on Netty; knows nothing of keys.</description>
+  <description>A Netty server for gRPC, HTTP/2 and HTTP/1.1 on one port. Independent of the etcd API.</description>
 
   <dependencies>
     <dependency>
@@ -46,14 +46,14 @@
       <classifier>linux-aarch_64</classifier>
       <scope>runtime</scope>
     </dependency>
-    <!-- TLS in native code, 1.4 MB each; where it does not load, the JDK's serves. -->
+    <!-- Native TLS, 1.4 MB per platform. If it cannot be loaded, the JDK's implementation is used. -->
     <dependency>
       <groupId>io.netty</groupId>
       <artifactId>netty-tcnative-boringssl-static</artifactId>
       <classifier>linux-x86_64</classifier>
       <scope>runtime</scope>
       <exclusions>
-        <!-- It asks for those of all other systems, too. -->
+        <!-- Would pull in the native libraries of all other platforms. -->
         <exclusion>
           <groupId>io.netty</groupId>
           <artifactId>netty-tcnative-boringssl-static</artifactId>
@@ -66,7 +66,7 @@
       <classifier>linux-aarch_64</classifier>
       <scope>runtime</scope>
       <exclusions>
-        <!-- It asks for those of all other systems, too. -->
+        <!-- Would pull in the native libraries of all other platforms. -->
         <exclusion>
           <groupId>io.netty</groupId>
           <artifactId>netty-tcnative-boringssl-static</artifactId>
@@ -110,7 +110,7 @@
         <artifactId>maven-surefire-plugin</artifactId>
         <configuration>
           <systemPropertyVariables>
-            <!-- Tests watch each buffer and fail if one is lost. -->
+            <!-- Tracks every buffer, so that a leak fails the tests. -->
             <io.netty.leakDetection.level>paranoid</io.netty.leakDetection.level>
           </systemPropertyVariables>
         </configuration>

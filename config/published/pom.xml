@@ -14,7 +14,7 @@
   <artifactId>nightjar-published</artifactId>
   <packaging>pom</packaging>
   <name>Nightjar published parent</name>
-  <description>The build of the two artifacts for Maven Central. See docs/internals/packaging.md.</description>
+  <description>Shared build configuration of the two artifacts for Maven Central. See docs/internals/embedding.md.</description>
 
   <url>${nightjar.url}</url>
   <developers>
@@ -30,7 +30,7 @@
 
   <properties>
     <nightjar.url>https://nightjar.dev</nightjar.url>
-    <!-- So that Java 17 and 21 can load the API. The server itself needs Java 25. -->
+    <!-- Lets Java 17 and 21 load the API. The server itself requires Java 25. -->
     <maven.compiler.release>17</maven.compiler.release>
   </properties>
 
@@ -63,7 +63,7 @@
                     <pattern>^((slf4j|otel)\.[a-z][\w.-]*|prometheus\.(properties|config)|PROMETHEUS_CONFIG|io_prometheus)$</pattern>
                     <shadedPattern>dev.nightjar.internal.$1</shadedPattern>
                   </relocation>
-                  <!-- Optional libraries that ours would use if the host had them. Relocated, they are never found. -->
+                  <!-- Optional dependencies of the bundled libraries. Relocating them hides the host's copies. -->
                   <relocation>
                     <rawString>true</rawString>
                     <pattern>^(org([./])(apache[./](log4j|logging)|bouncycastle|conscrypt|jctools|objectweb|rocksdb))</pattern>

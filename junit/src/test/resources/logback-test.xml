@@ -1,4 +1,4 @@
 <configuration>
-  <!-- A failed test prints the server's log by itself. -->
+  <!-- The extension prints the server's log when a test fails. -->
   <root level="OFF"/>
 </configuration>

@@ -66,7 +66,7 @@ class ApiTableTest {
     }
 
     @Test
-    void everyRowOfTheTableIsChecked() {
+    void every_row_of_the_table_is_checked() {
         long checked = Stream.of(services(), rpcs(), fields(), emptyMessages(), options(), enumValues())
                 .flatMap(rows -> rows)
                 .distinct()
@@ -78,7 +78,7 @@ class ApiTableTest {
 
     @ParameterizedTest
     @MethodSource("services")
-    void serviceHasItsPath(Row row) {
+    void service_path_matches(Row row) {
         ServiceDescriptor service = service(row);
 
         assertThat("gRPC path prefix /" + service.getFullName() + "/").isEqualTo(row.type());
@@ -86,7 +86,7 @@ class ApiTableTest {
 
     @ParameterizedTest
     @MethodSource("rpcs")
-    void rpcHasItsSignatureAndBindings(Row row) {
+    void rpc_signature_and_http_bindings_match(Row row) {
         MethodDescriptor method = Objects.requireNonNull(service(row).findMethodByName(row.name()), row.path());
 
         String signature = "(%s%s) returns (%s%s)"
@@ -101,7 +101,7 @@ class ApiTableTest {
 
     @ParameterizedTest
     @MethodSource("fields")
-    void fieldHasItsNumberTypeAndPlace(Row row) {
+    void field_number_type_and_version_match(Row row) {
         FieldDescriptor field = Objects.requireNonNull(message(row).findFieldByName(row.name()), row.path());
 
         assertThat(field.getNumber()).isEqualTo(Integer.parseInt(row.number()));
@@ -115,7 +115,7 @@ class ApiTableTest {
 
     @ParameterizedTest
     @MethodSource("emptyMessages")
-    void messageWithoutFieldsHasNone(Row row) {
+    void empty_message_has_no_fields(Row row) {
         Descriptor message = message(row);
 
         assertThat(row.type()).isEqualTo("(no fields)");
@@ -126,7 +126,7 @@ class ApiTableTest {
 
     @ParameterizedTest
     @MethodSource("options")
-    void optionHasItsNumberAndTarget(Row row) {
+    void option_number_and_target_match(Row row) {
         FieldDescriptor option = VersionProto.getDescriptor().findExtensionByName(row.name());
 
         assertThat("extend " + option.getContainingType().getFullName()).isEqualTo(row.owner());
@@ -138,7 +138,7 @@ class ApiTableTest {
 
     @ParameterizedTest
     @MethodSource("enumValues")
-    void enumValueHasItsNumber(Row row) {
+    void enum_value_number_and_version_match(Row row) {
         EnumDescriptor type =
                 Objects.requireNonNull(ApiDescriptors.ENUMS.get(row.packageName() + "." + row.owner()), row.path());
         EnumValueDescriptor value = Objects.requireNonNull(type.findValueByName(row.name()), row.path());
@@ -152,7 +152,7 @@ class ApiTableTest {
     }
 
     @Test
-    void nothingIsDeclaredThatTheTableLacks() {
+    void every_declaration_is_in_the_table() {
         Set<String> known = new HashSet<>();
         for (Row row : ApiTable.rows()) {
             known.add(row.isOption() ? row.packageName() + "." + row.name() : row.path());

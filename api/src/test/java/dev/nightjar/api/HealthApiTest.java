@@ -16,13 +16,13 @@ import org.junit.jupiter.api.Test;
 class HealthApiTest {
 
     @Test
-    void methodsHaveTheStandardPaths() {
+    void methods_have_the_standard_paths() {
         assertThat(HealthGrpc.getCheckMethod().getFullMethodName()).isEqualTo("grpc.health.v1.Health/Check");
         assertThat(HealthGrpc.getWatchMethod().getFullMethodName()).isEqualTo("grpc.health.v1.Health/Watch");
     }
 
     @Test
-    void messagesHaveTheStandardBytes() {
+    void messages_have_the_standard_encoding() {
         assertThat(HealthCheckRequest.newBuilder().setService("a").build().toByteArray())
                 .containsExactly(0x0a, 1, 'a');
         assertThat(HealthCheckResponse.newBuilder()

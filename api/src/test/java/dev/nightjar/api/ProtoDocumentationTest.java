@@ -23,8 +23,8 @@ class ProtoDocumentationTest {
     private static final Path SOURCES = Path.of("src/main/proto");
 
     @Test
-    void everyDeclarationHasACommentRightAboveIt() throws IOException {
-        List<String> bare = new ArrayList<>();
+    void every_declaration_has_a_leading_comment() throws IOException {
+        List<String> undocumented = new ArrayList<>();
         int declarations = 0;
         for (Path source : sources()) {
             List<String> lines = Files.readAllLines(source);
@@ -32,18 +32,19 @@ class ProtoDocumentationTest {
                 if (DECLARATION.matcher(lines.get(i)).matches()) {
                     declarations++;
                     if (!lines.get(i - 1).strip().startsWith("//")) {
-                        bare.add(source + ":" + (i + 1) + ": " + lines.get(i).strip());
+                        undocumented.add(
+                                source + ":" + (i + 1) + ": " + lines.get(i).strip());
                     }
                 }
             }
         }
 
         assertThat(declarations).isGreaterThan(ApiTable.rows().size());
-        assertThat(bare).isEmpty();
+        assertThat(undocumented).isEmpty();
     }
 
     @Test
-    void everyFileCarriesTheLicence() throws IOException {
+    void every_file_has_the_license_header() throws IOException {
         for (Path source : sources()) {
             assertThat(Files.readAllLines(source).getFirst())
                     .as("%s", source)

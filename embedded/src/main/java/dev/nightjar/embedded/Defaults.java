@@ -26,21 +26,22 @@ final class Defaults {
     private Defaults() {}
 
     /** Adds the defaults to the user's flags and validates the result. */
-    static ServerConfig apply(Map<String, String> given) throws ConfigException, IOException {
+    static ServerConfig apply(Map<String, String> userFlags) throws ConfigException, IOException {
         for (String name : List.of("config-file", "version")) {
-            if (given.containsKey(name)) {
+            if (userFlags.containsKey(name)) {
                 throw new ConfigException("the flag -" + name + " works only on the command line");
             }
         }
-        Map<String, String> flags = new HashMap<>(given);
+        Map<String, String> flags = new HashMap<>(userFlags);
         String clients = flags.computeIfAbsent(LISTEN_CLIENTS, name -> "http://127.0.0.1:0");
         flags.putIfAbsent("advertise-client-urls", clients);
 
-        String listed = ownUrls(flags.getOrDefault("initial-cluster", ""), flags.getOrDefault("name", "default"));
-        String peers = withFreePorts(flags.getOrDefault(LISTEN_PEERS, flags.getOrDefault(ADVERTISE_PEERS, listed)));
+        String initialUrls = ownUrls(flags.getOrDefault("initial-cluster", ""), flags.getOrDefault("name", "default"));
+        String peers =
+                withFreePorts(flags.getOrDefault(LISTEN_PEERS, flags.getOrDefault(ADVERTISE_PEERS, initialUrls)));
         flags.put(LISTEN_PEERS, peers);
         if (!peers.isEmpty()) {
-            flags.putIfAbsent(ADVERTISE_PEERS, listed.isEmpty() ? peers : listed);
+            flags.putIfAbsent(ADVERTISE_PEERS, initialUrls.isEmpty() ? peers : initialUrls);
         }
         return ServerConfig.of(flags);
     }

@@ -99,7 +99,7 @@ public final class InProcessStore implements Store, AutoCloseable {
         var response = rpc.call(
                 LeaseGrpc.getLeaseGrantMethod(),
                 LeaseGrantRequest.newBuilder().setTTL(seconds).build());
-        return fresh(response.getID(), response.getTTL());
+        return withFullTtl(response.getID(), response.getTTL());
     }
 
     @Override
@@ -110,10 +110,10 @@ public final class InProcessStore implements Store, AutoCloseable {
         if (response.getTTL() <= 0) {
             throw Errors.of(ApiError.LEASE_NOT_FOUND);
         }
-        return fresh(id, response.getTTL());
+        return withFullTtl(id, response.getTTL());
     }
 
-    private static Lease fresh(long id, long ttlSeconds) {
+    private static Lease withFullTtl(long id, long ttlSeconds) {
         return new Lease(id, Duration.ofSeconds(ttlSeconds), Duration.ofSeconds(ttlSeconds), List.of());
     }
 

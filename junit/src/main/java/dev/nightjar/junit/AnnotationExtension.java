@@ -134,10 +134,13 @@ final class AnnotationExtension
     }
 
     private static Declaration nearest(ExtensionContext context) {
-        for (ExtensionContext at = context; at != null; at = at.getParent().orElse(null)) {
-            Optional<NightjarTest> annotation = AnnotationSupport.findAnnotation(at.getElement(), NightjarTest.class);
+        for (ExtensionContext current = context;
+                current != null;
+                current = current.getParent().orElse(null)) {
+            Optional<NightjarTest> annotation =
+                    AnnotationSupport.findAnnotation(current.getElement(), NightjarTest.class);
             if (annotation.isPresent()) {
-                return new Declaration(annotation.get(), at.getElement().orElseThrow(), at);
+                return new Declaration(annotation.get(), current.getElement().orElseThrow(), current);
             }
         }
         throw new ExtensionConfigurationException("no @NightjarTest applies to " + context.getDisplayName());

@@ -41,7 +41,8 @@ final class Fixture {
         }
         return SHARED.compute(
                 key,
-                (same, known) -> known == null || known.cluster.backend().isClosed() ? new Fixture(key, true) : known);
+                (unusedKey, existing) ->
+                        existing == null || existing.cluster.backend().isClosed() ? new Fixture(key, true) : existing);
     }
 
     NightjarCluster cluster() {

@@ -69,7 +69,7 @@ abstract class ControlsContract {
     }
 
     @Test
-    void readsAndWritesWhatClientsSee() {
+    void shares_its_data_with_network_clients() {
         try (Jetcd client = Jetcd.of(cluster.leader())) {
             client.put("ä/1", "one");
             long revision = cluster.put("ä/2", "");
@@ -85,7 +85,7 @@ abstract class ControlsContract {
     }
 
     @Test
-    void aKilledLeaderIsReplacedAndCatchesUpAtItsStart() {
+    void a_killed_leader_is_replaced_and_catches_up_on_restart() {
         ClusterMember old = cluster.leader();
         URI endpoint = old.endpoint();
         old.kill();
@@ -103,7 +103,7 @@ abstract class ControlsContract {
 
     @Test
     @Tag("full")
-    void membersCanBeStartedOneByOneAfterAllWereDown() {
+    void members_can_be_started_one_by_one_after_all_were_down() {
         cluster.put("durable", "yes");
         cluster.members().forEach(ClusterMember::kill);
         assertThatThrownBy(() -> cluster.get("durable"))
@@ -122,7 +122,7 @@ abstract class ControlsContract {
     }
 
     @Test
-    void aPausedMemberRespondsOnlyAfterItResumes() {
+    void a_paused_member_responds_only_after_it_resumes() {
         ClusterMember paused = cluster.leader();
         try (Jetcd client = Jetcd.of(paused)) {
             assertThat(client.getLocally("seed")).contains("value");
@@ -141,7 +141,7 @@ abstract class ControlsContract {
 
     @Test
     @Tag("full")
-    void anIsolatedLeaderIsStaleUntilThePartitionHeals() {
+    void an_isolated_leader_is_stale_until_the_partition_heals() {
         ClusterMember old = cluster.leader();
         try (Jetcd client = Jetcd.of(old)) {
             old.isolate();
@@ -158,7 +158,7 @@ abstract class ControlsContract {
     }
 
     @Test
-    void movesTheLeader() {
+    void moves_the_leader() {
         for (ClusterMember target : cluster.members()) {
             cluster.moveLeader(target);
             try (Jetcd client = Jetcd.of(target)) {
@@ -171,7 +171,7 @@ abstract class ControlsContract {
     }
 
     @Test
-    void expiresALease() throws InterruptedException {
+    void expires_a_lease() throws InterruptedException {
         try (Jetcd client = Jetcd.of(cluster)) {
             long first = client.putLeased("lease/1", 600);
             client.putLeased("lease/2", 600);
@@ -188,7 +188,7 @@ abstract class ControlsContract {
     }
 
     @Test
-    void advancedLeaseTimeEndsDueLeasesAndSurvivesAChangeOfLeader() throws Exception {
+    void advanced_lease_time_expires_due_leases_and_survives_a_leader_change() throws Exception {
         try (Jetcd client = Jetcd.of(cluster)) {
             client.putLeased("lease/short", 600);
             client.putLeased("lease/long", 1000);
@@ -219,7 +219,7 @@ abstract class ControlsContract {
     }
 
     @Test
-    void aDroppedWatchResumesWithoutAGap() throws InterruptedException {
+    void a_dropped_watch_resumes_without_a_gap() throws InterruptedException {
         try (Jetcd client = Jetcd.of(cluster)) {
             Jetcd.Events events = client.watch("w/");
             cluster.put("w/1", "");
@@ -237,7 +237,7 @@ abstract class ControlsContract {
     }
 
     @Test
-    void compactionUnderWatchersFailsBusyAndIdleWatches() throws InterruptedException {
+    void compaction_under_watchers_fails_busy_and_idle_watches() throws InterruptedException {
         try (Jetcd client = Jetcd.of(cluster.followers().get(0))) {
             Jetcd.Events busy = client.watch("w/");
             Jetcd.Events idle = client.watch("idle/");
@@ -262,7 +262,7 @@ abstract class ControlsContract {
     }
 
     @Test
-    void aWatchGetsEarlierWritesBeforeTheCompactedError() throws InterruptedException {
+    void a_watch_receives_earlier_writes_before_the_compacted_error() throws InterruptedException {
         try (Jetcd client = Jetcd.of(cluster)) {
             Jetcd.Events events = client.watch("w/");
             cluster.put("w/1", "");
@@ -275,7 +275,7 @@ abstract class ControlsContract {
     }
 
     @Test
-    void watchesContinueAfterAPlainCompactionAndAfterFailedMissedWrites() throws InterruptedException {
+    void watches_continue_after_a_plain_compaction_and_after_missed_writes_throws() throws InterruptedException {
         try (Jetcd client = Jetcd.of(cluster)) {
             Jetcd.Events events = client.watch("w/");
             assertThat(cluster.compact()).isEqualTo(cluster.compact());
@@ -291,7 +291,7 @@ abstract class ControlsContract {
     }
 
     @Test
-    void raisesAndClearsNoSpace() {
+    void raises_and_clears_the_nospace_alarm() {
         try (Jetcd client = Jetcd.of(cluster)) {
             cluster.raiseNoSpace();
             assertThatThrownBy(() -> client.put("key", "")).hasMessageContaining("database space exceeded");
@@ -303,7 +303,7 @@ abstract class ControlsContract {
     }
 
     @Test
-    void resetUndoesDataAndFaults() throws InterruptedException {
+    void reset_undoes_data_and_faults() throws InterruptedException {
         List<URI> endpoints = cluster.endpoints();
         List<ClusterMember> followers = cluster.followers();
         try (Jetcd client = Jetcd.of(cluster.leader())) {
@@ -326,7 +326,7 @@ abstract class ControlsContract {
     }
 
     @Test
-    void resetFreesAFullStore() {
+    void reset_frees_a_full_store() {
         try (NightjarCluster small = builder()
                 .flag("quota-backend-bytes", "1000000")
                 .seed("seed", "value")
@@ -344,7 +344,7 @@ abstract class ControlsContract {
 
     @Test
     @Tag("full")
-    void servesTlsAndAuthenticationAcrossARestart() throws Exception {
+    void serves_tls_and_authentication_across_a_restart() throws Exception {
         try (NightjarCluster secure = builder()
                 .tls()
                 .auth("secret")
@@ -375,7 +375,7 @@ abstract class ControlsContract {
     }
 
     @Test
-    void seedsMoreThanOneTransactionHolds() {
+    void seeds_more_data_than_fits_in_one_transaction() {
         Map<String, String> seed = new HashMap<>(Map.of("large", "x".repeat(1_400_000)));
         IntStream.range(0, 300).forEach(i -> seed.put("key" + i, "y".repeat(i < 20 ? 200_000 : 1)));
         try (NightjarCluster seeded = builder().seed(seed).start()) {
@@ -384,7 +384,7 @@ abstract class ControlsContract {
     }
 
     @Test
-    void explainsMisuse() {
+    void reports_invalid_usage() {
         assertThatThrownBy(() -> builder().flag("--no-such-flag", "1").start())
                 .isInstanceOf(StartException.class)
                 .hasMessageContaining("no-such-flag");

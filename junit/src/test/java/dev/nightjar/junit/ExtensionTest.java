@@ -53,7 +53,7 @@ class ExtensionTest {
     private static final Set<NightjarCluster> SEEN = ConcurrentHashMap.newKeySet();
 
     @BeforeEach
-    void forget() {
+    void clearSeen() {
         SEEN.clear();
     }
 
@@ -82,7 +82,7 @@ class ExtensionTest {
     }
 
     @Test
-    void injectsOneClusterEverywhereInAClass() {
+    void injects_one_cluster_everywhere_in_a_class() {
         assertPasses(run(Map.of(), PerClass.class), 3, 1);
         assertAllClosed();
         assertThat(PerClass.staticCluster).isNull();
@@ -116,7 +116,7 @@ class ExtensionTest {
         }
 
         @Test
-        void forms(
+        void injects_every_endpoint_type(
                 @Endpoints String joined,
                 @Endpoints URI first,
                 @Endpoints List<String> list,
@@ -129,7 +129,7 @@ class ExtensionTest {
 
         @ParameterizedTest
         @ValueSource(strings = "argument")
-        void leavesPlainParametersToOthers(String argument, @Endpoints String endpoint) {
+        void ignores_plain_parameters(String argument, @Endpoints String endpoint) {
             assertThat(argument).isEqualTo("argument");
             assertThat(endpoint).startsWith("http://");
         }
@@ -137,14 +137,14 @@ class ExtensionTest {
         @Nested
         class Inner {
             @Test
-            void usesTheEnclosingCluster(NightjarCluster cluster) {
+            void uses_the_enclosing_cluster(NightjarCluster cluster) {
                 assertThat(cluster).isSameAs(staticCluster);
             }
         }
     }
 
     @Test
-    void givesEachMethodItsOwnClusterInAParallelRun() {
+    void gives_each_method_its_own_cluster_in_a_parallel_run() {
         assertPasses(run(PARALLEL, PerMethod.class), 3, 3);
         assertAllClosed();
     }
@@ -162,7 +162,7 @@ class ExtensionTest {
         }
 
         @RepeatedTest(3)
-        void isEmpty(NightjarCluster cluster) {
+        void starts_empty(NightjarCluster cluster) {
             SEEN.add(cluster);
             assertThat(cluster).isSameAs(constructed);
             assertThat(cluster.put("key", "")).isEqualTo(2);
@@ -170,7 +170,7 @@ class ExtensionTest {
     }
 
     @Test
-    void theNearestAnnotationWins() {
+    void the_nearest_annotation_wins() {
         assertPasses(run(Map.of(), Overriding.class), 3, 3);
         assertAllClosed();
     }
@@ -188,13 +188,13 @@ class ExtensionTest {
         }
 
         @Test
-        void ofClass(NightjarCluster cluster) {
+        void uses_the_class_annotation(NightjarCluster cluster) {
             check(cluster, "class");
         }
 
         @Test
         @NightjarTest(seed = "from=method", users = @NightjarTest.User(name = "alice", password = "wonder"))
-        void ofMethod(NightjarCluster cluster) {
+        void uses_the_method_annotation(NightjarCluster cluster) {
             check(cluster, "method");
             try (Jetcd anonymous = Jetcd.of(cluster)) {
                 assertThatThrownBy(() -> anonymous.put("key", "")).hasMessageContaining("user name is empty");
@@ -205,14 +205,14 @@ class ExtensionTest {
         @NightjarTest(seed = "from=nested")
         class Inner {
             @Test
-            void ofNestedClass(NightjarCluster cluster) {
+            void uses_the_nested_class_annotation(NightjarCluster cluster) {
                 check(cluster, "nested");
             }
         }
     }
 
     @Test
-    void aSharedClusterOutlivesItsClassesAndTheirResetsDoNotOverlap() {
+    void a_shared_cluster_outlives_its_classes_and_their_resets_do_not_overlap() {
         assertPasses(run(PARALLEL, FirstSharer.class, SecondSharer.class), 10, 1);
         assertPasses(run(Map.of(), FirstSharer.class), 5, 1);
         SEEN.forEach(NightjarCluster::close);
@@ -221,7 +221,7 @@ class ExtensionTest {
     @NightjarTest(scope = Scope.SHARED, resetBeforeEach = true, seed = "seed=value")
     abstract static class Sharer {
         @RepeatedTest(5)
-        void seesOnlyItsOwnWrites(NightjarCluster cluster) {
+        void sees_only_its_own_writes(NightjarCluster cluster) {
             SEEN.add(cluster);
             for (int i = 0; i < 10; i++) {
                 assertThat(cluster.getPrefix("")).hasSize(i + 1);
@@ -235,7 +235,7 @@ class ExtensionTest {
     static class SecondSharer extends Sharer {}
 
     @Test
-    void aStaticExtensionHasOneClusterAndAnInstanceExtensionOnePerTest() {
+    void a_static_extension_has_one_cluster_and_an_instance_extension_one_per_test() {
         assertPasses(run(Map.of(), Registered.class), 3, 3);
         assertAllClosed();
     }
@@ -263,7 +263,7 @@ class ExtensionTest {
             final NightjarExtension forTest = NightjarExtension.builder().build();
 
             @RepeatedTest(2)
-            void hasBoth() {
+            void has_both_clusters() {
                 SEEN.add(forTest.cluster());
                 assertThat(forTest.endpoints()).isNotEqualTo(FOR_CLASS.endpoints());
             }
@@ -271,7 +271,7 @@ class ExtensionTest {
     }
 
     @Test
-    void endpointsAreAvailableWhenSpringWouldLoadItsContext() {
+    void endpoints_are_available_when_spring_would_load_its_context() {
         assertPasses(run(Map.of(), EarlyAnnotated.class, EarlyRegistered.class), 2, 2);
         assertAllClosed();
     }
@@ -291,7 +291,7 @@ class ExtensionTest {
     @TestInstance(TestInstance.Lifecycle.PER_CLASS)
     abstract static class Early {
         @Test
-        void usesTheSameCluster(NightjarCluster injected) {
+        void uses_the_same_cluster(NightjarCluster injected) {
             SEEN.add(injected);
             assertThat(injected.get("context")).contains(injected.connectString());
         }
@@ -308,7 +308,7 @@ class ExtensionTest {
     }
 
     @Test
-    void printsTheLogOnlyForAFailedTest() {
+    void prints_the_log_only_for_a_failed_test() {
         PrintStream original = System.err;
         ByteArrayOutputStream printed = new ByteArrayOutputStream();
         System.setErr(new PrintStream(printed, true, StandardCharsets.UTF_8));
@@ -341,7 +341,7 @@ class ExtensionTest {
     }
 
     @Test
-    void explainsMisuse() {
+    void reports_invalid_configuration() {
         assertThat(failures(run(Map.of(), ClassLevelParameter.class)))
                 .singleElement(InstanceOfAssertFactories.THROWABLE)
                 .hasMessageContaining("has no cluster outside a test");

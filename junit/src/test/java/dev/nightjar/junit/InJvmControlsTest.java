@@ -18,7 +18,7 @@ class InJvmControlsTest extends ControlsContract {
     }
 
     @Test
-    void theStoreActsAsRootAndSurvivesARestart() {
+    void the_store_acts_as_root_and_survives_a_restart() {
         try (NightjarCluster cluster = builder().auth().start()) {
             Store store = cluster.store();
             store.put("key", "1");
@@ -30,7 +30,7 @@ class InJvmControlsTest extends ControlsContract {
     }
 
     @Test
-    void closeLeavesNoFilesAndNoThreads() throws Exception {
+    void close_leaves_no_files_and_no_threads() throws Exception {
         ThreadGroup group = new ThreadGroup("cluster"); // inherited by the threads that the cluster starts
         FutureTask<Path> run = new FutureTask<>(() -> {
             try (NightjarCluster cluster = builder().members(3).tls().start()) {

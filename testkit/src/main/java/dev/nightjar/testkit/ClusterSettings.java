@@ -17,31 +17,31 @@ import org.jspecify.annotations.Nullable;
 /**
  * The settings of a {@link LocalCluster}. Immutable.
  *
- * @param places the ports of each member
+ * @param ports the ports of each member
  * @param directory the parent of the data directories, which is kept on close; null for a temporary directory
  * @param flags command-line flags for all members, without leading dashes
  */
-public record ClusterSettings(List<Place> places, @Nullable Path directory, Map<String, String> flags) {
+public record ClusterSettings(List<Place> ports, @Nullable Path directory, Map<String, String> flags) {
 
     public ClusterSettings {
-        places = List.copyOf(places);
+        ports = List.copyOf(ports);
         flags = Map.copyOf(flags);
     }
 
     /** Returns settings for {@code members} members on free ports, with default flags and a temporary directory. */
     public static ClusterSettings of(int members) {
-        List<Place> places = new ArrayList<>();
+        List<Place> ports = new ArrayList<>();
         for (int i = 0; i < members; i++) {
-            places.add(Place.free());
+            ports.add(Place.free());
         }
-        return new ClusterSettings(places, null, Map.of());
+        return new ClusterSettings(ports, null, Map.of());
     }
 
     /** Returns a copy with a flag set, for example {@code with("snapshot-count", "100")}. */
     public ClusterSettings with(String flag, String value) {
-        Map<String, String> more = new HashMap<>(flags);
-        more.put(flag, value);
-        return new ClusterSettings(places, directory, more);
+        Map<String, String> copy = new HashMap<>(flags);
+        copy.put(flag, value);
+        return new ClusterSettings(ports, directory, copy);
     }
 
     /** The client port and peer port of a member, both on the loopback interface. */
@@ -63,15 +63,15 @@ public record ClusterSettings(List<Place> places, @Nullable Path directory, Map<
     }
 
     /** Returns the URLs with the scheme {@code https} if the given certificate flag is set. */
-    private String secured(String certificate, String urls) {
-        return flags.containsKey(certificate) ? urls.replace("http://", "https://") : urls;
+    private String withTlsScheme(String certificateFlag, String urls) {
+        return flags.containsKey(certificateFlag) ? urls.replace("http://", "https://") : urls;
     }
 
     /** Builds the configuration of one member. */
-    ServerConfig config(String name, Path dataDirectory, Place place, String initialCluster, String state)
+    ServerConfig config(String name, Path dataDirectory, Place memberPorts, String initialCluster, String state)
             throws StartupException {
-        String client = secured("cert-file", place.clientUrl());
-        String peer = secured("peer-cert-file", place.peerUrl());
+        String client = withTlsScheme("cert-file", memberPorts.clientUrl());
+        String peer = withTlsScheme("peer-cert-file", memberPorts.peerUrl());
         Map<String, String> all = new HashMap<>(flags);
         all.putAll(Map.of(
                 "name", name,
@@ -80,7 +80,7 @@ public record ClusterSettings(List<Place> places, @Nullable Path directory, Map<
                 "advertise-client-urls", client,
                 "listen-peer-urls", peer,
                 "initial-advertise-peer-urls", peer,
-                "initial-cluster", secured("peer-cert-file", initialCluster),
+                "initial-cluster", withTlsScheme("peer-cert-file", initialCluster),
                 "initial-cluster-state", state));
         try {
             return ServerConfig.of(all);

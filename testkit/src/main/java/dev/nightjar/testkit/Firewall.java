@@ -29,24 +29,24 @@ public final class Firewall {
     private final RandomGenerator random;
     private final Map<Direction, Rule> rules = new ConcurrentHashMap<>();
     private final Set<Integer> isolated = ConcurrentHashMap.newKeySet();
-    private final Map<MemberId, Integer> numbers = new ConcurrentHashMap<>();
-    private final Map<Line, Delayed> lines = new ConcurrentHashMap<>();
-    private final ScheduledExecutorService clock = Executors.newSingleThreadScheduledExecutor(
+    private final Map<MemberId, Integer> indexes = new ConcurrentHashMap<>();
+    private final Map<Route, DeliveryQueue> queues = new ConcurrentHashMap<>();
+    private final ScheduledExecutorService scheduler = Executors.newSingleThreadScheduledExecutor(
             Thread.ofPlatform().daemon().name("nightjar-firewall").factory());
 
     private record Direction(int from, int to) {}
 
-    private record Line(Direction direction, PeerChannel lane) {}
+    private record Route(Direction direction, PeerChannel channel) {}
 
     /** The faults of one direction. Probabilities range from 0 to 1. */
-    private record Rule(double dropped, double doubled, Duration delay) {
+    private record Rule(double dropProbability, double duplicateProbability, Duration delay) {
         static final Rule NONE = new Rule(0, 0, Duration.ZERO);
     }
 
     /** The delayed messages of one route, in order of delivery. Guarded by its own monitor. */
-    private static final class Delayed {
-        final Queue<Runnable> arrivals = new ArrayDeque<>();
-        long lastNanos;
+    private static final class DeliveryQueue {
+        final Queue<Runnable> deliveries = new ArrayDeque<>();
+        long lastDueNanos;
     }
 
     /** @param random must be thread-safe */
@@ -65,25 +65,25 @@ public final class Firewall {
     }
 
     /** Drops each message with a probability between 0 and 1. */
-    public void drop(int from, int to, double share) {
-        change(from, to, rule -> new Rule(share, rule.doubled, rule.delay));
+    public void drop(int from, int to, double probability) {
+        update(from, to, rule -> new Rule(probability, rule.duplicateProbability, rule.delay));
     }
 
     /**
      * Delivers each request twice with a probability between 0 and 1. Forwarded client writes are exempt, because the
      * members rely on their connections to deliver them at most once.
      */
-    public void duplicate(int from, int to, double share) {
-        change(from, to, rule -> new Rule(rule.dropped, share, rule.delay));
+    public void duplicate(int from, int to, double probability) {
+        update(from, to, rule -> new Rule(rule.dropProbability, probability, rule.delay));
     }
 
     /** Adds latency to all messages. */
     public void delay(int from, int to, Duration delay) {
-        change(from, to, rule -> new Rule(rule.dropped, rule.doubled, delay));
+        update(from, to, rule -> new Rule(rule.dropProbability, rule.duplicateProbability, delay));
     }
 
-    private void change(int from, int to, UnaryOperator<Rule> change) {
-        Rule _ = rules.compute(new Direction(from, to), (_, rule) -> change.apply(rule == null ? Rule.NONE : rule));
+    private void update(int from, int to, UnaryOperator<Rule> update) {
+        Rule _ = rules.compute(new Direction(from, to), (_, rule) -> update.apply(rule == null ? Rule.NONE : rule));
     }
 
     /** Removes all rules. Messages that are already delayed keep their delivery time. */
@@ -93,18 +93,18 @@ public final class Firewall {
     }
 
     void close() {
-        clock.shutdownNow();
-        clock.close();
+        scheduler.shutdownNow();
+        scheduler.close();
     }
 
     /** Associates a member ID with its index in the cluster. */
-    void register(MemberId member, int number) {
-        numbers.put(member, number);
+    void register(MemberId member, int index) {
+        indexes.put(member, index);
     }
 
     /** Returns the index of a member, or -1 if it has never been started. */
-    int numberOf(MemberId member) {
-        return numbers.getOrDefault(member, -1);
+    int indexOf(MemberId member) {
+        return indexes.getOrDefault(member, -1);
     }
 
     private Rule rule(Direction direction) {
@@ -115,14 +115,14 @@ public final class Firewall {
     public boolean isOpen(int one, int other) {
         return !isolated.contains(one)
                 && !isolated.contains(other)
-                && rule(new Direction(one, other)).dropped < 1
-                && rule(new Direction(other, one)).dropped < 1;
+                && rule(new Direction(one, other)).dropProbability < 1
+                && rule(new Direction(other, one)).dropProbability < 1;
     }
 
     /** Decides at random whether to duplicate the next request. */
-    boolean doubles(int from, int to) {
-        double share = rule(new Direction(from, to)).doubled;
-        return share > 0 && random.nextDouble() < share;
+    boolean shouldDuplicate(int from, int to) {
+        double probability = rule(new Direction(from, to)).duplicateProbability;
+        return probability > 0 && random.nextDouble() < probability;
     }
 
     /**
@@ -130,27 +130,27 @@ public final class Firewall {
      *
      * @return false if the message was dropped
      */
-    boolean travel(int from, int to, PeerChannel lane, Runnable arrival) {
+    boolean transmit(int from, int to, PeerChannel channel, Runnable delivery) {
         Direction direction = new Direction(from, to);
         Rule rule = rule(direction);
         if (isolated.contains(from)
                 || isolated.contains(to)
-                || (rule.dropped > 0 && random.nextDouble() < rule.dropped)) {
+                || (rule.dropProbability > 0 && random.nextDouble() < rule.dropProbability)) {
             return false;
         }
-        Delayed delayed = lines.computeIfAbsent(new Line(direction, lane), _ -> new Delayed());
-        synchronized (delayed) {
-            boolean isBehindOthers = !delayed.arrivals.isEmpty();
-            if (isBehindOthers || !rule.delay.isZero()) {
+        DeliveryQueue queue = queues.computeIfAbsent(new Route(direction, channel), _ -> new DeliveryQueue());
+        synchronized (queue) {
+            boolean hasBacklog = !queue.deliveries.isEmpty();
+            if (hasBacklog || !rule.delay.isZero()) {
                 long now = System.nanoTime();
                 long due = now + rule.delay.toNanos();
-                delayed.lastNanos = isBehindOthers && delayed.lastNanos - due > 0 ? delayed.lastNanos : due;
-                delayed.arrivals.add(arrival);
-                later(delayed.lastNanos - now, () -> arrive(delayed));
+                queue.lastDueNanos = hasBacklog && queue.lastDueNanos - due > 0 ? queue.lastDueNanos : due;
+                queue.deliveries.add(delivery);
+                schedule(queue.lastDueNanos - now, () -> deliverHead(queue));
                 return true;
             }
         }
-        arrival.run();
+        delivery.run();
         return true;
     }
 
@@ -158,25 +158,25 @@ public final class Firewall {
      * Delivers the head of the queue, on the scheduler thread. The head is removed only afterwards, so that later
      * messages cannot overtake it.
      */
-    private static void arrive(Delayed delayed) {
-        Runnable first;
-        synchronized (delayed) {
-            first = delayed.arrivals.element();
+    private static void deliverHead(DeliveryQueue queue) {
+        Runnable head;
+        synchronized (queue) {
+            head = queue.deliveries.element();
         }
         try {
-            first.run();
+            head.run();
         } finally {
-            synchronized (delayed) {
-                delayed.arrivals.remove();
+            synchronized (queue) {
+                queue.deliveries.remove();
             }
         }
     }
 
     /** Schedules a short task, unless the firewall is closed. */
     @SuppressWarnings("FutureReturnValueIgnored") // tasks have no result and are never cancelled
-    void later(long nanos, Runnable task) {
-        if (!clock.isShutdown()) {
-            clock.schedule(task, nanos, TimeUnit.NANOSECONDS);
+    void schedule(long delayNanos, Runnable task) {
+        if (!scheduler.isShutdown()) {
+            scheduler.schedule(task, delayNanos, TimeUnit.NANOSECONDS);
         }
     }
 }

@@ -44,15 +44,15 @@ import java.util.stream.Stream;
  */
 public final class LocalCluster implements AutoCloseable {
     /** The timeout of {@link #leader}. Allows for many election rounds on a loaded machine. */
-    private static final Duration ELECTION_LIMIT = Duration.ofSeconds(60);
+    private static final Duration ELECTION_TIMEOUT = Duration.ofSeconds(60);
 
-    private static final long LOOK_NANOS = Duration.ofMillis(5).toNanos();
+    private static final long POLL_INTERVAL_NANOS = Duration.ofMillis(5).toNanos();
 
     private final ClusterSettings settings;
     private final Path directory;
     private final Firewall firewall = new Firewall(new Random());
     private final List<LocalMember> members = new CopyOnWriteArrayList<>();
-    private final List<ClusterSettings.Place> places = new CopyOnWriteArrayList<>();
+    private final List<ClusterSettings.Place> memberPorts = new CopyOnWriteArrayList<>();
 
     private LocalCluster(ClusterSettings settings, Path directory) {
         this.settings = settings;
@@ -91,12 +91,12 @@ public final class LocalCluster implements AutoCloseable {
      */
     public static LocalCluster create(ClusterSettings settings, Path directory) throws StartupException {
         LocalCluster cluster = new LocalCluster(settings, directory);
-        String all = IntStream.range(0, settings.places().size())
-                .mapToObj(i -> name(i) + "=" + settings.places().get(i).peerUrl())
+        String all = IntStream.range(0, settings.ports().size())
+                .mapToObj(i -> name(i) + "=" + settings.ports().get(i).peerUrl())
                 .collect(Collectors.joining(","));
         try {
-            for (ClusterSettings.Place place : settings.places()) {
-                cluster.add(place, all, "new");
+            for (ClusterSettings.Place ports : settings.ports()) {
+                cluster.add(ports, all, "new");
             }
             return cluster;
         } catch (StartupException | RuntimeException e) {
@@ -107,8 +107,8 @@ public final class LocalCluster implements AutoCloseable {
 
     private static Path directoryOf(ClusterSettings settings) throws StartupException {
         try {
-            Path given = settings.directory();
-            return given == null ? Files.createTempDirectory("nightjar-cluster") : given;
+            Path configured = settings.directory();
+            return configured == null ? Files.createTempDirectory("nightjar-cluster") : configured;
         } catch (IOException e) {
             throw new StartFailure("cannot create a temporary directory: " + e.getMessage(), e);
         }
@@ -118,18 +118,18 @@ public final class LocalCluster implements AutoCloseable {
         return "m" + member;
     }
 
-    private LocalMember add(ClusterSettings.Place place, String initialCluster, String state) throws StartupException {
-        int number = members.size();
+    private LocalMember add(ClusterSettings.Place ports, String initialCluster, String state) throws StartupException {
+        int index = members.size();
         LocalMember member = new LocalMember(
-                number, config(number, place, initialCluster, state), firewall, settings.directory() != null);
+                index, config(index, ports, initialCluster, state), firewall, settings.directory() != null);
         members.add(member);
-        places.add(place);
+        memberPorts.add(ports);
         return member;
     }
 
-    private ServerConfig config(int number, ClusterSettings.Place place, String initialCluster, String state)
+    private ServerConfig config(int index, ClusterSettings.Place ports, String initialCluster, String state)
             throws StartupException {
-        return settings.config(name(number), directory.resolve(name(number)), place, initialCluster, state);
+        return settings.config(name(index), directory.resolve(name(index)), ports, initialCluster, state);
     }
 
     /** Returns the client URLs of the members, in index order. */
@@ -142,8 +142,8 @@ public final class LocalCluster implements AutoCloseable {
         return List.copyOf(members);
     }
 
-    public LocalMember member(int number) {
-        return members.get(number);
+    public LocalMember member(int index) {
+        return members.get(index);
     }
 
     /** Returns the directory that holds the members' data directories. */
@@ -159,21 +159,21 @@ public final class LocalCluster implements AutoCloseable {
     /**
      * Waits for a leader and returns its index. If several members act as leader, the highest term wins.
      *
-     * @param besides members to ignore, such as an isolated leader that has not stepped down yet
+     * @param excluded members to ignore, such as an isolated leader that has not stepped down yet
      */
-    public int leader(int... besides) {
-        long end = System.nanoTime() + ELECTION_LIMIT.toNanos();
-        while (end - System.nanoTime() > 0) {
-            LocalMember newest = members.stream()
-                    .filter(member -> IntStream.of(besides).noneMatch(other -> other == member.number()))
+    public int leader(int... excluded) {
+        long deadline = System.nanoTime() + ELECTION_TIMEOUT.toNanos();
+        while (deadline - System.nanoTime() > 0) {
+            LocalMember candidate = members.stream()
+                    .filter(member -> IntStream.of(excluded).noneMatch(other -> other == member.number()))
                     .max(Comparator.comparingLong(LocalMember::leadingTerm))
                     .orElseThrow();
-            if (newest.leadingTerm() > 0) {
-                return newest.number();
+            if (candidate.leadingTerm() > 0) {
+                return candidate.number();
             }
-            LockSupport.parkNanos(LOOK_NANOS);
+            LockSupport.parkNanos(POLL_INTERVAL_NANOS);
         }
-        throw new IllegalStateException("no leader within " + ELECTION_LIMIT);
+        throw new IllegalStateException("no leader within " + ELECTION_TIMEOUT);
     }
 
     /**
@@ -214,10 +214,10 @@ public final class LocalCluster implements AutoCloseable {
     /**
      * Starts an additional member and waits until it is ready.
      *
-     * @param place from {@link ClusterSettings.Place#free}; its peer URL must have been added with MemberAdd
+     * @param ports from {@link ClusterSettings.Place#free}; its peer URL must have been added with MemberAdd
      */
-    public LocalMember join(ClusterSettings.Place place) throws StartupException {
-        LocalMember member = add(place, initialCluster(members.size(), place, others(members.size())), "existing");
+    public LocalMember join(ClusterSettings.Place ports) throws StartupException {
+        LocalMember member = add(ports, initialCluster(members.size(), ports, others(members.size())), "existing");
         member.start();
         return member;
     }
@@ -228,48 +228,48 @@ public final class LocalCluster implements AutoCloseable {
      *
      * @throws StartupException unless it was removed from the cluster and added again first
      */
-    public void rejoin(int number) throws StartupException {
-        rejoin(number, others(number));
+    public void rejoin(int index) throws StartupException {
+        rejoin(index, others(index));
     }
 
     /**
      * Like {@link #rejoin(int)}, but lists only the given peers in {@code --initial-cluster}. Use this after members
      * were killed before they could observe their own removal.
      */
-    public void rejoin(int number, List<Integer> others) throws StartFailure {
-        ClusterSettings.Place place = places.get(number);
-        LocalMember member = members.get(number);
-        member.reconfigure(config(number, place, initialCluster(number, place, others), "existing"));
+    public void rejoin(int index, List<Integer> others) throws StartFailure {
+        ClusterSettings.Place ports = memberPorts.get(index);
+        LocalMember member = members.get(index);
+        member.reconfigure(config(index, ports, initialCluster(index, ports, others), "existing"));
         member.start();
     }
 
-    private List<Integer> others(int number) {
+    private List<Integer> others(int index) {
         return members.stream()
-                .filter(member -> member.number() != number && !member.isRemoved())
+                .filter(member -> member.number() != index && !member.isRemoved())
                 .map(LocalMember::number)
                 .toList();
     }
 
-    private String initialCluster(int joining, ClusterSettings.Place place, List<Integer> others) {
+    private String initialCluster(int joining, ClusterSettings.Place ports, List<Integer> others) {
         return Stream.concat(
                         others.stream()
                                 .map(other -> name(other) + "=" + member(other).peerUrl()),
-                        Stream.of(name(joining) + "=" + place.peerUrl()))
+                        Stream.of(name(joining) + "=" + ports.peerUrl()))
                 .collect(Collectors.joining(","));
     }
 
     /** Stops all members, and removes their files unless the settings name a directory. */
     @Override
     public void close() {
-        boolean isLasting = settings.directory() != null;
+        boolean persistent = settings.directory() != null;
         Executor threads = task ->
                 Thread.ofPlatform().daemon().name("nightjar-member-stop").start(task);
         CompletableFuture.allOf(members.stream()
-                        .map(member -> CompletableFuture.runAsync(isLasting ? member::stop : member::kill, threads))
+                        .map(member -> CompletableFuture.runAsync(persistent ? member::stop : member::kill, threads))
                         .toArray(CompletableFuture[]::new))
                 .join();
         firewall.close();
-        if (!isLasting) {
+        if (!persistent) {
             TemporaryFiles.delete(directory);
         }
     }

@@ -25,22 +25,22 @@ import java.util.function.Predicate;
  */
 public final class LocalDisk {
     private final Path directory;
-    private final boolean lasting;
+    private final boolean persistent;
     private final Map<Path, UnsyncedChanges> files = new ConcurrentHashMap<>();
 
     /** The maximum total size of the directory. This and the following fields are guarded by this. */
     private long capacityBytes = Long.MAX_VALUE;
 
-    private long syncNanos;
-    private boolean failsNextSync;
+    private long syncDelayNanos;
+    private boolean nextSyncFails;
     private boolean frozen;
     private boolean storeFrozen;
-    private boolean powerless;
+    private boolean poweredOff;
 
-    /** @param lasting whether syncs are passed on to the real file system */
-    LocalDisk(Path directory, boolean lasting) {
+    /** @param persistent whether syncs are passed on to the real file system */
+    LocalDisk(Path directory, boolean persistent) {
         this.directory = directory;
-        this.lasting = lasting;
+        this.persistent = persistent;
     }
 
     /** Limits the capacity to the current usage. Files can then grow only into space that the member frees. */
@@ -50,7 +50,7 @@ public final class LocalDisk {
 
     /** Adds latency to every sync. */
     public synchronized void slowDown(Duration sync) {
-        syncNanos = sync.toNanos();
+        syncDelayNanos = sync.toNanos();
     }
 
     /** Blocks every write and sync until {@link #repair}, as {@code fsfreeze} does. Reads still work. */
@@ -65,14 +65,14 @@ public final class LocalDisk {
 
     /** Fails the next sync. The member then stops, because the file contents are undefined after a failed fsync. */
     public synchronized void failNextSync() {
-        failsNextSync = true;
+        nextSyncFails = true;
     }
 
     /** Clears all injected faults. */
     public synchronized void repair() {
         capacityBytes = Long.MAX_VALUE;
-        syncNanos = 0;
-        failsNextSync = false;
+        syncDelayNanos = 0;
+        nextSyncFails = false;
         frozen = false;
         storeFrozen = false;
         notifyAll();
@@ -81,7 +81,7 @@ public final class LocalDisk {
     /** Fails all writes and syncs until {@link #restorePower}. */
     synchronized void cutPower() {
         repair();
-        powerless = true;
+        poweredOff = true;
     }
 
     /** Rolls back all unsynced changes. The files must no longer be in use. */
@@ -89,14 +89,14 @@ public final class LocalDisk {
         try {
             for (Map.Entry<Path, UnsyncedChanges> file : files.entrySet()) {
                 if (Files.exists(file.getKey())) {
-                    file.getValue().takeBack(file.getKey());
+                    file.getValue().rollBack(file.getKey());
                 }
             }
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
         files.clear();
-        powerless = false;
+        poweredOff = false;
     }
 
     MemberDisk asMemberDisk() {
@@ -119,7 +119,7 @@ public final class LocalDisk {
 
     private long usedBytes() {
         try {
-            return TemporaryFiles.bytes(directory);
+            return TemporaryFiles.totalBytes(directory);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
@@ -132,25 +132,25 @@ public final class LocalDisk {
         return files.computeIfAbsent(file, _ -> new UnsyncedChanges());
     }
 
-    void renamed(Path from, Path to) {
+    void onRename(Path from, Path to) {
         UnsyncedChanges changes = files.remove(from);
         if (changes != null) {
             files.put(to, changes);
         }
     }
 
-    void linked(Path link, Path existing) {
+    void onLink(Path link, Path existing) {
         files.put(link, changesOf(existing));
     }
 
-    void deleted(Path file) {
+    void onDelete(Path file) {
         files.remove(file);
     }
 
     /** Applies the injected faults. Must be called before every modification, with the resulting growth of the file. */
-    synchronized void change(long growthBytes) throws IOException {
-        awaitThaw(false);
-        if (powerless) {
+    synchronized void beforeChange(long growthBytes) throws IOException {
+        awaitUnfrozen(false);
+        if (poweredOff) {
             throw new IOException("simulated power loss");
         }
         if (growthBytes > 0 && usableBytes() < growthBytes) {
@@ -159,7 +159,7 @@ public final class LocalDisk {
     }
 
     /** Blocks while the disk, or the part of it that is written, is frozen. */
-    synchronized void awaitThaw(boolean store) throws IOException {
+    synchronized void awaitUnfrozen(boolean store) throws IOException {
         try {
             while (frozen || (store && storeFrozen)) {
                 wait();
@@ -180,29 +180,31 @@ public final class LocalDisk {
     void sync(UnsyncedChanges changes, Sync real) throws IOException {
         int before = changes.count();
         sync(real);
-        changes.synced(before);
+        changes.markSynced(before);
     }
 
     void sync(Sync real) throws IOException {
-        awaitSlowness();
-        change(0);
+        awaitSyncDelay();
+        beforeChange(0);
         synchronized (this) {
-            if (failsNextSync) {
-                failsNextSync = false;
+            if (nextSyncFails) {
+                nextSyncFails = false;
                 throw new IOException("Input/output error");
             }
         }
-        if (lasting) {
+        if (persistent) {
             real.run();
         }
     }
 
-    private synchronized void awaitSlowness() throws IOException {
-        long end = System.nanoTime() + syncNanos;
+    private synchronized void awaitSyncDelay() throws IOException {
+        long deadline = System.nanoTime() + syncDelayNanos;
         try {
             // repair() ends the wait early.
-            for (long left = syncNanos; left > 0 && syncNanos > 0; left = end - System.nanoTime()) {
-                TimeUnit.NANOSECONDS.timedWait(this, left);
+            for (long remaining = syncDelayNanos;
+                    remaining > 0 && syncDelayNanos > 0;
+                    remaining = deadline - System.nanoTime()) {
+                TimeUnit.NANOSECONDS.timedWait(this, remaining);
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();

@@ -26,7 +26,7 @@ final class LocalFileSystem extends ForwardingFileSystem {
 
     @Override
     protected void beforeChange(Path path) throws IOException {
-        disk.change(0);
+        disk.beforeChange(0);
     }
 
     @Override
@@ -36,7 +36,7 @@ final class LocalFileSystem extends ForwardingFileSystem {
         }
         if (mode.creates()) {
             beforeChange(path);
-            disk.deleted(path);
+            disk.onDelete(path);
         }
         return new LocalFile(path, delegate.open(path, mode));
     }
@@ -44,19 +44,19 @@ final class LocalFileSystem extends ForwardingFileSystem {
     @Override
     public void delete(Path path) throws IOException {
         super.delete(path);
-        disk.deleted(path);
+        disk.onDelete(path);
     }
 
     @Override
     public void rename(Path source, Path target) throws IOException {
         super.rename(source, target);
-        disk.renamed(source, target);
+        disk.onRename(source, target);
     }
 
     @Override
     public void link(Path link, Path existing) throws IOException {
         super.link(link, existing);
-        disk.linked(link, existing);
+        disk.onLink(link, existing);
     }
 
     @Override
@@ -79,17 +79,17 @@ final class LocalFileSystem extends ForwardingFileSystem {
 
         @Override
         public int write(ByteBuffer source, long position) throws IOException {
-            disk.awaitThaw(store);
+            disk.awaitUnfrozen(store);
             long size = file.size();
-            disk.change(position + source.remaining() - size);
-            changes.begin(size, position, source.remaining(), file);
+            disk.beforeChange(position + source.remaining() - size);
+            changes.saveUndo(size, position, source.remaining(), file);
             return file.write(source, position);
         }
 
         @Override
         public void setSize(long bytes) throws IOException {
-            disk.change(0);
-            changes.begin(file.size(), bytes, Long.MAX_VALUE, file);
+            disk.beforeChange(0);
+            changes.saveUndo(file.size(), bytes, Long.MAX_VALUE, file);
             file.setSize(bytes);
         }
 

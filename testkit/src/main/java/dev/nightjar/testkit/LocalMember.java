@@ -29,7 +29,7 @@ import org.slf4j.LoggerFactory;
 public final class LocalMember {
     private static final Logger LOG = LoggerFactory.getLogger(LocalMember.class);
 
-    private final int number;
+    private final int index;
     private final Firewall firewall;
     private final LocalDisk disk;
     private volatile ServerConfig config;
@@ -38,21 +38,21 @@ public final class LocalMember {
     private volatile CompletableFuture<Throwable> stopped = new CompletableFuture<>();
 
     /** Blocks the event loops while the member is paused; null otherwise. Writes are guarded by this. */
-    private volatile @Nullable CountDownLatch gate;
+    private volatile @Nullable CountDownLatch pauseLatch;
 
-    private record Running(NightjarServer server, EventLoops loops, Plug plug, WatchStreams watches) {}
+    private record Running(NightjarServer server, EventLoops loops, NetworkInterceptor network, WatchStreams watches) {}
 
-    /** @param lasting whether the data must outlive this process */
-    LocalMember(int number, ServerConfig config, Firewall firewall, boolean lasting) {
-        this.number = number;
+    /** @param persistent whether the data must outlive this process */
+    LocalMember(int index, ServerConfig config, Firewall firewall, boolean persistent) {
+        this.index = index;
         this.config = config;
         this.firewall = firewall;
-        this.disk = new LocalDisk(config.member().dataDir(), lasting);
+        this.disk = new LocalDisk(config.member().dataDir(), persistent);
     }
 
     /** Returns the index of this member in its cluster. */
     public int number() {
-        return number;
+        return index;
     }
 
     /** Returns the advertised client URL. */
@@ -71,8 +71,8 @@ public final class LocalMember {
 
     /** Returns whether the member has started and has not stopped since. A paused member is running. */
     public boolean isRunning() {
-        Running now = running;
-        return now != null && !now.server.stopped().isDone();
+        Running current = running;
+        return current != null && !current.server.stopped().isDone();
     }
 
     /** Returns a future that completes with the cause when the most recently started server fails. */
@@ -82,11 +82,11 @@ public final class LocalMember {
 
     /** Returns whether the member has stopped because it was removed from the cluster. */
     public boolean isRemoved() {
-        Running now = running;
+        Running current = running;
         return removed
-                || (now != null
-                        && now.server.stopped().isDone()
-                        && isRemoval(now.server.stopped().join()));
+                || (current != null
+                        && current.server.stopped().isDone()
+                        && isRemoval(current.server.stopped().join()));
     }
 
     private static boolean isRemoval(Throwable reason) {
@@ -95,25 +95,25 @@ public final class LocalMember {
 
     /** Returns the running server, or null if the member is down. */
     public @Nullable NightjarServer server() {
-        Running now = running;
-        return now == null ? null : now.server;
+        Running current = running;
+        return current == null ? null : current.server;
     }
 
     /** Returns the watch streams of the running server, or null if the member is down. */
     public @Nullable WatchStreams watchStreams() {
-        Running now = running;
-        return now == null ? null : now.watches;
+        Running current = running;
+        return current == null ? null : current.watches;
     }
 
     /** Returns whether the member is {@linkplain #pause paused}. */
     public boolean isPaused() {
-        return gate != null;
+        return pauseLatch != null;
     }
 
     /** Returns the term in which this member acts as leader, or 0. A deposed leader may still report its old term. */
     public long leadingTerm() {
-        Running now = running;
-        return now == null ? 0 : now.server.leaderTerm();
+        Running current = running;
+        return current == null ? 0 : current.server.leaderTerm();
     }
 
     /**
@@ -130,30 +130,30 @@ public final class LocalMember {
             kill(); // cleans up after a server that has failed
         }
         CompletableFuture<EventLoops> loops = new CompletableFuture<>(); // created and closed by the server
-        Supplier<EventLoops> maker = () -> {
+        Supplier<EventLoops> loopFactory = () -> {
             loops.complete(EventLoops.create(1));
             return loops.join();
         };
-        Plug plug = new Plug(firewall, number);
+        NetworkInterceptor network = new NetworkInterceptor(firewall, index);
         WatchStreams watches = new WatchStreams();
-        ServerEnvironment surroundings =
-                new ServerEnvironment(maker, plug::connect, disk.asMemberDisk(), watches::intercept);
-        NightjarServer server = NightjarServer.start(config, new Metrics(), surroundings);
-        running = new Running(server, loops.join(), plug, watches);
+        ServerEnvironment environment =
+                new ServerEnvironment(loopFactory, network::wrap, disk.asMemberDisk(), watches::intercept);
+        NightjarServer server = NightjarServer.start(config, new Metrics(), environment);
+        running = new Running(server, loops.join(), network, watches);
         stopped = server.stopped();
         var _ = server.stopped()
                 .thenAcceptAsync(
-                        reason -> failed(server, reason),
+                        reason -> onFailure(server, reason),
                         task -> Thread.ofPlatform()
                                 .daemon()
                                 .name("nightjar-member-end")
                                 .start(task));
     }
 
-    private synchronized void failed(NightjarServer server, Throwable reason) {
-        Running now = running;
+    private synchronized void onFailure(NightjarServer server, Throwable reason) {
+        Running current = running;
         removed |= isRemoval(reason);
-        if (now != null && now.server == server) {
+        if (current != null && current.server == server) {
             LOG.warn("{} stopped unexpectedly: {}", this, reason.toString());
             kill();
         }
@@ -164,20 +164,20 @@ public final class LocalMember {
      * but its clocks keep running. Returns once all event loops are blocked.
      */
     public synchronized void pause() {
-        Running now = running;
-        if (now == null || gate != null) {
+        Running current = running;
+        if (current == null || pauseLatch != null) {
             return;
         }
-        CountDownLatch opened = new CountDownLatch(1);
-        CountDownLatch halted = new CountDownLatch(now.loops.all().size());
-        for (EventLoop loop : now.loops.all()) {
+        CountDownLatch resumed = new CountDownLatch(1);
+        CountDownLatch blocked = new CountDownLatch(current.loops.all().size());
+        for (EventLoop loop : current.loops.all()) {
             loop.execute(() -> {
-                halted.countDown();
-                await(opened);
+                blocked.countDown();
+                await(resumed);
             });
         }
-        gate = opened;
-        await(halted);
+        pauseLatch = resumed;
+        await(blocked);
     }
 
     private static void await(CountDownLatch latch) {
@@ -190,10 +190,10 @@ public final class LocalMember {
 
     /** Ends a {@link #pause}. The member then processes the input that has accumulated. */
     public synchronized void resume() {
-        CountDownLatch closed = gate;
-        if (closed != null) {
-            closed.countDown();
-            gate = null;
+        CountDownLatch latch = pauseLatch;
+        if (latch != null) {
+            latch.countDown();
+            pauseLatch = null;
         }
     }
 
@@ -202,12 +202,12 @@ public final class LocalMember {
      * the member can be started again.
      */
     public synchronized void kill() {
-        Running now = running;
-        if (now != null) {
-            now.plug.pull();
+        Running current = running;
+        if (current != null) {
+            current.network.disconnect();
             disk.cutPower();
             resume();
-            now.server.abort();
+            current.server.abort();
             disk.restorePower();
             running = null;
         }
@@ -215,10 +215,10 @@ public final class LocalMember {
 
     /** Stops the member gracefully: in-flight calls complete, and a leader transfers its leadership. */
     public synchronized void stop() {
-        Running now = running;
-        if (now != null) {
+        Running current = running;
+        if (current != null) {
             resume();
-            now.server.close();
+            current.server.close();
             running = null;
         }
     }
@@ -246,6 +246,6 @@ public final class LocalMember {
 
     @Override
     public String toString() {
-        return "member " + number + " at " + endpoint();
+        return "member " + index + " at " + endpoint();
     }
 }

@@ -18,8 +18,8 @@ import java.util.concurrent.ThreadLocalRandom;
  */
 public final class ReservedPorts implements AutoCloseable {
     // Below the ephemeral range: a client that keeps dialing a stopped member could otherwise connect to itself.
-    private static final int LOWEST = 15_000;
-    private static final int HIGHEST = 32_000;
+    private static final int MIN_PORT = 15_000;
+    private static final int MAX_PORT = 32_000;
     private static final int MAX_ATTEMPTS = 200;
 
     private final List<DatagramSocket> reservations = new ArrayList<>();
@@ -33,7 +33,7 @@ public final class ReservedPorts implements AutoCloseable {
         InetAddress loopback = InetAddress.ofLiteral("127.0.0.1");
         IOException last = null;
         for (int i = 0; i < MAX_ATTEMPTS; i++) {
-            int port = ThreadLocalRandom.current().nextInt(LOWEST, HIGHEST);
+            int port = ThreadLocalRandom.current().nextInt(MIN_PORT, MAX_PORT);
             DatagramSocket reservation = null;
             try {
                 reservation = new DatagramSocket(port, loopback);

@@ -26,7 +26,7 @@ final class TemporaryFiles {
      * Returns the total size of the files below a directory. Counts hard links once, and tolerates concurrent
      * deletions.
      */
-    static long bytes(Path directory) throws IOException {
+    static long totalBytes(Path directory) throws IOException {
         Map<Object, Long> sizes = new HashMap<>();
         Path _ = Files.walkFileTree(directory, new SimpleFileVisitor<>() {
             @Override
@@ -37,7 +37,7 @@ final class TemporaryFiles {
             }
 
             @Override
-            public FileVisitResult visitFileFailed(Path file, IOException gone) {
+            public FileVisitResult visitFileFailed(Path file, IOException e) {
                 return FileVisitResult.CONTINUE;
             }
         });

@@ -28,7 +28,7 @@ final class UnsyncedChanges {
     private record Change(long sizeBefore, long position, ByteBuffer bytes) {}
 
     /** Saves a range of the file that is about to be overwritten or truncated. */
-    synchronized void begin(long size, long position, long length, FileHandle file) throws IOException {
+    synchronized void saveUndo(long size, long position, long length, FileHandle file) throws IOException {
         ByteBuffer bytes = ByteBuffer.allocate((int) Math.clamp(size - position, 0, length));
         file.readFully(bytes, position);
         changes.add(new Change(size, position, bytes.flip()));
@@ -39,19 +39,19 @@ final class UnsyncedChanges {
     }
 
     /** Discards the first {@code count} changes, which are now durable. */
-    synchronized void synced(int count) {
+    synchronized void markSynced(int count) {
         changes.subList(0, Math.min(count, changes.size())).clear();
     }
 
     /** Restores the file to its state at the last sync. */
-    synchronized void takeBack(Path path) throws IOException {
+    synchronized void rollBack(Path path) throws IOException {
         if (changes.isEmpty()) {
             return;
         }
         try (FileChannel file = FileChannel.open(path, StandardOpenOption.WRITE)) {
             for (Change change : changes.reversed()) {
-                for (long at = change.position; change.bytes.hasRemaining(); ) {
-                    at += file.write(change.bytes, at);
+                for (long offset = change.position; change.bytes.hasRemaining(); ) {
+                    offset += file.write(change.bytes, offset);
                 }
                 file.truncate(change.sizeBefore);
             }

@@ -157,7 +157,7 @@ class CorruptMemberTest {
         throw new AssertionError("the value is in no segment");
     }
 
-    private static void assertStopsForGood(LocalMember member, String file) {
+    private static void assertStopsPermanently(LocalMember member, String file) {
         assertThat(member.stopped())
                 .succeedsWithin(Duration.ofSeconds(30))
                 .satisfies(cause -> assertThat(cause).hasStackTraceContaining(file + ", offset"));
@@ -177,7 +177,7 @@ class CorruptMemberTest {
             member.start();
 
             assertThatThrownBy(() -> call(member, read.call)).hasMessage("DATA_LOSS: etcdserver: corrupt cluster");
-            assertStopsForGood(member, file);
+            assertStopsPermanently(member, file);
         }
     }
 
@@ -190,7 +190,7 @@ class CorruptMemberTest {
             String file = flip(member);
 
             assertThatThrownBy(() -> call(member, write.call)).isInstanceOf(StatusRuntimeException.class);
-            assertStopsForGood(member, file);
+            assertStopsPermanently(member, file);
         }
     }
 
@@ -210,7 +210,7 @@ class CorruptMemberTest {
                     healthy,
                     channel -> assertThat(kv(channel).txn(txn).getSucceeded()).isTrue());
 
-            assertStopsForGood(follower, file);
+            assertStopsPermanently(follower, file);
             try (TextClient client = new TextClient(healthy)) {
                 client.put("later", "value");
                 assertThat(client.get("key")).isEqualTo(VALUE);
@@ -224,7 +224,7 @@ class CorruptMemberTest {
             LocalMember member = cluster.member(0);
             write(member);
 
-            assertStopsForGood(member, flip(member));
+            assertStopsPermanently(member, flip(member));
         }
     }
 }

@@ -32,8 +32,8 @@ import org.junit.jupiter.api.Timeout;
 @Timeout(120)
 @SuppressWarnings("NullAway.Init") // every test calls start
 class DiskFaultTest {
-    private static final Duration LIMIT = Duration.ofSeconds(20);
-    private static final Duration SHORT = Duration.ofMillis(300);
+    private static final Duration TIMEOUT = Duration.ofSeconds(20);
+    private static final Duration SHORT_TIMEOUT = Duration.ofMillis(300);
     private static final int LARGE = 1 << 20;
     private static final String NO_SPACE = "etcdserver: mvcc: database space exceeded";
 
@@ -50,12 +50,12 @@ class DiskFaultTest {
 
     @AfterEach
     void stop() {
-        everyDisk(LocalDisk::repair);
+        forEachDisk(LocalDisk::repair);
         clients.forEach(OperatorClient::close);
         cluster.close();
     }
 
-    private void everyDisk(Consumer<LocalDisk> action) {
+    private void forEachDisk(Consumer<LocalDisk> action) {
         cluster.members().forEach(member -> action.accept(member.disk()));
     }
 
@@ -68,9 +68,11 @@ class DiskFaultTest {
     }
 
     private static void await(String what, BooleanSupplier condition) {
-        long end = System.nanoTime() + LIMIT.toNanos();
+        long deadline = System.nanoTime() + TIMEOUT.toNanos();
         while (!condition.getAsBoolean()) {
-            assertThat(end - System.nanoTime()).as("time left for: " + what).isPositive();
+            assertThat(deadline - System.nanoTime())
+                    .as("time left for: " + what)
+                    .isPositive();
             LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(20));
         }
     }
@@ -89,7 +91,7 @@ class DiskFaultTest {
 
         await("a write under another leader", () -> {
             long leader = follower().status().getLeader();
-            return follower().put("new", 1, 0, SHORT).isOk() && leader != 0 && leader != id;
+            return follower().put("new", 1, 0, SHORT_TIMEOUT).isOk() && leader != 0 && leader != id;
         });
 
         for (String path : List.of("/health", "/health?serializable=true", "/livez", "/readyz")) {
@@ -99,7 +101,7 @@ class DiskFaultTest {
         assertThat(firstLeader().grpcHealth()).isEqualTo(ServingStatus.NOT_SERVING);
         assertThat(watched.next()).isEqualTo(ServingStatus.NOT_SERVING);
         assertThat(firstLeader().status().getLeader()).isNotEqualTo(id);
-        assertThatThrownBy(() -> firstLeader().exists("new", SHORT)).isInstanceOf(StatusRuntimeException.class);
+        assertThatThrownBy(() -> firstLeader().exists("new", SHORT_TIMEOUT)).isInstanceOf(StatusRuntimeException.class);
 
         cluster.member(first).disk().repair();
         awaitHealthy(firstLeader());
@@ -111,7 +113,7 @@ class DiskFaultTest {
     @Test
     void a_lease_expires_although_the_idle_leader_cannot_apply() throws Exception {
         start(ClusterSettings.of(3));
-        assertThat(follower().put("leased", 1, follower().grant(1), LIMIT)).isEqualTo(Status.OK);
+        assertThat(follower().put("leased", 1, follower().grant(1), TIMEOUT)).isEqualTo(Status.OK);
         cluster.member(first).disk().freezeStore();
 
         await("the end of the lease", () -> !follower().exists("leased"));
@@ -124,7 +126,7 @@ class DiskFaultTest {
     @Test
     void one_full_disk_stops_neither_writes_nor_leases_and_a_second_one_raises_the_alarm() throws Exception {
         start(ClusterSettings.of(3));
-        assertThat(follower().put("leased", 1, follower().grant(1), LIMIT)).isEqualTo(Status.OK);
+        assertThat(follower().put("leased", 1, follower().grant(1), TIMEOUT)).isEqualTo(Status.OK);
         cluster.member(first).disk().fill();
 
         for (int i = 0; i < 24; i++) { // exceeds the disk reserve
@@ -147,7 +149,7 @@ class DiskFaultTest {
                 () -> NO_SPACE.equals(follower().put("some", 32 << 10).getDescription()));
         assertThat(follower().alarms()).isNotEmpty();
 
-        everyDisk(LocalDisk::repair);
+        forEachDisk(LocalDisk::repair);
         await("a write", () -> {
             follower().disarm();
             return firstLeader().put("again", 1).isOk();
@@ -174,14 +176,14 @@ class DiskFaultTest {
     @Test
     void the_alarm_is_raised_when_all_disks_are_full_and_the_cluster_recovers() throws Exception {
         start(ClusterSettings.of(3));
-        everyDisk(LocalDisk::fill);
+        forEachDisk(LocalDisk::fill);
 
         await(
                 "the alarm",
                 () -> NO_SPACE.equals(follower().put("some", 256 << 10).getDescription()));
         clients.forEach(client -> assertThat(client.http("/health")).contains("ALARM NOSPACE"));
 
-        everyDisk(LocalDisk::repair);
+        forEachDisk(LocalDisk::repair);
         await("a write", () -> {
             follower().disarm();
             return follower().put("again", 1).isOk();
@@ -192,7 +194,7 @@ class DiskFaultTest {
     void the_leader_does_not_change_while_all_disks_are_frozen() throws Exception {
         start(ClusterSettings.of(3));
         long term = follower().status().getRaftTerm();
-        everyDisk(LocalDisk::freeze);
+        forEachDisk(LocalDisk::freeze);
 
         assertThat(firstLeader().put("stuck", 1, 0, Duration.ofSeconds(2)).getCode())
                 .isEqualTo(Status.Code.DEADLINE_EXCEEDED);
@@ -200,7 +202,7 @@ class DiskFaultTest {
                 client -> await("a failed check", () -> client.http("/livez").startsWith("503")));
         assertThat(firstLeader().http("/metrics")).contains("etcd_server_is_leader 1");
 
-        everyDisk(LocalDisk::repair);
+        forEachDisk(LocalDisk::repair);
         clients.forEach(this::awaitHealthy);
         assertThat(follower().put("again", 1)).isEqualTo(Status.OK);
         assertThat(follower().status().getRaftTerm()).isEqualTo(term);

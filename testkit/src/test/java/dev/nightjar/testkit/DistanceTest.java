@@ -34,7 +34,7 @@ import org.junit.jupiter.api.Timeout;
 @Tag("full")
 @Timeout(120)
 class DistanceTest {
-    private static final Duration ONE_WAY = Duration.ofMillis(150);
+    private static final Duration ONE_WAY_DELAY = Duration.ofMillis(150);
 
     private final List<ManagedChannel> channels = new ArrayList<>();
     private LocalCluster cluster;
@@ -61,10 +61,10 @@ class DistanceTest {
         return channel;
     }
 
-    private void moveAway(int member) {
+    private void addLatency(int member) {
         for (int other = 0; other < 3; other++) {
-            cluster.firewall().delay(member, other, ONE_WAY);
-            cluster.firewall().delay(other, member, ONE_WAY);
+            cluster.firewall().delay(member, other, ONE_WAY_DELAY);
+            cluster.firewall().delay(other, member, ONE_WAY_DELAY);
         }
     }
 
@@ -89,14 +89,14 @@ class DistanceTest {
             };
             List<Future<Long>> puts = new ArrayList<>();
             for (int i = 0; i < writers; i++) {
-                puts.add(starts.schedule(timedPut, i * ONE_WAY.toNanos() / writers, TimeUnit.NANOSECONDS));
+                puts.add(starts.schedule(timedPut, i * ONE_WAY_DELAY.toNanos() / writers, TimeUnit.NANOSECONDS));
             }
             List<Long> nanos = new ArrayList<>();
             for (Future<Long> put : puts) {
                 nanos.add(put.get());
             }
             nanos.sort(null);
-            return nanos.get(writers / 2) / (2.0 * ONE_WAY.toNanos());
+            return nanos.get(writers / 2) / (2.0 * ONE_WAY_DELAY.toNanos());
         }
     }
 
@@ -115,10 +115,10 @@ class DistanceTest {
         ManagedChannel toLeader = connect(leader);
         ManagedChannel toFollower = connect(follower);
 
-        moveAway(follower);
+        addLatency(follower);
         assertRoundTrips(toFollower, 1); // the leader commits with its nearby follower
 
-        moveAway(leader);
+        addLatency(leader);
         assertRoundTrips(toLeader, 1);
         assertRoundTrips(toFollower, 2);
     }
@@ -126,7 +126,7 @@ class DistanceTest {
     @Test
     void a_lease_command_overtakes_a_burst_of_puts() throws Exception {
         ManagedChannel channel = connect(leader);
-        moveAway(leader);
+        addLatency(leader);
         ByteString value = ByteString.copyFrom(new byte[40_000]);
         List<ListenableFuture<PutResponse>> puts =
                 IntStream.range(0, 500).mapToObj(_ -> put(channel, value)).toList();

@@ -23,24 +23,24 @@ class FirewallTest {
     private static final MemberId OTHER = new MemberId(2);
 
     private final Firewall firewall = new Firewall(new Random(1));
-    private final List<Integer> arrived = new ArrayList<>();
+    private final List<Integer> delivered = new ArrayList<>();
     private final PeerNetwork network = network();
 
     /** Returns the network of member 0. Member 1 echoes each request. */
     private PeerNetwork network() {
         firewall.register(OTHER, 1);
-        return new Plug(firewall, 0).connect(new MemberId(1), new PeerNetwork() {
+        return new NetworkInterceptor(firewall, 0).wrap(new MemberId(1), new PeerNetwork() {
             @Override
             public CompletableFuture<ByteBuffer> send(
-                    MemberId target, PeerChannel lane, ByteBuffer request, Duration timeout) {
-                synchronized (arrived) {
-                    arrived.add(request.getInt(0));
+                    MemberId target, PeerChannel channel, ByteBuffer request, Duration timeout) {
+                synchronized (delivered) {
+                    delivered.add(request.getInt(0));
                 }
                 return CompletableFuture.completedFuture(request);
             }
 
             @Override
-            public void serve(PeerChannel lane, PeerHandler handler) {}
+            public void serve(PeerChannel channel, PeerHandler handler) {}
 
             @Override
             public long connectedSinceNanos(MemberId member) {
@@ -57,8 +57,8 @@ class FirewallTest {
         firewall.close();
     }
 
-    private CompletableFuture<ByteBuffer> send(PeerChannel lane, int number, Duration timeout) {
-        return network.send(OTHER, lane, ByteBuffer.allocate(4).putInt(0, number), timeout);
+    private CompletableFuture<ByteBuffer> send(PeerChannel channel, int number, Duration timeout) {
+        return network.send(OTHER, channel, ByteBuffer.allocate(4).putInt(0, number), timeout);
     }
 
     @Test
@@ -68,26 +68,26 @@ class FirewallTest {
                 .failsWithin(Duration.ofSeconds(30))
                 .withThrowableThat()
                 .withMessageContaining("no response");
-        assertThat(arrived).containsExactly(7);
+        assertThat(delivered).containsExactly(7);
         assertThat(network.connectedSinceNanos(OTHER)).isZero();
         firewall.heal();
         firewall.isolate(1);
         assertThat(send(PeerChannel.LOG, 8, Duration.ofMillis(10))).failsWithin(Duration.ofSeconds(30));
-        assertThat(arrived).containsExactly(7);
+        assertThat(delivered).containsExactly(7);
     }
 
     @Test
     void delayed_messages_keep_their_order_when_the_delay_is_removed() throws Exception {
         firewall.delay(0, 1, Duration.ofMillis(50));
-        List<CompletableFuture<ByteBuffer>> answers = new ArrayList<>();
+        List<CompletableFuture<ByteBuffer>> responses = new ArrayList<>();
         for (int i = 0; i < 100; i++) {
             if (i == 50) {
                 firewall.heal();
             }
-            answers.add(send(PeerChannel.LOG, i, Duration.ofSeconds(30)));
+            responses.add(send(PeerChannel.LOG, i, Duration.ofSeconds(30)));
         }
-        CompletableFuture.allOf(answers.toArray(CompletableFuture[]::new)).get(30, TimeUnit.SECONDS);
-        assertThat(arrived).hasSize(100).isSorted();
+        CompletableFuture.allOf(responses.toArray(CompletableFuture[]::new)).get(30, TimeUnit.SECONDS);
+        assertThat(delivered).hasSize(100).isSorted();
     }
 
     @Test
@@ -95,6 +95,6 @@ class FirewallTest {
         firewall.duplicate(0, 1, 1);
         assertThat(send(PeerChannel.CONTROL, 1, Duration.ofSeconds(30))).isCompleted();
         assertThat(send(PeerChannel.WRITES, 2, Duration.ofSeconds(30))).isCompleted();
-        assertThat(arrived).containsExactly(1, 1, 2);
+        assertThat(delivered).containsExactly(1, 1, 2);
     }
 }

@@ -26,7 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(120)
 class LocalClusterTest {
     /** Returns settings with a short election timeout, because these tests wait for elections. */
-    private static ClusterSettings hasty() {
+    private static ClusterSettings fastElections() {
         return ClusterSettings.of(3).with("heartbeat-interval", "50").with("election-timeout", "500");
     }
 
@@ -41,7 +41,7 @@ class LocalClusterTest {
 
     @Test
     void write_is_replicated_to_all_members_and_survives_a_restart(@TempDir Path directory) throws Exception {
-        ClusterSettings settings = new ClusterSettings(ClusterSettings.of(3).places(), directory, Map.of());
+        ClusterSettings settings = new ClusterSettings(ClusterSettings.of(3).ports(), directory, Map.of());
         try (LocalCluster cluster = LocalCluster.start(settings);
                 TextClient client = new TextClient(cluster.member(0))) {
             client.put("key", "value");
@@ -57,63 +57,64 @@ class LocalClusterTest {
 
     @Test
     void start_failure_of_one_member_stops_all_members() throws Exception {
-        List<Place> places = new ArrayList<>(ClusterSettings.of(3).places());
-        places.set(1, new Place(places.getFirst().clientPort(), places.get(1).peerPort()));
-        assertThatThrownBy(() -> LocalCluster.start(new ClusterSettings(places, null, Map.of())))
+        List<Place> allPorts = new ArrayList<>(ClusterSettings.of(3).ports());
+        allPorts.set(
+                1, new Place(allPorts.getFirst().clientPort(), allPorts.get(1).peerPort()));
+        assertThatThrownBy(() -> LocalCluster.start(new ClusterSettings(allPorts, null, Map.of())))
                 .isInstanceOf(StartupException.class)
                 .hasMessageContaining("address already in use");
-        for (Place place : places) {
-            new ServerSocket(place.clientPort(), 1, InetAddress.getLoopbackAddress()).close();
+        for (Place ports : allPorts) {
+            new ServerSocket(ports.clientPort(), 1, InetAddress.getLoopbackAddress()).close();
         }
     }
 
     @Test
     void isolated_leader_serves_no_stale_linearizable_read() throws Exception {
-        try (LocalCluster cluster = LocalCluster.start(hasty())) {
+        try (LocalCluster cluster = LocalCluster.start(fastElections())) {
             int old = cluster.leader();
             try (TextClient before = new TextClient(cluster.member(old))) {
                 before.put("key", "old");
                 cluster.firewall().isolate(old);
-                ListenableFuture<RangeResponse> answer = before.ask("key");
+                ListenableFuture<RangeResponse> response = before.getAsync("key");
                 try (TextClient after = new TextClient(cluster.member(cluster.leader(old)))) {
                     after.put("key", "new");
                 }
                 assertThat(before.getStale("key")).isEqualTo("old");
-                assertThat(answer.isDone()).isFalse();
+                assertThat(response.isDone()).isFalse();
                 cluster.firewall().heal();
-                assertThat(TextClient.value(answer.get(60, TimeUnit.SECONDS))).isEqualTo("new");
+                assertThat(TextClient.value(response.get(60, TimeUnit.SECONDS))).isEqualTo("new");
             }
         }
     }
 
     @Test
     void paused_leader_serves_no_stale_linearizable_read() throws Exception {
-        try (LocalCluster cluster = LocalCluster.start(hasty())) {
+        try (LocalCluster cluster = LocalCluster.start(fastElections())) {
             int old = cluster.leader();
             try (TextClient before = new TextClient(cluster.member(old))) {
                 before.put("key", "old");
                 cluster.member(old).pause();
-                ListenableFuture<RangeResponse> answer = before.ask("key");
+                ListenableFuture<RangeResponse> response = before.getAsync("key");
                 try (TextClient after = new TextClient(cluster.member(cluster.leader(old)))) {
                     after.put("key", "new");
                 }
-                assertThat(answer.isDone()).isFalse();
+                assertThat(response.isDone()).isFalse();
                 cluster.member(old).resume();
-                assertThat(TextClient.value(answer.get(60, TimeUnit.SECONDS))).isEqualTo("new");
+                assertThat(TextClient.value(response.get(60, TimeUnit.SECONDS))).isEqualTo("new");
             }
         }
     }
 
     @Test
     void leader_that_receives_no_messages_is_replaced() throws Exception {
-        try (LocalCluster cluster = LocalCluster.start(hasty())) {
-            int deaf = cluster.leader();
+        try (LocalCluster cluster = LocalCluster.start(fastElections())) {
+            int oldLeader = cluster.leader();
             for (LocalMember other : cluster.members()) {
-                if (other.number() != deaf) {
-                    cluster.firewall().cut(other.number(), deaf);
+                if (other.number() != oldLeader) {
+                    cluster.firewall().cut(other.number(), oldLeader);
                 }
             }
-            try (TextClient client = new TextClient(cluster.member(cluster.leader(deaf)))) {
+            try (TextClient client = new TextClient(cluster.member(cluster.leader(oldLeader)))) {
                 client.put("key", "value");
             }
         }
@@ -121,7 +122,7 @@ class LocalClusterTest {
 
     @Test
     void acknowledged_writes_survive_a_power_loss_on_all_members() throws Exception {
-        try (LocalCluster cluster = LocalCluster.start(hasty())) {
+        try (LocalCluster cluster = LocalCluster.start(fastElections())) {
             try (TextClient client = new TextClient(cluster.member(0))) {
                 for (int i = 0; i < 100; i++) {
                     client.put("key" + i, "value" + i);
@@ -140,7 +141,8 @@ class LocalClusterTest {
     /** The store of the new member may revert to a Raft snapshot that predates its addition. */
     @Test
     void new_member_recovers_from_a_power_loss() throws Exception {
-        ClusterSettings settings = hasty().with("snapshot-count", "40")
+        ClusterSettings settings = fastElections()
+                .with("snapshot-count", "40")
                 .with("snapshot-catchup-entries", "1")
                 .with("strict-reconfig-check", "false"); // the check requires five seconds of connectivity
         try (LocalCluster cluster = LocalCluster.start(settings);
@@ -148,13 +150,13 @@ class LocalClusterTest {
             for (int i = 0; i < 100; i++) { // triggers two snapshots, so the log is truncated at the first
                 client.put("key", "value" + i);
             }
-            Place place = Place.free();
-            client.add(place.peerUrl());
-            LocalMember added = cluster.join(place);
+            Place ports = Place.free();
+            client.add(ports.peerUrl());
+            LocalMember added = cluster.join(ports);
             added.kill();
             added.start();
-            try (TextClient own = new TextClient(added)) {
-                await(() -> own.getStale("key").equals("value99"));
+            try (TextClient addedClient = new TextClient(added)) {
+                await(() -> addedClient.getStale("key").equals("value99"));
             }
         }
     }
@@ -163,9 +165,9 @@ class LocalClusterTest {
     @Test
     void remaining_member_serves_after_the_leader_of_two_is_removed() throws Exception {
         ClusterSettings settings = new ClusterSettings(
-                hasty().places().subList(0, 2),
+                fastElections().ports().subList(0, 2),
                 null,
-                hasty().with("strict-reconfig-check", "false").flags());
+                fastElections().with("strict-reconfig-check", "false").flags());
         try (LocalCluster cluster = LocalCluster.start(settings)) {
             int leader = cluster.leader();
             try (TextClient client = new TextClient(cluster.member(1 - leader))) {
@@ -183,12 +185,12 @@ class LocalClusterTest {
 
     @Test
     void new_member_that_cannot_bind_its_client_port_does_not_join() throws Exception {
-        try (LocalCluster cluster = LocalCluster.start(hasty().with("strict-reconfig-check", "false"));
+        try (LocalCluster cluster = LocalCluster.start(fastElections().with("strict-reconfig-check", "false"));
                 TextClient client = new TextClient(cluster.member(0))) {
-            Place place = Place.free();
-            client.add(place.peerUrl());
-            try (ServerSocket _ = new ServerSocket(place.clientPort(), 1, InetAddress.getLoopbackAddress())) {
-                assertThatThrownBy(() -> cluster.join(place))
+            Place ports = Place.free();
+            client.add(ports.peerUrl());
+            try (ServerSocket _ = new ServerSocket(ports.clientPort(), 1, InetAddress.getLoopbackAddress())) {
+                assertThatThrownBy(() -> cluster.join(ports))
                         .isInstanceOf(StartupException.class)
                         .hasMessageContaining("address already in use");
             }
@@ -198,7 +200,7 @@ class LocalClusterTest {
 
     @Test
     void members_serve_despite_a_wrong_peer_url_for_the_leader() throws Exception {
-        try (LocalCluster cluster = LocalCluster.start(hasty())) {
+        try (LocalCluster cluster = LocalCluster.start(fastElections())) {
             try (TextClient client = new TextClient(cluster.member(0))) {
                 client.update(cluster.member(0), Place.free().peerUrl());
             }
@@ -217,7 +219,7 @@ class LocalClusterTest {
 
     @Test
     void last_member_serves_after_two_of_three_are_removed_in_quick_succession() throws Exception {
-        try (LocalCluster cluster = LocalCluster.start(hasty().with("strict-reconfig-check", "false"))) {
+        try (LocalCluster cluster = LocalCluster.start(fastElections().with("strict-reconfig-check", "false"))) {
             int leader = cluster.leader();
             try (TextClient client = new TextClient(cluster.member(leader))) {
                 client.remove(cluster.member((leader + 1) % 3));
@@ -232,7 +234,7 @@ class LocalClusterTest {
 
     @Test
     void member_stops_after_a_failed_sync_and_can_be_restarted() throws Exception {
-        try (LocalCluster cluster = LocalCluster.start(hasty())) {
+        try (LocalCluster cluster = LocalCluster.start(fastElections())) {
             int leader = cluster.leader();
             LocalMember broken = cluster.member((leader + 1) % 3);
             broken.disk().failNextSync();

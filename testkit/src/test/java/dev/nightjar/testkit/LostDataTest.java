@@ -33,7 +33,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("full")
 @Timeout(180)
 final class LostDataTest {
-    private static final Duration LIMIT = Duration.ofSeconds(60);
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     @TempDir
     Path backups;
@@ -89,14 +89,14 @@ final class LostDataTest {
     }
 
     private static void await(BooleanSupplier condition) {
-        long deadline = System.nanoTime() + LIMIT.toNanos();
+        long deadline = System.nanoTime() + TIMEOUT.toNanos();
         while (!condition.getAsBoolean()) {
             assertThat(deadline - System.nanoTime()).as("time left").isPositive();
             LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(10));
         }
     }
 
-    private static boolean listens(LocalMember member) {
+    private static boolean isListening(LocalMember member) {
         URI url = URI.create(member.peerUrl());
         try (var _ = new Socket(url.getHost(), url.getPort())) {
             return true;
@@ -115,8 +115,8 @@ final class LostDataTest {
         b.stop();
     }
 
-    private static void assertRefused(Future<?> start) {
-        assertThatThrownBy(() -> start.get(LIMIT.toSeconds(), TimeUnit.SECONDS))
+    private static void assertStartRejected(Future<?> start) {
+        assertThatThrownBy(() -> start.get(TIMEOUT.toSeconds(), TimeUnit.SECONDS))
                 .hasCauseInstanceOf(StartupException.class)
                 .hasMessageContainingAll("member remove", "member add");
     }
@@ -140,9 +140,9 @@ final class LostDataTest {
         stopAllWithStaleC();
         b.wipe();
         Future<LocalMember> stale = startInBackground(c);
-        await(() -> listens(c));
+        await(() -> isListening(c));
 
-        assertRefused(starts.submit(() -> {
+        assertStartRejected(starts.submit(() -> {
             cluster.rejoin(b.number());
             return b;
         }));
@@ -163,11 +163,11 @@ final class LostDataTest {
         stopAllWithStaleC();
         b.wipe();
         Future<LocalMember> wiped = startInBackground(b);
-        await(() -> listens(b));
+        await(() -> isListening(b));
         Future<LocalMember> stale = startInBackground(c);
 
-        assertRefused(wiped);
-        assertRefused(startInBackground(b));
+        assertStartRejected(wiped);
+        assertStartRejected(startInBackground(b));
 
         assertLastWriteSurvives(stale);
     }
@@ -189,8 +189,8 @@ final class LostDataTest {
         copy(backups.resolve("old"), b.dataDirectory());
         Future<LocalMember> stale = startInBackground(c);
 
-        assertRefused(startInBackground(b));
-        assertRefused(startInBackground(b));
+        assertStartRejected(startInBackground(b));
+        assertStartRejected(startInBackground(b));
 
         b.wipe();
         copy(backups.resolve("current"), b.dataDirectory());
@@ -218,7 +218,7 @@ final class LostDataTest {
 
         Future<LocalMember> survivor = startInBackground(a);
 
-        assertRefused(survivor);
+        assertStartRejected(survivor);
         assertThatThrownBy(survivor::get).hasMessageContaining("different histories");
         assertThat(get(c)).isEqualTo("third");
     }
@@ -239,7 +239,7 @@ final class LostDataTest {
 
         Future<LocalMember> survivor = startInBackground(a);
 
-        assertRefused(survivor);
+        assertStartRejected(survivor);
     }
 
     @Test

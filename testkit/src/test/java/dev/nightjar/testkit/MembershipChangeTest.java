@@ -66,21 +66,22 @@ final class MembershipChangeTest {
 
     @ParameterizedTest
     @CsvSource({"follower, leader", "leader, leader"})
-    void three_members_shrink_to_one_when_each_is_killed_right_after_its_removal(String removed, String asked)
+    void three_members_shrink_to_one_when_each_is_killed_right_after_its_removal(String removed, String receiver)
             throws StartupException {
         try (LocalCluster cluster = LocalCluster.start(settings(3))) {
-            List<Integer> left = new ArrayList<>(List.of(0, 1, 2));
-            while (left.size() > 1) {
-                int target = removed.equals("leader") ? cluster.leader() : follower(cluster, left);
-                int via = asked.equals("leader") ? cluster.leader() : follower(cluster, left);
+            List<Integer> remaining = new ArrayList<>(List.of(0, 1, 2));
+            while (remaining.size() > 1) {
+                int target = removed.equals("leader") ? cluster.leader() : follower(cluster, remaining);
+                int via = receiver.equals("leader") ? cluster.leader() : follower(cluster, remaining);
                 List<Member> members =
                         admin(cluster, via).remove(admin(cluster, target).id());
                 cluster.member(target).kill();
-                left.remove(Integer.valueOf(target));
-                assertThat(members).hasSameSizeAs(left);
-                left.forEach(member -> assertThat(admin(cluster, member).list()).isEqualTo(members));
+                remaining.remove(Integer.valueOf(target));
+                assertThat(members).hasSameSizeAs(remaining);
+                remaining.forEach(
+                        member -> assertThat(admin(cluster, member).list()).isEqualTo(members));
             }
-            LocalMember last = cluster.member(left.getFirst());
+            LocalMember last = cluster.member(remaining.getFirst());
             assertWritable(last);
             last.kill();
             last.start();
@@ -92,23 +93,23 @@ final class MembershipChangeTest {
     void five_members_shrink_to_one_in_random_order() throws StartupException {
         Random random = seeded();
         try (LocalCluster cluster = LocalCluster.start(settings(5))) {
-            List<Integer> left = new ArrayList<>(List.of(0, 1, 2, 3, 4));
-            while (left.size() > 1) {
-                int target = random.nextBoolean() ? cluster.leader() : left.get(random.nextInt(left.size()));
+            List<Integer> remaining = new ArrayList<>(List.of(0, 1, 2, 3, 4));
+            while (remaining.size() > 1) {
+                int target = random.nextBoolean() ? cluster.leader() : remaining.get(random.nextInt(remaining.size()));
                 long id = admin(cluster, target).id();
-                if (left.size() > 2 && random.nextInt(3) == 0) {
+                if (remaining.size() > 2 && random.nextInt(3) == 0) {
                     cluster.member(target).kill();
-                    left.remove(Integer.valueOf(target));
+                    remaining.remove(Integer.valueOf(target));
                 }
-                admin(cluster, left.get(random.nextInt(left.size()))).remove(id);
+                admin(cluster, remaining.get(random.nextInt(remaining.size()))).remove(id);
                 if (random.nextBoolean()) {
                     cluster.member(target).kill();
                 } else {
                     cluster.member(target).stop();
                 }
-                left.remove(Integer.valueOf(target));
+                remaining.remove(Integer.valueOf(target));
             }
-            assertWritable(cluster.member(left.getFirst()));
+            assertWritable(cluster.member(remaining.getFirst()));
         }
     }
 
@@ -130,9 +131,9 @@ final class MembershipChangeTest {
                                     : Objects.requireNonNull(failure.getCause()).getMessage()))
                     .toList();
             List<String> texts = outcomes.stream().map(CompletableFuture::join).toList();
-            String refusal = "UNKNOWN: etcdserver: re-configuration failed due to not enough started members";
-            assertThat(texts).containsExactlyInAnyOrder("removed", "removed", refusal);
-            assertWritable(cluster.member(texts.indexOf(refusal)));
+            String rejection = "UNKNOWN: etcdserver: re-configuration failed due to not enough started members";
+            assertThat(texts).containsExactlyInAnyOrder("removed", "removed", rejection);
+            assertWritable(cluster.member(texts.indexOf(rejection)));
         }
     }
 
@@ -164,9 +165,9 @@ final class MembershipChangeTest {
     @Test
     void a_promotion_survives_a_leader_crash_at_any_step() throws StartupException {
         try (LocalCluster cluster = LocalCluster.start(settings(3))) {
-            ClusterSettings.Place place = ClusterSettings.Place.free();
-            long id = admin(cluster, 0).add(place.peerUrl(), true);
-            LocalMember learner = cluster.join(place);
+            ClusterSettings.Place ports = ClusterSettings.Place.free();
+            long id = admin(cluster, 0).add(ports.peerUrl(), true);
+            LocalMember learner = cluster.join(ports);
             int leader = cluster.leader();
             long dead = admin(cluster, leader).id();
             AdminClient via = admin(cluster, (leader + 1) % 3);
@@ -203,11 +204,11 @@ final class MembershipChangeTest {
     void one_member_grows_to_three_and_each_new_voter_counts_once_it_is_ready() throws StartupException {
         try (LocalCluster cluster = LocalCluster.start(settings(1))) {
             for (int i = 0; i < 2; i++) {
-                ClusterSettings.Place place = ClusterSettings.Place.free();
-                admin(cluster, i).add(place.peerUrl(), false);
+                ClusterSettings.Place ports = ClusterSettings.Place.free();
+                admin(cluster, i).add(ports.peerUrl(), false);
                 assertThat(admin(cluster, 0).list()).hasSize(i + 2);
                 cluster.firewall().delay(i + 1, cluster.leader(), LAG);
-                cluster.join(place);
+                cluster.join(ports);
             }
             cluster.member(cluster.leader()).kill();
             assertWritable(cluster.member(cluster.leader()));
@@ -219,9 +220,9 @@ final class MembershipChangeTest {
         try (LocalCluster cluster = LocalCluster.start(settings(3))) {
             int leader = cluster.leader();
             int via = (leader + 1) % 3;
-            ClusterSettings.Place place = ClusterSettings.Place.free();
-            long id = admin(cluster, via).add(place.peerUrl(), true);
-            LocalMember learner = cluster.join(place);
+            ClusterSettings.Place ports = ClusterSettings.Place.free();
+            long id = admin(cluster, via).add(ports.peerUrl(), true);
+            LocalMember learner = cluster.join(ports);
             cluster.firewall().delay(leader, learner.number(), LAG);
 
             List<Member> members = admin(cluster, via).promote(id);
@@ -238,9 +239,9 @@ final class MembershipChangeTest {
     @Test
     void a_learner_is_promoted_only_while_running_and_can_then_become_leader() throws StartupException {
         try (LocalCluster cluster = LocalCluster.start(settings(2))) {
-            ClusterSettings.Place place = ClusterSettings.Place.free();
-            long id = admin(cluster, 0).add(place.peerUrl(), true);
-            LocalMember learner = cluster.join(place);
+            ClusterSettings.Place ports = ClusterSettings.Place.free();
+            long id = admin(cluster, 0).add(ports.peerUrl(), true);
+            LocalMember learner = cluster.join(ports);
             learner.kill();
             assertThatThrownBy(() -> admin(cluster, 0).promote(id)).hasMessageContaining("in sync with leader");
             learner.start();

@@ -23,7 +23,7 @@ import java.util.concurrent.TimeUnit;
 
 /** A client of one member, with string keys and values. Thread-safe. */
 final class TextClient implements AutoCloseable {
-    private static final long LIMIT_SECONDS = 60;
+    private static final long TIMEOUT_SECONDS = 60;
 
     private final ManagedChannel channel;
 
@@ -34,7 +34,7 @@ final class TextClient implements AutoCloseable {
     }
 
     private KVGrpc.KVBlockingStub kv() {
-        return KVGrpc.newBlockingStub(channel).withDeadlineAfter(LIMIT_SECONDS, TimeUnit.SECONDS);
+        return KVGrpc.newBlockingStub(channel).withDeadlineAfter(TIMEOUT_SECONDS, TimeUnit.SECONDS);
     }
 
     void put(String key, String value) {
@@ -54,7 +54,7 @@ final class TextClient implements AutoCloseable {
     }
 
     private ClusterGrpc.ClusterBlockingStub cluster() {
-        return ClusterGrpc.newBlockingStub(channel).withDeadlineAfter(LIMIT_SECONDS, TimeUnit.SECONDS);
+        return ClusterGrpc.newBlockingStub(channel).withDeadlineAfter(TIMEOUT_SECONDS, TimeUnit.SECONDS);
     }
 
     private long idOf(LocalMember member) {
@@ -109,9 +109,9 @@ final class TextClient implements AutoCloseable {
     }
 
     /** Starts a linearizable read. */
-    ListenableFuture<RangeResponse> ask(String key) {
+    ListenableFuture<RangeResponse> getAsync(String key) {
         return KVGrpc.newFutureStub(channel)
-                .withDeadlineAfter(LIMIT_SECONDS, TimeUnit.SECONDS)
+                .withDeadlineAfter(TIMEOUT_SECONDS, TimeUnit.SECONDS)
                 .range(read(key, false));
     }
 

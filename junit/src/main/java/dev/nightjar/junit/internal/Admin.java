@@ -101,8 +101,8 @@ final class Admin {
     /** Returns the leader, once a quorum has confirmed it. */
     int leader() {
         return Poll.forValue("a leader", () -> {
-            int index = members.leaderNow();
-            return index >= 0 && isCurrent(index) && members.leaderNow() == index ? index : null;
+            int index = members.currentLeader();
+            return index >= 0 && isCurrent(index) && members.currentLeader() == index ? index : null;
         });
     }
 
@@ -120,7 +120,7 @@ final class Admin {
             return true;
         } catch (AuthException e) {
             // A test has changed root's credentials. Rely on local leader state, so that fault controls still work.
-            return members.leaderNow() >= 0;
+            return members.currentLeader() >= 0;
         } catch (UnavailableException e) {
             return false;
         }
@@ -243,8 +243,8 @@ final class Admin {
             call(
                     KVGrpc.getCompactMethod(),
                     CompactionRequest.newBuilder().setRevision(revision).build());
-        } catch (CompactedException already) {
-            revision = Math.max(revision, already.compactRevision());
+        } catch (CompactedException e) {
+            revision = Math.max(revision, e.compactRevision());
         }
         awaitCatchUp();
         return revision;

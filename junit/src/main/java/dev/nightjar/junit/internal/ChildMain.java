@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  * operating system guarantees when the test JVM exits or is killed.
  */
 public final class ChildMain {
-    private static final long CLOSE_MILLIS = 3000;
+    private static final long CLOSE_TIMEOUT_MILLIS = 3000;
 
     private final Map<Long, Backend> clusters = new ConcurrentHashMap<>();
     private final OutputStream responses = new FileOutputStream(FileDescriptor.out);
@@ -99,7 +99,7 @@ public final class ChildMain {
         Thread closing = new Thread(() -> clusters.values().forEach(Backend::close));
         closing.start();
         try {
-            closing.join(CLOSE_MILLIS);
+            closing.join(CLOSE_TIMEOUT_MILLIS);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }

@@ -41,9 +41,9 @@ import org.jspecify.annotations.Nullable;
  */
 final class ChildProcess {
     /** Exceeds the duration of any call to a healthy child. */
-    private static final long CALL_SECONDS = 300;
+    private static final long CALL_TIMEOUT_SECONDS = 300;
 
-    private static final long EXIT_SECONDS = 5;
+    private static final long EXIT_TIMEOUT_SECONDS = 5;
 
     /** Not passed to the child, because they may contain agents, debugger ports and flags that Java 25 rejects. */
     private static final Set<String> JVM_OPTION_VARIABLES =
@@ -170,7 +170,7 @@ final class ChildProcess {
                 throw new UnavailableException(exitReport, null);
             }
             send(new Request(id, cluster, method, arguments));
-            Response response = future.get(CALL_SECONDS, TimeUnit.SECONDS);
+            Response response = future.get(CALL_TIMEOUT_SECONDS, TimeUnit.SECONDS);
             Failure failure = response.failure();
             if (failure != null) {
                 throw failure.toException();
@@ -179,7 +179,7 @@ final class ChildProcess {
         } catch (ExecutionException e) {
             throw new UnavailableException(String.valueOf(exitReport), null);
         } catch (TimeoutException e) {
-            throw new UnavailableException(describe("has not responded for " + CALL_SECONDS + " s"), e);
+            throw new UnavailableException(describe("has not responded for " + CALL_TIMEOUT_SECONDS + " s"), e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new UnavailableException("interrupted while waiting for Nightjar's child process", e);
@@ -237,10 +237,10 @@ final class ChildProcess {
 
     private String awaitExit(Thread errors) {
         try {
-            if (!process.waitFor(EXIT_SECONDS, TimeUnit.SECONDS)) {
+            if (!process.waitFor(EXIT_TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
                 process.destroyForcibly().waitFor();
             }
-            errors.join(TimeUnit.SECONDS.toMillis(EXIT_SECONDS));
+            errors.join(TimeUnit.SECONDS.toMillis(EXIT_TIMEOUT_SECONDS));
             return "has ended with exit code " + process.exitValue();
         } catch (InterruptedException e) {
             process.destroyForcibly();

@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Finds a JDK that can run the server. Versions are read from the file {@code release}, so no JVM is started. */
 final class JdkFinder {
-    static final int REQUIRED = 25;
+    static final int MIN_VERSION = 25;
 
     private static final Pattern VERSION = Pattern.compile("(?m)^JAVA_VERSION=\"?(?:1\\.)?(\\d{1,4})");
     private static final Pattern JDK_HOME = Pattern.compile("<jdkHome>\\s*([^<]*?)\\s*</jdkHome>");
@@ -92,23 +92,23 @@ final class JdkFinder {
         List<Source> sources = sources();
         return sources.stream()
                 .flatMap(source -> source.jdks().stream())
-                .filter(jdk -> jdk.version() >= REQUIRED)
+                .filter(jdk -> jdk.version() >= MIN_VERSION)
                 .sorted(Comparator.comparingInt(Jdk::version))
                 .findFirst()
-                .orElseThrow(() -> new StartException(explain(sources), null))
+                .orElseThrow(() -> new StartException(notFoundMessage(sources), null))
                 .java();
     }
 
     private static Path configured(String home) {
         Optional<Jdk> jdk = path(home).flatMap(JdkFinder::inPackage).findFirst();
-        if (jdk.isPresent() && jdk.get().version() >= REQUIRED) {
+        if (jdk.isPresent() && jdk.get().version() >= MIN_VERSION) {
             return jdk.get().java();
         }
         throw new StartException(
                 "The setting " + Launcher.JAVA_HOME + " (or " + Launcher.variable(Launcher.JAVA_HOME) + ") is " + home
                         + ", which is "
                         + jdk.map(old -> "Java " + old.version()).orElse("not a JDK")
-                        + ". Set it to the directory of a JDK " + REQUIRED
+                        + ". Set it to the directory of a JDK " + MIN_VERSION
                         + " (the one that contains bin/java), or remove it to let Nightjar search.",
                 null);
     }
@@ -232,7 +232,7 @@ final class JdkFinder {
         }
     }
 
-    private String explain(List<Source> sources) {
+    private String notFoundMessage(List<Source> sources) {
         String searched = sources.stream()
                 .map(source -> "  " + source.name() + ": " + versions(source))
                 .collect(Collectors.joining("\n"));

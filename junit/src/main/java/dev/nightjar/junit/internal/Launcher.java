@@ -25,7 +25,9 @@ public record Launcher(@Nullable String javaHome, boolean childProcess) {
         return from(name -> Optional.ofNullable(System.getProperty(name)));
     }
 
-    /** Reads the settings from JUnit's configuration parameters, which include system properties, and the environment. */
+    /**
+     * Reads the settings from JUnit's configuration parameters, which include system properties, and the environment.
+     */
     public static Launcher from(Function<String, Optional<String>> parameters) {
         return new Launcher(
                 setting(parameters, JAVA_HOME).orElse(null),
@@ -48,7 +50,7 @@ public record Launcher(@Nullable String javaHome, boolean childProcess) {
 
     /** Starts a cluster and waits until it serves. */
     public Backend start(ClusterSpec spec) {
-        if (!childProcess && !spec.childProcess() && Runtime.version().feature() >= JdkFinder.REQUIRED) {
+        if (!childProcess && !spec.childProcess() && Runtime.version().feature() >= JdkFinder.MIN_VERSION) {
             return LocalBackend.start(spec);
         }
         Path java = new JdkFinder(System.getenv(), System.getProperties(), Path.of("/")).findJava(javaHome);

@@ -97,11 +97,11 @@ final class LocalBackend implements Backend {
         Path directory = null;
         try {
             directory = Files.createTempDirectory("nightjar-junit").toAbsolutePath();
-            List<ClusterSettings.Place> places = Stream.generate(
+            List<ClusterSettings.Place> memberPorts = Stream.generate(
                             () -> new ClusterSettings.Place(ports.next(), ports.next()))
                     .limit(spec.members())
                     .toList();
-            ClusterSettings settings = new ClusterSettings(places, null, flags(spec, directory));
+            ClusterSettings settings = new ClusterSettings(memberPorts, null, flags(spec, directory));
             return new LocalBackend(spec, LocalCluster.create(settings, directory), ports);
         } catch (IOException | StartupException | TlsFilesException | IllegalStateException e) {
             ports.close();
@@ -146,8 +146,8 @@ final class LocalBackend implements Backend {
     }
 
     /** Records a test action in the log, interleaved with the output of the members. */
-    private void note(String control) {
-        log.add("test " + TIME.format(LocalTime.now(ZoneId.systemDefault())) + " " + control);
+    private void logAction(String action) {
+        log.add("test " + TIME.format(LocalTime.now(ZoneId.systemDefault())) + " " + action);
     }
 
     /** Waits until the members that have rejoined the quorum have started and caught up. */
@@ -205,7 +205,7 @@ final class LocalBackend implements Backend {
 
     @Override
     public void reset() {
-        note("reset");
+        logAction("reset");
         if (!members.quorum().equals(members.voters())) {
             cluster.firewall().heal();
             for (int index : members.voters()) {
@@ -230,45 +230,45 @@ final class LocalBackend implements Backend {
 
     @Override
     public void stop(int member) {
-        note("stop m" + member);
+        logAction("stop m" + member);
         members.stop(member);
     }
 
     @Override
     public void kill(int member) {
-        note("kill m" + member);
+        logAction("kill m" + member);
         members.kill(member);
     }
 
     @Override
     public void start(int member) {
-        note("start m" + member);
+        logAction("start m" + member);
         members.beginStart(member);
         awaitQuorum();
     }
 
     @Override
     public void pause(int member) {
-        note("pause m" + member);
+        logAction("pause m" + member);
         members.pause(member);
     }
 
     @Override
     public void resume(int member) {
-        note("resume m" + member);
+        logAction("resume m" + member);
         cluster.member(member).resume();
         awaitQuorum();
     }
 
     @Override
     public void partition(List<Integer> side) {
-        note("partition " + side.stream().map(member -> "m" + member).toList());
+        logAction("partition " + side.stream().map(member -> "m" + member).toList());
         members.partition(side);
     }
 
     @Override
     public void heal() {
-        note("heal");
+        logAction("heal");
         cluster.firewall().heal();
         awaitQuorum();
     }
@@ -280,14 +280,14 @@ final class LocalBackend implements Backend {
 
     @Override
     public void moveLeader(int target) {
-        note("move the leader to m" + target);
+        logAction("move the leader to m" + target);
         admin.moveLeader(target);
         admin.awaitCatchUp();
     }
 
     @Override
     public void expireLease(long id) {
-        note("expire lease " + Long.toHexString(id));
+        logAction("expire lease " + Long.toHexString(id));
         if (!admin.revoke(id)) {
             throw new LeaseNotFoundException("etcdserver: requested lease not found");
         }
@@ -307,26 +307,26 @@ final class LocalBackend implements Backend {
 
     @Override
     public void advanceLeaseTime(Duration time) {
-        note("advance lease time by " + time);
+        logAction("advance lease time by " + time);
         admin.advanceLeaseTime(time);
         admin.awaitCatchUp();
     }
 
     @Override
     public void dropWatchStreams() {
-        note("drop watch streams");
+        logAction("drop watch streams");
         watchStreams(members.responsive()).forEach(streams -> Poll.await("watch streams to end", streams.drop()));
     }
 
     @Override
     public long compact() {
-        note("compact");
+        logAction("compact");
         return admin.compact();
     }
 
     @Override
     public long holdWatches() {
-        note("hold watch events back");
+        logAction("hold watch events back");
         long written = admin.revision();
         admin.awaitCatchUp();
         for (int index : members.quorum()) {
@@ -339,7 +339,7 @@ final class LocalBackend implements Backend {
 
     @Override
     public long compactUnderWatchers(long delivered) {
-        note("compact under watchers");
+        logAction("compact under watchers");
         if (admin.revision() < delivered + 2) {
             admin.put(COMPACTION_KEY, "");
             admin.delete(COMPACTION_KEY);
@@ -364,14 +364,14 @@ final class LocalBackend implements Backend {
 
     @Override
     public void raiseNoSpace() {
-        note("raise NOSPACE");
+        logAction("raise NOSPACE");
         admin.raiseNoSpace();
         admin.awaitCatchUp();
     }
 
     @Override
     public void clearNoSpace() {
-        note("clear NOSPACE");
+        logAction("clear NOSPACE");
         admin.clearAlarms(type -> type == AlarmType.NOSPACE);
         admin.awaitCatchUp();
     }

@@ -183,7 +183,7 @@ final class Members {
      *
      * @throws UnavailableException if there is no quorum
      */
-    int leaderNow() {
+    int currentLeader() {
         List<Integer> quorum = quorum();
         if (quorum.isEmpty()) {
             throw new UnavailableException("the cluster has no quorum: " + this, null);
@@ -203,7 +203,7 @@ final class Members {
     /** Returns the server of the leader, after waiting for an election if needed. */
     NightjarServer leaderServer() {
         return server(Poll.forValue("a leader", () -> {
-            int leader = leaderNow();
+            int leader = currentLeader();
             return leader < 0 ? null : leader;
         }));
     }
@@ -230,7 +230,8 @@ final class Members {
     private String describe(int index) {
         LocalMember member = cluster.member(index);
         String state = isStarting(index) ? "starting" : member.isRunning() ? "running" : "down";
-        boolean cut = all().stream().anyMatch(other -> !cluster.firewall().isOpen(index, other));
-        return "m" + index + " " + (member.isPaused() ? "paused" : state) + (cut ? " in a partition" : "");
+        boolean partitioned =
+                all().stream().anyMatch(other -> !cluster.firewall().isOpen(index, other));
+        return "m" + index + " " + (member.isPaused() ? "paused" : state) + (partitioned ? " in a partition" : "");
     }
 }

@@ -24,37 +24,37 @@ final class Poll {
 
     private Poll() {}
 
-    static void until(String what, BooleanSupplier condition) {
+    static void until(String description, BooleanSupplier condition) {
         long deadline = System.nanoTime() + TIMEOUT.toNanos();
         while (!condition.getAsBoolean()) {
             if (Thread.currentThread().isInterrupted()) {
-                throw new UnavailableException("interrupted while waiting for " + what, null);
+                throw new UnavailableException("interrupted while waiting for " + description, null);
             }
             if (System.nanoTime() - deadline > 0) {
-                throw new UnavailableException("waited " + TIMEOUT.toSeconds() + " s for " + what, null);
+                throw new UnavailableException("waited " + TIMEOUT.toSeconds() + " s for " + description, null);
             }
             LockSupport.parkNanos(INTERVAL_NANOS);
         }
     }
 
     /** Returns the first value that is not null. */
-    static <T> T forValue(String what, Supplier<@Nullable T> attempt) {
+    static <T> T forValue(String description, Supplier<@Nullable T> attempt) {
         CompletableFuture<T> found = new CompletableFuture<>();
-        until(what, () -> {
+        until(description, () -> {
             T value = attempt.get();
             return value != null && found.complete(value);
         });
         return found.join();
     }
 
-    static <T> T await(String what, CompletableFuture<T> future) {
+    static <T> T await(String description, CompletableFuture<T> future) {
         try {
             return future.get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new UnavailableException("interrupted while waiting for " + what, e);
+            throw new UnavailableException("interrupted while waiting for " + description, e);
         } catch (ExecutionException | TimeoutException e) {
-            throw new UnavailableException("failed while waiting for " + what + ": " + e, e);
+            throw new UnavailableException("failed while waiting for " + description + ": " + e, e);
         }
     }
 }

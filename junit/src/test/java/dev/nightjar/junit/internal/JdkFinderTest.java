@@ -59,14 +59,14 @@ class JdkFinderTest {
                 "my home/.gradle/jdks/adoptium-25/jdk-25+36",
                 "Program Files/Eclipse Adoptium/jdk-25"
             })
-    void findsAJdkInTheUsualPlaces(String home) throws IOException {
+    void finds_a_jdk_in_standard_locations(String home) throws IOException {
         Path java = jdk(home, "25");
 
         assertThat(find(null)).isEqualTo(java);
     }
 
     @Test
-    void prefersExplicitSourcesAndVersion25() throws IOException {
+    void prefers_explicit_sources_and_version_25() throws IOException {
         Path later = jdk("opt/later", "26.0.1");
         assertThat(find(null)).isEqualTo(later);
         Path usual = jdk("opt/java/usual", "25.0.1");
@@ -100,7 +100,7 @@ class JdkFinderTest {
     }
 
     @Test
-    void aWrongSettingIsAnErrorEvenIfAnotherJdkExists() throws IOException {
+    void a_wrong_setting_is_an_error_even_if_another_jdk_exists() throws IOException {
         jdk("opt/jdk25", "25");
 
         assertThatThrownBy(() -> find(root.resolve("usr/lib/jvm/java-17").toString()))
@@ -109,7 +109,7 @@ class JdkFinderTest {
     }
 
     @Test
-    void saysWhatToDoAndWhereItLooked() throws IOException {
+    void the_error_lists_remedies_and_searched_locations() throws IOException {
         jdk("usr/lib/jvm/old", "1.8.0_402");
 
         assertThatThrownBy(() -> find(null))

@@ -19,31 +19,31 @@ import java.util.function.Consumer;
  * Routes the peer traffic of a member through the {@link Firewall}. Each start of a member uses a new instance.
  * Thread-safe.
  */
-final class Plug {
+final class NetworkInterceptor {
     /**
      * The time after which a call fails if its request or response was dropped. A real connection takes several seconds
      * to time out, which would slow down the tests.
      */
-    private static final long SILENCE_NANOS = TimeUnit.SECONDS.toNanos(1);
+    private static final long DROP_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     private final Firewall firewall;
-    private final int number;
-    private volatile boolean pulled;
+    private final int index;
+    private volatile boolean disconnected;
 
-    Plug(Firewall firewall, int number) {
+    NetworkInterceptor(Firewall firewall, int index) {
         this.firewall = firewall;
-        this.number = number;
+        this.index = index;
     }
 
     /** Returns a network that applies the firewall to {@code real}. */
-    PeerNetwork connect(MemberId self, PeerNetwork real) {
-        firewall.register(self, number);
+    PeerNetwork wrap(MemberId self, PeerNetwork real) {
+        firewall.register(self, index);
         return new Filtered(real);
     }
 
     /** Drops all further traffic to and from the member. */
-    void pull() {
-        pulled = true;
+    void disconnect() {
+        disconnected = true;
     }
 
     private final class Filtered implements PeerNetwork {
@@ -55,36 +55,36 @@ final class Plug {
 
         @Override
         public CompletableFuture<ByteBuffer> send(
-                MemberId target, PeerChannel lane, ByteBuffer request, Duration timeout) {
-            CompletableFuture<ByteBuffer> answer = new CompletableFuture<>();
-            int to = firewall.numberOf(target);
-            Runnable silence = () -> firewall.later(
-                    Math.min(timeout.toNanos(), SILENCE_NANOS),
-                    () -> answer.completeExceptionally(
+                MemberId target, PeerChannel channel, ByteBuffer request, Duration timeout) {
+            CompletableFuture<ByteBuffer> response = new CompletableFuture<>();
+            int to = firewall.indexOf(target);
+            Runnable failAfterTimeout = () -> firewall.schedule(
+                    Math.min(timeout.toNanos(), DROP_TIMEOUT_NANOS),
+                    () -> response.completeExceptionally(
                             new PeerException(PeerException.Reason.LOST, "no response from member " + target, null)));
-            if (lane != PeerChannel.WRITES && lane != PeerChannel.URGENT && firewall.doubles(number, to)) {
-                travel(number, to, lane, () -> {
-                    CompletableFuture<ByteBuffer> _ = real.send(target, lane, request.duplicate(), timeout);
+            if (channel != PeerChannel.WRITES && channel != PeerChannel.URGENT && firewall.shouldDuplicate(index, to)) {
+                transmit(index, to, channel, () -> {
+                    CompletableFuture<ByteBuffer> _ = real.send(target, channel, request.duplicate(), timeout);
                 });
             }
-            Runnable arrival = () -> {
-                CompletableFuture<ByteBuffer> _ = real.send(target, lane, request.duplicate(), timeout)
+            Runnable delivery = () -> {
+                CompletableFuture<ByteBuffer> _ = real.send(target, channel, request.duplicate(), timeout)
                         .whenComplete((bytes, failure) -> {
                             if (failure != null) {
-                                answer.completeExceptionally(cause(failure));
-                            } else if (!travel(to, number, lane, () -> answer.complete(bytes))) {
-                                silence.run();
+                                response.completeExceptionally(cause(failure));
+                            } else if (!transmit(to, index, channel, () -> response.complete(bytes))) {
+                                failAfterTimeout.run();
                             }
                         });
             };
-            if (!travel(number, to, lane, arrival)) {
-                silence.run();
+            if (!transmit(index, to, channel, delivery)) {
+                failAfterTimeout.run();
             }
-            return answer;
+            return response;
         }
 
-        private boolean travel(int from, int to, PeerChannel lane, Runnable arrival) {
-            return !pulled && firewall.travel(from, to, lane, arrival);
+        private boolean transmit(int from, int to, PeerChannel channel, Runnable delivery) {
+            return !disconnected && firewall.transmit(from, to, channel, delivery);
         }
 
         private static Throwable cause(Throwable failure) {
@@ -93,22 +93,22 @@ final class Plug {
         }
 
         @Override
-        public void serve(PeerChannel lane, PeerHandler handler) {
+        public void serve(PeerChannel channel, PeerHandler handler) {
             real.serve(
-                    lane,
-                    (from, request) -> pulled
+                    channel,
+                    (from, request) -> disconnected
                             ? new CompletableFuture<>()
-                            : handler.handle(from, request).thenCompose(this::unlessPulled));
+                            : handler.handle(from, request).thenCompose(this::dropIfDisconnected));
         }
 
         /** Discards the response if the member was killed while handling the request. */
-        private CompletableFuture<ByteBuffer> unlessPulled(ByteBuffer answer) {
-            return pulled ? new CompletableFuture<>() : CompletableFuture.completedFuture(answer);
+        private CompletableFuture<ByteBuffer> dropIfDisconnected(ByteBuffer response) {
+            return disconnected ? new CompletableFuture<>() : CompletableFuture.completedFuture(response);
         }
 
         @Override
         public long connectedSinceNanos(MemberId member) {
-            return firewall.isOpen(number, firewall.numberOf(member)) ? real.connectedSinceNanos(member) : 0;
+            return firewall.isOpen(index, firewall.indexOf(member)) ? real.connectedSinceNanos(member) : 0;
         }
 
         @Override
