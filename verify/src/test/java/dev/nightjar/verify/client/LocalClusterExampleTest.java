@@ -44,12 +44,12 @@ class LocalClusterExampleTest {
             kv.put(key, first).get();
 
             int leader = cluster.leader();
-            cluster.member(leader).kill(); // the others elect another one
+            cluster.member(leader).kill(); // triggers an election
             kv.put(key, second).get();
-            cluster.member(leader).start(); // it learns what it has missed
+            cluster.member(leader).start(); // catches up from the new leader
 
             cluster.firewall().isolate(cluster.leader());
-            var put = kv.put(key, third); // waits if it has gone to the one that is cut off
+            var put = kv.put(key, third); // stays pending if it was sent to the isolated member
             cluster.firewall().heal();
             put.get();
             assertThat(kv.get(key).get().getKvs().getFirst().getValue()).isEqualTo(third);
