@@ -21,7 +21,8 @@ import org.jspecify.annotations.Nullable;
  * @param directory the parent of the data directories, which is kept on close; null for a temporary directory
  * @param flags command-line flags for all members, without leading dashes
  */
-public record ClusterSettings(List<Place> ports, @Nullable Path directory, Map<String, String> flags) {
+public record ClusterSettings(
+        List<MemberPorts> ports, @Nullable Path directory, Map<String, String> flags) {
 
     public ClusterSettings {
         ports = List.copyOf(ports);
@@ -30,9 +31,9 @@ public record ClusterSettings(List<Place> ports, @Nullable Path directory, Map<S
 
     /** Returns settings for {@code members} members on free ports, with default flags and a temporary directory. */
     public static ClusterSettings of(int members) {
-        List<Place> ports = new ArrayList<>();
+        List<MemberPorts> ports = new ArrayList<>();
         for (int i = 0; i < members; i++) {
-            ports.add(Place.free());
+            ports.add(MemberPorts.free());
         }
         return new ClusterSettings(ports, null, Map.of());
     }
@@ -45,12 +46,12 @@ public record ClusterSettings(List<Place> ports, @Nullable Path directory, Map<S
     }
 
     /** The client port and peer port of a member, both on the loopback interface. */
-    public record Place(int clientPort, int peerPort) {
+    public record MemberPorts(int clientPort, int peerPort) {
         private static final ReservedPorts PORTS = new ReservedPorts();
 
         /** Returns two free ports, which stay reserved until this JVM ends. */
-        public static Place free() {
-            return new Place(PORTS.next(), PORTS.next());
+        public static MemberPorts free() {
+            return new MemberPorts(PORTS.next(), PORTS.next());
         }
 
         public String peerUrl() {
@@ -68,7 +69,7 @@ public record ClusterSettings(List<Place> ports, @Nullable Path directory, Map<S
     }
 
     /** Builds the configuration of one member. */
-    ServerConfig config(String name, Path dataDirectory, Place memberPorts, String initialCluster, String state)
+    ServerConfig config(String name, Path dataDirectory, MemberPorts memberPorts, String initialCluster, String state)
             throws StartupException {
         String client = withTlsScheme("cert-file", memberPorts.clientUrl());
         String peer = withTlsScheme("peer-cert-file", memberPorts.peerUrl());

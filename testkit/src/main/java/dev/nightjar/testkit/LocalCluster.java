@@ -52,7 +52,7 @@ public final class LocalCluster implements AutoCloseable {
     private final Path directory;
     private final Firewall firewall = new Firewall(new Random());
     private final List<LocalMember> members = new CopyOnWriteArrayList<>();
-    private final List<ClusterSettings.Place> memberPorts = new CopyOnWriteArrayList<>();
+    private final List<ClusterSettings.MemberPorts> memberPorts = new CopyOnWriteArrayList<>();
 
     private LocalCluster(ClusterSettings settings, Path directory) {
         this.settings = settings;
@@ -62,14 +62,14 @@ public final class LocalCluster implements AutoCloseable {
     /**
      * Starts a new cluster on free ports in a temporary directory, and waits until all members are ready.
      *
-     * @throws StartFailure if a member fails to start; the other members are stopped
+     * @throws StartupException if a member fails to start; the other members are stopped
      */
     public static LocalCluster start(int members) throws StartupException {
         return start(ClusterSettings.of(members));
     }
 
     /** Like {@link #start(int)}, with the given settings. */
-    public static LocalCluster start(ClusterSettings settings) throws StartFailure {
+    public static LocalCluster start(ClusterSettings settings) throws StartupException {
         LocalCluster cluster = create(settings, directoryOf(settings));
         boolean started = false;
         try {
@@ -95,7 +95,7 @@ public final class LocalCluster implements AutoCloseable {
                 .mapToObj(i -> name(i) + "=" + settings.ports().get(i).peerUrl())
                 .collect(Collectors.joining(","));
         try {
-            for (ClusterSettings.Place ports : settings.ports()) {
+            for (ClusterSettings.MemberPorts ports : settings.ports()) {
                 cluster.add(ports, all, "new");
             }
             return cluster;
@@ -110,7 +110,7 @@ public final class LocalCluster implements AutoCloseable {
             Path configured = settings.directory();
             return configured == null ? Files.createTempDirectory("nightjar-cluster") : configured;
         } catch (IOException e) {
-            throw new StartFailure("cannot create a temporary directory: " + e.getMessage(), e);
+            throw new StartupException("cannot create a temporary directory: " + e.getMessage(), e);
         }
     }
 
@@ -118,7 +118,8 @@ public final class LocalCluster implements AutoCloseable {
         return "m" + member;
     }
 
-    private LocalMember add(ClusterSettings.Place ports, String initialCluster, String state) throws StartupException {
+    private LocalMember add(ClusterSettings.MemberPorts ports, String initialCluster, String state)
+            throws StartupException {
         int index = members.size();
         LocalMember member = new LocalMember(
                 index, config(index, ports, initialCluster, state), firewall, settings.directory() != null);
@@ -127,7 +128,7 @@ public final class LocalCluster implements AutoCloseable {
         return member;
     }
 
-    private ServerConfig config(int index, ClusterSettings.Place ports, String initialCluster, String state)
+    private ServerConfig config(int index, ClusterSettings.MemberPorts ports, String initialCluster, String state)
             throws StartupException {
         return settings.config(name(index), directory.resolve(name(index)), ports, initialCluster, state);
     }
@@ -165,11 +166,11 @@ public final class LocalCluster implements AutoCloseable {
         long deadline = System.nanoTime() + ELECTION_TIMEOUT.toNanos();
         while (deadline - System.nanoTime() > 0) {
             LocalMember candidate = members.stream()
-                    .filter(member -> IntStream.of(excluded).noneMatch(other -> other == member.number()))
-                    .max(Comparator.comparingLong(LocalMember::leadingTerm))
+                    .filter(member -> IntStream.of(excluded).noneMatch(other -> other == member.index()))
+                    .max(Comparator.comparingLong(LocalMember::leaderTerm))
                     .orElseThrow();
-            if (candidate.leadingTerm() > 0) {
-                return candidate.number();
+            if (candidate.leaderTerm() > 0) {
+                return candidate.index();
             }
             LockSupport.parkNanos(POLL_INTERVAL_NANOS);
         }
@@ -180,7 +181,7 @@ public final class LocalCluster implements AutoCloseable {
      * Starts all stopped members that have not been removed, and waits until they are ready. They start concurrently,
      * because each one blocks until there is a quorum.
      *
-     * @throws StartFailure if a member fails to start; the others may be left running
+     * @throws StartupException if a member fails to start; the others may be left running
      */
     public void startAll() throws StartupException {
         List<LocalMember> down = members.stream()
@@ -200,7 +201,7 @@ public final class LocalCluster implements AutoCloseable {
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new StartFailure("interrupted while starting the members", e);
+            throw new StartupException("interrupted while starting the members", e);
         } catch (ExecutionException e) {
             throw e.getCause() instanceof StartupException failure
                     ? failure
@@ -214,9 +215,9 @@ public final class LocalCluster implements AutoCloseable {
     /**
      * Starts an additional member and waits until it is ready.
      *
-     * @param ports from {@link ClusterSettings.Place#free}; its peer URL must have been added with MemberAdd
+     * @param ports from {@link ClusterSettings.MemberPorts#free}; its peer URL must have been added with MemberAdd
      */
-    public LocalMember join(ClusterSettings.Place ports) throws StartupException {
+    public LocalMember join(ClusterSettings.MemberPorts ports) throws StartupException {
         LocalMember member = add(ports, initialCluster(members.size(), ports, others(members.size())), "existing");
         member.start();
         return member;
@@ -236,8 +237,8 @@ public final class LocalCluster implements AutoCloseable {
      * Like {@link #rejoin(int)}, but lists only the given peers in {@code --initial-cluster}. Use this after members
      * were killed before they could observe their own removal.
      */
-    public void rejoin(int index, List<Integer> others) throws StartFailure {
-        ClusterSettings.Place ports = memberPorts.get(index);
+    public void rejoin(int index, List<Integer> others) throws StartupException {
+        ClusterSettings.MemberPorts ports = memberPorts.get(index);
         LocalMember member = members.get(index);
         member.reconfigure(config(index, ports, initialCluster(index, ports, others), "existing"));
         member.start();
@@ -245,12 +246,12 @@ public final class LocalCluster implements AutoCloseable {
 
     private List<Integer> others(int index) {
         return members.stream()
-                .filter(member -> member.number() != index && !member.isRemoved())
-                .map(LocalMember::number)
+                .filter(member -> member.index() != index && !member.isRemoved())
+                .map(LocalMember::index)
                 .toList();
     }
 
-    private String initialCluster(int joining, ClusterSettings.Place ports, List<Integer> others) {
+    private String initialCluster(int joining, ClusterSettings.MemberPorts ports, List<Integer> others) {
         return Stream.concat(
                         others.stream()
                                 .map(other -> name(other) + "=" + member(other).peerUrl()),

@@ -51,7 +51,7 @@ public final class LocalMember {
     }
 
     /** Returns the index of this member in its cluster. */
-    public int number() {
+    public int index() {
         return index;
     }
 
@@ -111,7 +111,7 @@ public final class LocalMember {
     }
 
     /** Returns the term in which this member acts as leader, or 0. A deposed leader may still report its old term. */
-    public long leadingTerm() {
+    public long leaderTerm() {
         Running current = running;
         return current == null ? 0 : current.server.leaderTerm();
     }

@@ -198,7 +198,7 @@ class CorruptMemberTest {
     void follower_stops_on_a_compare_and_the_other_members_keep_serving() throws Exception {
         try (LocalCluster cluster = LocalCluster.start(withoutScrubbing(3))) {
             LocalMember follower = cluster.member((cluster.leader() + 1) % 3);
-            LocalMember healthy = cluster.member((follower.number() + 1) % 3);
+            LocalMember healthy = cluster.member((follower.index() + 1) % 3);
             write(follower);
             String file = flip(follower);
 

@@ -10,7 +10,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.google.common.util.concurrent.ListenableFuture;
 import dev.nightjar.api.etcdserverpb.RangeResponse;
 import dev.nightjar.server.StartupException;
-import dev.nightjar.testkit.ClusterSettings.Place;
+import dev.nightjar.testkit.ClusterSettings.MemberPorts;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.nio.file.Path;
@@ -57,13 +57,15 @@ class LocalClusterTest {
 
     @Test
     void start_failure_of_one_member_stops_all_members() throws Exception {
-        List<Place> allPorts = new ArrayList<>(ClusterSettings.of(3).ports());
+        List<MemberPorts> allPorts = new ArrayList<>(ClusterSettings.of(3).ports());
         allPorts.set(
-                1, new Place(allPorts.getFirst().clientPort(), allPorts.get(1).peerPort()));
+                1,
+                new MemberPorts(
+                        allPorts.getFirst().clientPort(), allPorts.get(1).peerPort()));
         assertThatThrownBy(() -> LocalCluster.start(new ClusterSettings(allPorts, null, Map.of())))
                 .isInstanceOf(StartupException.class)
                 .hasMessageContaining("address already in use");
-        for (Place ports : allPorts) {
+        for (MemberPorts ports : allPorts) {
             new ServerSocket(ports.clientPort(), 1, InetAddress.getLoopbackAddress()).close();
         }
     }
@@ -110,8 +112,8 @@ class LocalClusterTest {
         try (LocalCluster cluster = LocalCluster.start(fastElections())) {
             int oldLeader = cluster.leader();
             for (LocalMember other : cluster.members()) {
-                if (other.number() != oldLeader) {
-                    cluster.firewall().cut(other.number(), oldLeader);
+                if (other.index() != oldLeader) {
+                    cluster.firewall().cut(other.index(), oldLeader);
                 }
             }
             try (TextClient client = new TextClient(cluster.member(cluster.leader(oldLeader)))) {
@@ -150,7 +152,7 @@ class LocalClusterTest {
             for (int i = 0; i < 100; i++) { // triggers two snapshots, so the log is truncated at the first
                 client.put("key", "value" + i);
             }
-            Place ports = Place.free();
+            MemberPorts ports = MemberPorts.free();
             client.add(ports.peerUrl());
             LocalMember added = cluster.join(ports);
             added.kill();
@@ -187,7 +189,7 @@ class LocalClusterTest {
     void new_member_that_cannot_bind_its_client_port_does_not_join() throws Exception {
         try (LocalCluster cluster = LocalCluster.start(fastElections().with("strict-reconfig-check", "false"));
                 TextClient client = new TextClient(cluster.member(0))) {
-            Place ports = Place.free();
+            MemberPorts ports = MemberPorts.free();
             client.add(ports.peerUrl());
             try (ServerSocket _ = new ServerSocket(ports.clientPort(), 1, InetAddress.getLoopbackAddress())) {
                 assertThatThrownBy(() -> cluster.join(ports))
@@ -202,7 +204,7 @@ class LocalClusterTest {
     void members_serve_despite_a_wrong_peer_url_for_the_leader() throws Exception {
         try (LocalCluster cluster = LocalCluster.start(fastElections())) {
             try (TextClient client = new TextClient(cluster.member(0))) {
-                client.update(cluster.member(0), Place.free().peerUrl());
+                client.update(cluster.member(0), MemberPorts.free().peerUrl());
             }
             for (int leader = cluster.leader(); leader != 0; leader = cluster.leader()) {
                 cluster.member(leader).stop(); // transfers leadership to the longest-running member

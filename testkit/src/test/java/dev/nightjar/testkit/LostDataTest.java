@@ -143,7 +143,7 @@ final class LostDataTest {
         await(() -> isListening(c));
 
         assertStartRejected(starts.submit(() -> {
-            cluster.rejoin(b.number());
+            cluster.rejoin(b.index());
             return b;
         }));
 
@@ -152,7 +152,7 @@ final class LostDataTest {
             client.remove(b);
             client.add(b.peerUrl());
         }
-        cluster.rejoin(b.number());
+        cluster.rejoin(b.index());
         try (TextClient client = new TextClient(b)) {
             assertThat(client.getStale("key")).isEqualTo("second");
         }

@@ -151,7 +151,7 @@ final class MembershipChangeTest {
 
     /** Kills the leader during one of a change's round trips, and returns the result of the change. */
     private static List<Member> killLeaderDuring(LocalCluster cluster, int leader, Supplier<List<Member>> change) {
-        cluster.members().forEach(member -> cluster.firewall().delay(member.number(), leader, LAG));
+        cluster.members().forEach(member -> cluster.firewall().delay(member.index(), leader, LAG));
         long delay = seeded().nextLong(8 * LAG.toMillis());
         CompletableFuture<Void> killed = CompletableFuture.runAsync(
                 cluster.member(leader)::kill, CompletableFuture.delayedExecutor(delay, TimeUnit.MILLISECONDS));
@@ -165,7 +165,7 @@ final class MembershipChangeTest {
     @Test
     void a_promotion_survives_a_leader_crash_at_any_step() throws StartupException {
         try (LocalCluster cluster = LocalCluster.start(settings(3))) {
-            ClusterSettings.Place ports = ClusterSettings.Place.free();
+            ClusterSettings.MemberPorts ports = ClusterSettings.MemberPorts.free();
             long id = admin(cluster, 0).add(ports.peerUrl(), true);
             LocalMember learner = cluster.join(ports);
             int leader = cluster.leader();
@@ -204,7 +204,7 @@ final class MembershipChangeTest {
     void one_member_grows_to_three_and_each_new_voter_counts_once_it_is_ready() throws StartupException {
         try (LocalCluster cluster = LocalCluster.start(settings(1))) {
             for (int i = 0; i < 2; i++) {
-                ClusterSettings.Place ports = ClusterSettings.Place.free();
+                ClusterSettings.MemberPorts ports = ClusterSettings.MemberPorts.free();
                 admin(cluster, i).add(ports.peerUrl(), false);
                 assertThat(admin(cluster, 0).list()).hasSize(i + 2);
                 cluster.firewall().delay(i + 1, cluster.leader(), LAG);
@@ -220,10 +220,10 @@ final class MembershipChangeTest {
         try (LocalCluster cluster = LocalCluster.start(settings(3))) {
             int leader = cluster.leader();
             int via = (leader + 1) % 3;
-            ClusterSettings.Place ports = ClusterSettings.Place.free();
+            ClusterSettings.MemberPorts ports = ClusterSettings.MemberPorts.free();
             long id = admin(cluster, via).add(ports.peerUrl(), true);
             LocalMember learner = cluster.join(ports);
-            cluster.firewall().delay(leader, learner.number(), LAG);
+            cluster.firewall().delay(leader, learner.index(), LAG);
 
             List<Member> members = admin(cluster, via).promote(id);
 
@@ -239,7 +239,7 @@ final class MembershipChangeTest {
     @Test
     void a_learner_is_promoted_only_while_running_and_can_then_become_leader() throws StartupException {
         try (LocalCluster cluster = LocalCluster.start(settings(2))) {
-            ClusterSettings.Place ports = ClusterSettings.Place.free();
+            ClusterSettings.MemberPorts ports = ClusterSettings.MemberPorts.free();
             long id = admin(cluster, 0).add(ports.peerUrl(), true);
             LocalMember learner = cluster.join(ports);
             learner.kill();
@@ -252,7 +252,7 @@ final class MembershipChangeTest {
             assertWritable(cluster.member(leader));
             cluster.firewall().isolate(leader);
             // The other voter lacks the last write and cannot win.
-            assertThat(cluster.leader(leader)).isEqualTo(learner.number());
+            assertThat(cluster.leader(leader)).isEqualTo(learner.index());
         }
     }
 

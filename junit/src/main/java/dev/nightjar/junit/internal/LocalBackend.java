@@ -97,8 +97,8 @@ final class LocalBackend implements Backend {
         Path directory = null;
         try {
             directory = Files.createTempDirectory("nightjar-junit").toAbsolutePath();
-            List<ClusterSettings.Place> memberPorts = Stream.generate(
-                            () -> new ClusterSettings.Place(ports.next(), ports.next()))
+            List<ClusterSettings.MemberPorts> memberPorts = Stream.generate(
+                            () -> new ClusterSettings.MemberPorts(ports.next(), ports.next()))
                     .limit(spec.members())
                     .toList();
             ClusterSettings settings = new ClusterSettings(memberPorts, null, flags(spec, directory));

@@ -191,7 +191,7 @@ final class Members {
         int leader = -1;
         long highest = 0;
         for (int index : quorum) {
-            long term = cluster.member(index).leadingTerm();
+            long term = cluster.member(index).leaderTerm();
             if (term > highest) {
                 highest = term;
                 leader = index;

@@ -6,7 +6,7 @@ package dev.nightjar.verify.fault.injection;
 
 import com.google.protobuf.ByteString;
 import dev.nightjar.server.StartupException;
-import dev.nightjar.testkit.ClusterSettings.Place;
+import dev.nightjar.testkit.ClusterSettings.MemberPorts;
 import dev.nightjar.testkit.LocalCluster;
 import dev.nightjar.testkit.LocalMember;
 import dev.nightjar.verify.driver.ApiClient;
@@ -35,7 +35,7 @@ final class InProcessCluster implements TestedCluster, AutoCloseable {
 
     private final LocalCluster cluster;
     private final ExecutorService startExecutor = Executors.newCachedThreadPool();
-    private Place nextAddress = Place.free();
+    private MemberPorts nextAddress = MemberPorts.free();
 
     InProcessCluster(LocalCluster cluster) {
         this.cluster = cluster;
@@ -45,7 +45,7 @@ final class InProcessCluster implements TestedCluster, AutoCloseable {
     public List<Integer> members() {
         return cluster.members().stream()
                 .filter(member -> !member.isRemoved())
-                .map(LocalMember::number)
+                .map(LocalMember::index)
                 .toList();
     }
 
@@ -53,7 +53,7 @@ final class InProcessCluster implements TestedCluster, AutoCloseable {
     public List<Integer> running() {
         return cluster.members().stream()
                 .filter(LocalMember::isRunning)
-                .map(LocalMember::number)
+                .map(LocalMember::index)
                 .toList();
     }
 
@@ -81,8 +81,8 @@ final class InProcessCluster implements TestedCluster, AutoCloseable {
     public int join() {
         try {
             LocalMember joined = cluster.join(nextAddress);
-            nextAddress = Place.free();
-            return joined.number();
+            nextAddress = MemberPorts.free();
+            return joined.index();
         } catch (StartupException e) {
             throw new AssertionError("the new member failed to start", e);
         }
