@@ -70,9 +70,9 @@
     <palantir.version>2.103.0</palantir.version>
     <checkstyle.version>13.5.0</checkstyle.version>
 
-    <!-- Excluded by default: benchmarks (figures) and comparisons with an installed etcdctl (etcdctl). Run them with
+    <!-- Excluded by default: benchmarks, and comparisons with an installed etcdctl. Run them with
          -Dnightjar.excludedTags=none -Dtest=… -->
-    <nightjar.excludedTags>figures,etcdctl</nightjar.excludedTags>
+    <nightjar.excludedTags>benchmark,etcdctl</nightjar.excludedTags>
 
     <errorprone.args>-XepDisableWarningsInGeneratedCode -XepExcludedPaths:.*/generated-sources/.* -Xep:ArrayRecordComponent:OFF -Xep:MissingSummary:OFF -Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=true</errorprone.args>
     <nightjar.test.args>--enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow</nightjar.test.args>
@@ -491,7 +491,7 @@
       <!-- The quick tier of ./check: skips tests tagged "full", and most of the verify module. -->
       <id>quick</id>
       <properties>
-        <nightjar.excludedTags>figures,etcdctl,full</nightjar.excludedTags>
+        <nightjar.excludedTags>benchmark,etcdctl,full</nightjar.excludedTags>
       </properties>
     </profile>
   </profiles>

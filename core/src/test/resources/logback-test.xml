@@ -6,7 +6,7 @@
   </appender>
   <!-- Recovery warns of every cut; tests make thousands. -->
   <logger name="dev.nightjar.core.storage" level="ERROR"/>
-  <!-- Tests tell figures. -->
+  <!-- Tests log their measurements. -->
   <logger name="dev.nightjar.core.watch" level="INFO"/>
   <root level="WARN">
     <appender-ref ref="console"/>

@@ -16,7 +16,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Measures the time from the start of a put to the call of its listener. Not part of a build. */
-@Tag("figures")
+@Tag("benchmark")
 class EmbeddedBenchmarkTest {
     private static final Logger LOG = LoggerFactory.getLogger(EmbeddedBenchmarkTest.class);
     private static final int PUTS = 20_000;

@@ -5,6 +5,7 @@
 package dev.nightjar.server;
 
 import dev.nightjar.api.etcdserverpb.Member;
+import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.core.watch.model.WatchLimits;
 import dev.nightjar.server.bootstrap.Bootstrap;
 import dev.nightjar.server.bootstrap.BootstrapException;
@@ -29,7 +30,6 @@ import dev.nightjar.server.listener.ClientListener;
 import dev.nightjar.server.listener.ClientServices;
 import dev.nightjar.server.listener.InFlightCalls;
 import dev.nightjar.server.listener.ListenUrls;
-import dev.nightjar.server.listener.ListenerTls;
 import dev.nightjar.server.listener.PeerAddressBook;
 import dev.nightjar.server.listener.PeerListener;
 import dev.nightjar.server.metrics.ApplyMetrics;
@@ -50,7 +50,6 @@ import dev.nightjar.server.node.datadir.UnusableFilesException;
 import dev.nightjar.server.node.maintenance.CompactionSettings;
 import dev.nightjar.server.peer.PeerConnections;
 import dev.nightjar.server.peer.PeerNetwork;
-import dev.nightjar.server.security.tls.TlsFilesException;
 import dev.nightjar.server.security.token.TokenProvider;
 import dev.nightjar.server.trace.Tracing;
 import dev.nightjar.wire.EventLoops;
@@ -99,11 +98,7 @@ final class ServerStartup {
             NightjarServer server = start();
             rollback.clear();
             return server;
-        } catch (BootstrapException
-                | ConfigException
-                | ListenException
-                | TlsFilesException
-                | UnusableFilesException e) {
+        } catch (BootstrapException | ConfigException | ListenException | UnusableFilesException e) {
             throw new StartupException(String.valueOf(e.getMessage()), e);
         } finally {
             if (!rollback.isEmpty()) {
@@ -113,14 +108,13 @@ final class ServerStartup {
     }
 
     private NightjarServer start()
-            throws StartupException, BootstrapException, ConfigException, ListenException, TlsFilesException,
-                    UnusableFilesException {
+            throws StartupException, BootstrapException, ConfigException, ListenException, UnusableFilesException {
         // Validate, and initialize the data directory of a new member.
         ListenUrls.check(config);
         TokenProvider tokens = TokenProvider.create(
                 config.client().auth(), SecureRandom::new, System::nanoTime, InstantSource.system());
         Bootstrap bootstrap = bootstrap();
-        ListenerTls.preload(config);
+        ClientListener.preloadTls(config);
 
         // Start the node and connect it to its peers.
         EventLoops loops = environment.loops().get();
@@ -244,8 +238,8 @@ final class ServerStartup {
                 bootstrap.identity(),
                 member,
                 bootstrap.voters(),
-                new NodeSettings.Timing(
-                        config.raft().heartbeatInterval(), config.raft().electionTimeout()),
+                new ConsensusConfig.Timing(
+                        config.raft().electionTimeout(), config.raft().heartbeatInterval(), config.maxThrottleDelay()),
                 config.storage().quotaBytes(),
                 config.raft().snapshotCount(),
                 watch,
@@ -264,7 +258,7 @@ final class ServerStartup {
 
     /** Opens the peer listener and starts the version and corruption checks, which query the other members. */
     private PeerListener servePeers(Node node, EventLoops loops, PeerConnections connections)
-            throws StartupException, ConfigException, ListenException, TlsFilesException {
+            throws StartupException, ConfigException, ListenException {
         // Both register their request handlers on construction, which must precede the first peer request.
         VersionMonitor versions = new VersionMonitor(node, Version.ETCD);
         CorruptionChecker corruption = new CorruptionChecker(node);

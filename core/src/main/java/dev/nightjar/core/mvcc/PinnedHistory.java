@@ -36,6 +36,9 @@ public final class PinnedHistory implements AutoCloseable {
             FrameInfo frame = scope.published().frame();
             scope.published().pin(frame.compactedRevision());
             return new PinnedHistory(scope, log, frame);
+        } catch (RuntimeException e) {
+            scope.close();
+            throw e;
         } finally {
             scope.index().lock().unlockRead(stamp);
         }

@@ -164,7 +164,7 @@ class WatchBenchmarkTest {
     }
 
     @Test
-    @Tag("figures")
+    @Tag("benchmark")
     void fan_out_of_one_key_to_a_thousand_watchers() {
         CopyingSink sink = new CopyingSink();
         WatcherQuota quota = new WatcherQuota(Integer.MAX_VALUE);
@@ -192,7 +192,7 @@ class WatchBenchmarkTest {
     }
 
     @Test
-    @Tag("figures")
+    @Tag("benchmark")
     void delivery_under_constant_backpressure() {
         WatcherQuota quota = new WatcherQuota(Integer.MAX_VALUE);
         byte[] key = key(1);
@@ -225,7 +225,7 @@ class WatchBenchmarkTest {
     }
 
     @Test
-    @Tag("figures")
+    @Tag("benchmark")
     void many_keys_with_one_watcher_each() {
         CopyingSink sink = new CopyingSink();
         for (int round = 0; round < 3; round++) {

@@ -15,6 +15,10 @@ public final class ConfigException extends Exception {
         super(message);
     }
 
+    public ConfigException(String message, Throwable cause) {
+        super(message, cause);
+    }
+
     /** Returns the message, which is never null. */
     @Override
     public String getMessage() {

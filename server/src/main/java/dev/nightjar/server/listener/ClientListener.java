@@ -4,11 +4,11 @@
  */
 package dev.nightjar.server.listener;
 
+import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerUrl;
 import dev.nightjar.server.metrics.Metrics;
 import dev.nightjar.server.metrics.RuntimeMetrics;
-import dev.nightjar.server.security.tls.TlsFilesException;
 import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.HttpHandler;
 import dev.nightjar.wire.RequestBudget;
@@ -16,6 +16,7 @@ import dev.nightjar.wire.WireLimits;
 import dev.nightjar.wire.inprocess.InProcessChannel;
 import dev.nightjar.wire.server.WireServer;
 import dev.nightjar.wire.server.WireServer.ListenException;
+import io.netty.handler.ssl.OpenSsl;
 import java.net.SocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -59,6 +60,15 @@ public final class ClientListener {
         this.calls = calls;
     }
 
+    /** Loads the native TLS library in the background if a listener will need it. */
+    public static void preloadTls(ServerConfig config) {
+        if (ServerUrl.firstSecure(ListenUrls.all(config)) != null && EventLoops.isNativeAccessEnabled()) {
+            Thread.ofPlatform().daemon().name("nightjar-prepare-tls").start(() -> {
+                boolean _ = OpenSsl.isAvailable();
+            });
+        }
+    }
+
     /** Returns the memory budget that the client and metrics listeners share, and exports its metrics. */
     public static RequestBudget newBudget(ServerConfig config, Metrics metrics) {
         RequestBudget budget =
@@ -72,7 +82,7 @@ public final class ClientListener {
     /** Binds the client URLs. On failure no socket is left open. */
     public static ClientListener open(
             ServerConfig config, EventLoops loops, RequestBudget budget, ClientServices services, HttpHandler handler)
-            throws ListenException, TlsFilesException {
+            throws ListenException, ConfigException {
         List<ServerUrl> httpUrls = config.http().listenUrls();
         WireServer.Builder grpc = builder(config, loops, budget, config.client().listenUrls())
                 .http(httpUrls.isEmpty() ? handler : GRPC_ONLY);
@@ -90,15 +100,14 @@ public final class ClientListener {
     /** Binds {@code --listen-metrics-urls}, if any, with the TLS settings and limits of the client listeners. */
     public static WireServer openMetrics(
             ServerConfig config, EventLoops loops, RequestBudget budget, HttpHandler handler)
-            throws ListenException, TlsFilesException {
+            throws ListenException, ConfigException {
         return builder(config, loops, budget, config.http().metricsUrls())
                 .http(handler)
                 .start();
     }
 
     private static WireServer.Builder builder(
-            ServerConfig config, EventLoops loops, RequestBudget budget, List<ServerUrl> urls)
-            throws TlsFilesException {
+            ServerConfig config, EventLoops loops, RequestBudget budget, List<ServerUrl> urls) throws ConfigException {
         WireServer.Builder builder =
                 WireServer.builder(loops).limits(limits(config)).budget(budget).reusePort(config.reusePort());
         ListenUrls.toAddresses(urls).forEach(builder::listen);

@@ -4,44 +4,51 @@
  */
 package dev.nightjar.server.listener;
 
+import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerUrl;
 import dev.nightjar.server.config.TlsConfig;
 import dev.nightjar.server.security.tls.SelfSignedCertificates;
 import dev.nightjar.server.security.tls.TlsEndpoint;
 import dev.nightjar.server.security.tls.TlsFilesException;
-import dev.nightjar.wire.EventLoops;
-import io.netty.handler.ssl.OpenSsl;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
 
 /** Loads or generates the TLS credentials of the listeners. */
-public final class ListenerTls {
+final class ListenerTls {
 
     private ListenerTls() {}
 
-    /** Loads the native TLS library in the background if a listener will need it. */
-    public static void preload(ServerConfig config) {
-        if (ServerUrl.firstSecure(ListenUrls.all(config)) != null && EventLoops.isNativeAccessEnabled()) {
-            Thread.ofPlatform().daemon().name("nightjar-prepare-tls").start(() -> {
-                boolean _ = OpenSsl.isAvailable();
-            });
-        }
-    }
-
     /** Returns the endpoint for the gRPC, HTTP and metrics listeners, which share one certificate. */
-    static TlsEndpoint forClients(ServerConfig config) throws TlsFilesException {
+    static TlsEndpoint forClients(ServerConfig config) throws ConfigException {
         Path fixtures = config.member().dataDir().resolve("fixtures", "client");
         return open(config.client().tls(), TlsEndpoint.Side.CLIENT, ListenUrls.clientFacing(config), fixtures);
+    }
+
+    /**
+     * Returns the endpoint for outgoing peer connections.
+     *
+     * @throws IllegalStateException if the files cannot be loaded
+     */
+    static TlsEndpoint forPeerConnections(ServerConfig.PeerClient config) {
+        try {
+            return TlsEndpoint.openForPeerRpc(config);
+        } catch (TlsFilesException e) {
+            throw new IllegalStateException(e.getMessage(), e);
+        }
     }
 
     /**
      * Loads the configured files, or else a self-signed certificate for {@code urls} that is kept in {@code fixtures}.
      */
     static TlsEndpoint open(TlsConfig config, TlsEndpoint.Side side, List<ServerUrl> urls, Path fixtures)
-            throws TlsFilesException {
-        return TlsEndpoint.open(config.hasFiles() ? config : withSelfSigned(config, urls, fixtures), side);
+            throws ConfigException {
+        try {
+            return TlsEndpoint.open(config.hasFiles() ? config : withSelfSigned(config, urls, fixtures), side);
+        } catch (TlsFilesException e) {
+            throw new ConfigException(String.valueOf(e.getMessage()), e);
+        }
     }
 
     private static TlsConfig withSelfSigned(TlsConfig config, List<ServerUrl> urls, Path fixtures)

@@ -15,7 +15,6 @@ import dev.nightjar.server.node.datadir.Identity;
 import dev.nightjar.server.peer.AddressBook;
 import dev.nightjar.server.peer.PeerConnections;
 import dev.nightjar.server.security.tls.TlsEndpoint;
-import dev.nightjar.server.security.tls.TlsFilesException;
 import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.HttpHandler;
 import dev.nightjar.wire.server.WireServer;
@@ -62,7 +61,7 @@ public final class PeerListener implements AutoCloseable {
     /** Binds the peer URLs. On failure no socket is left open. */
     public static PeerListener open(
             ServerConfig config, EventLoops loops, HttpHandler handler, PeerConnections connections)
-            throws ConfigException, ListenException, TlsFilesException {
+            throws ConfigException, ListenException {
         List<ServerUrl> urls = config.peer().listenUrls();
         int maxConnections = Math.max(1, RuntimeMetrics.descriptorLimit() / DESCRIPTOR_DIVISOR);
         try {
@@ -83,7 +82,7 @@ public final class PeerListener implements AutoCloseable {
             }
             WireServer server = builder.start();
             return new PeerListener(server, ListenUrls.withBoundPorts(urls, server.addresses()));
-        } catch (ConfigException | ListenException | TlsFilesException e) {
+        } catch (ConfigException | ListenException e) {
             LOG.atError().addKeyValue("error", e.getMessage()).log("creating peer listener failed");
             throw e;
         }
@@ -120,11 +119,7 @@ public final class PeerListener implements AutoCloseable {
         @Override
         public synchronized SslContext get() {
             if (endpoint == null) {
-                try {
-                    endpoint = TlsEndpoint.openForPeerRpc(config);
-                } catch (TlsFilesException e) {
-                    throw new IllegalStateException(e.getMessage(), e);
-                }
+                endpoint = ListenerTls.forPeerConnections(config);
             }
             return endpoint.context();
         }

@@ -188,8 +188,7 @@ public final class Node implements AutoCloseable {
                 settings.voters(),
                 directory.wal(),
                 directory.snapshots(),
-                new ConsensusConfig.Timing(
-                        settings.timing().election(), settings.timing().heartbeat()),
+                settings.timing(),
                 ConsensusConfig.Limits.forHeap(Runtime.getRuntime().maxMemory()),
                 settings.fsync(),
                 new ConsensusConfig.Environment(System::nanoTime, observers.log(), disk));

@@ -5,6 +5,7 @@
 package dev.nightjar.server.node;
 
 import dev.nightjar.api.etcdserverpb.Member;
+import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.core.watch.model.WatchLimits;
 import dev.nightjar.server.node.datadir.Identity;
@@ -31,15 +32,12 @@ public record NodeSettings(
         Identity identity,
         Member self,
         List<MemberId> voters,
-        Timing timing,
+        ConsensusConfig.Timing timing,
         long quotaBytes,
         long snapshotCount,
         WatchLimits watchLimits,
         boolean fsync,
         CompactionSettings compaction) {
-
-    /** The Raft heartbeat interval and election timeout. */
-    public record Timing(Duration heartbeat, Duration election) {}
 
     /** Returns how long a request may wait for Raft: as in etcd, five seconds plus two election timeouts. */
     public Duration requestTimeout() {

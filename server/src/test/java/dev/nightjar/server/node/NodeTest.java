@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.api.etcdserverpb.Member;
+import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.watch.model.WatchLimits;
@@ -77,7 +78,7 @@ final class NodeTest {
                         new Identity(3, self),
                         Member.newBuilder().setName("m").build(),
                         List.of(self),
-                        new NodeSettings.Timing(Duration.ofMillis(100), Duration.ofMillis(1000)),
+                        new ConsensusConfig.Timing(Duration.ofMillis(1000), Duration.ofMillis(100)),
                         quotaBytes,
                         snapshotCount,
                         WatchLimits.DEFAULT,

@@ -5,6 +5,7 @@
 package dev.nightjar.server.node;
 
 import dev.nightjar.api.etcdserverpb.Member;
+import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.mvcc.KvView;
@@ -33,8 +34,8 @@ public final class ThreeNodeCluster implements AutoCloseable {
     public static final List<MemberId> ALL =
             LongStream.rangeClosed(1, 3).mapToObj(MemberId::new).toList();
 
-    private static final NodeSettings.Timing TIMING =
-            new NodeSettings.Timing(Duration.ofMillis(100), Duration.ofMillis(1000));
+    private static final ConsensusConfig.Timing TIMING =
+            new ConsensusConfig.Timing(Duration.ofMillis(1000), Duration.ofMillis(100));
 
     final LoopbackNetwork network = new LoopbackNetwork();
     private final Path directory;

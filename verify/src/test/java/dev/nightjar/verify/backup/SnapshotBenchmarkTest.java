@@ -34,7 +34,7 @@ import org.slf4j.LoggerFactory;
  * Measures the time to save and restore a large snapshot, and the latency of concurrent puts. {@code -Dnightjar.keys}
  * and {@code -Dnightjar.value.bytes} set the size.
  */
-@Tag("figures")
+@Tag("benchmark")
 @Timeout(value = 30, unit = TimeUnit.MINUTES)
 class SnapshotBenchmarkTest {
     private static final Logger LOG = LoggerFactory.getLogger(SnapshotBenchmarkTest.class);

@@ -45,7 +45,7 @@ import org.slf4j.LoggerFactory;
  * {@code nightjar.loads} to run only the loads whose name contains this text, and
  * {@code nightjar.verify.peer} to include etcd.
  */
-@Tag("figures")
+@Tag("benchmark")
 @Timeout(value = 30, unit = TimeUnit.MINUTES)
 class DistanceBenchmarkTest {
     private static final Logger LOG = LoggerFactory.getLogger(DistanceBenchmarkTest.class);

@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.api.etcdserverpb.Member;
+import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.core.watch.model.WatchLimits;
 import dev.nightjar.server.node.Node;
@@ -51,7 +52,7 @@ final class MemberInitializerTest {
                                 new Identity(99, new MemberId(99)),
                                 Member.newBuilder().setName("a").build(),
                                 List.of(),
-                                new NodeSettings.Timing(Duration.ofMillis(100), Duration.ofMillis(1000)),
+                                new ConsensusConfig.Timing(Duration.ofMillis(1000), Duration.ofMillis(100)),
                                 1 << 30,
                                 10_000,
                                 WatchLimits.DEFAULT,

@@ -13,6 +13,7 @@ import dev.nightjar.api.etcdserverpb.WatchCreateRequest;
 import dev.nightjar.api.etcdserverpb.WatchGrpc;
 import dev.nightjar.api.etcdserverpb.WatchRequest;
 import dev.nightjar.api.etcdserverpb.WatchResponse;
+import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.core.watch.model.WatchLimits;
 import dev.nightjar.server.node.Node;
@@ -81,7 +82,7 @@ final class WatcherQuotaTest {
                         new Identity(3, self),
                         Member.getDefaultInstance(),
                         List.of(self),
-                        new NodeSettings.Timing(Duration.ofMillis(100), Duration.ofMillis(1000)),
+                        new ConsensusConfig.Timing(Duration.ofMillis(1000), Duration.ofMillis(100)),
                         1 << 30,
                         10_000,
                         limits,

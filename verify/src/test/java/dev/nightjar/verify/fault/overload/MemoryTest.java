@@ -168,7 +168,7 @@ class MemoryTest {
 
     /** Runs for several minutes. */
     @Test
-    @Tag("figures")
+    @Tag("benchmark")
     void million_leases_use_less_than_200_megabytes() {
         grantLeases(1, 1000);
         long before = memoryAfterGc().residentBytes();

@@ -159,7 +159,7 @@ class MemberCatchUpTest {
      * {@code -Dnightjar.clients} sets the number of concurrent writers. Latencies depend on the machine, so they are
      * only logged.
      */
-    @Tag("figures")
+    @Tag("benchmark")
     @ParameterizedTest
     @EnumSource(names = {"NIGHTJAR", "ETCD"})
     void catching_up_on_half_a_million_writes_causes_no_client_errors(ServerKind kind, @TempDir Path directory) {
