@@ -104,7 +104,7 @@ class NightjarTest {
     void a_start_without_a_quorum_times_out_and_frees_its_port() throws IOException {
         URI own = freeUrl();
         Nightjar.Builder builder = Nightjar.builder().name("a").cluster(Map.of("a", own, "b", freeUrl()));
-        assertStartFails(builder.startTimeout(Duration.ofSeconds(1)), "needs a quorum");
+        assertStartFails(builder.startTimeout(Duration.ofSeconds(1)), "a quorum of members must be running");
         try (Nightjar next = Nightjar.builder().peerUrls(own).start()) {
             assertThat(next.peerEndpoints()).containsExactly(own);
         }
