@@ -4,9 +4,10 @@
  */
 package dev.nightjar.core;
 
+import java.util.HexFormat;
+
 /** Encodes JSON string literals. */
 public final class JsonString {
-    private static final String HEX = "0123456789abcdef";
 
     private JsonString() {}
 
@@ -28,7 +29,7 @@ public final class JsonString {
             case '\t' -> out.append("\\t");
             default -> {
                 if (c < 0x20) {
-                    out.append("\\u00").append(HEX.charAt(c >> 4)).append(HEX.charAt(c & 15));
+                    out.append("\\u").append(HexFormat.of().toHexDigits(c));
                 } else {
                     out.append(c);
                 }

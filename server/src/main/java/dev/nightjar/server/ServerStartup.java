@@ -229,7 +229,7 @@ final class ServerStartup {
                         stream.watchersPerConnection(),
                         stream.responseBytes(),
                         requests.maxMessageBytes(),
-                        stream.canceledIds()),
+                        stream.compactedIds()),
                 requests.watchProgressNotifyInterval(),
                 config.maxThrottleDelay());
         return new NodeSettings(

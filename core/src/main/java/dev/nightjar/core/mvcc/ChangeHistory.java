@@ -9,6 +9,9 @@ import org.jspecify.annotations.Nullable;
 /** The store's changes in revision order. Thread-safe. */
 public interface ChangeHistory {
 
+    /** Result of {@link #scan} when its first revision has been compacted. */
+    long COMPACTED = -1;
+
     /** Returns the newest readable revision. Never decreases. */
     long publishedRevision();
 
@@ -21,7 +24,7 @@ public interface ChangeHistory {
      *
      * @param toRevision must not exceed the published revision
      * @return {@code toRevision + 1} if all changes were visited, the revision of the change at which the visitor
-     *     stopped, or -1 if {@code fromRevision} has been compacted
+     *     stopped, or {@link #COMPACTED}
      */
     long scan(long fromRevision, long toRevision, Visitor visitor);
 

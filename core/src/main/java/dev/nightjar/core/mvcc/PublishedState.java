@@ -8,7 +8,6 @@ import dev.nightjar.core.mvcc.index.KeyBytes;
 import dev.nightjar.core.mvcc.index.KeyIndex;
 import dev.nightjar.core.storage.FrameInfo;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
@@ -36,10 +35,10 @@ final class PublishedState {
     /** Number of reads by pinned revision. Guarded by this. */
     private final TreeMap<Long, Integer> pins = new TreeMap<>();
 
-    // Keys created (+1) or deleted (-1) since the last publish, which the index already counts but readers must not.
-    // Guarded by the index's lock. One command can delete millions of keys, so tracking stops at a limit.
-    private final List<byte[]> unpublishedKeys = new ArrayList<>();
-    private int[] unpublishedDeltas = new int[64];
+    // Keys created or deleted since the last publish, which the index already counts but readers must not. Guarded by
+    // the index's lock. One command can delete millions of keys, so tracking stops at a limit.
+    private final List<byte[]> createdKeys = new ArrayList<>();
+    private final List<byte[]> deletedKeys = new ArrayList<>();
     private volatile boolean unpublishedOverflow;
 
     PublishedState(KeyIndex index, FrameInfo frame) {
@@ -68,7 +67,8 @@ final class PublishedState {
     void publish(FrameInfo committed) {
         long stamp = index.lock().writeLock();
         try {
-            unpublishedKeys.clear();
+            createdKeys.clear();
+            deletedKeys.clear();
             unpublishedOverflow = false;
             keyCount = index.count();
             frame = committed;
@@ -79,20 +79,11 @@ final class PublishedState {
 
     /** Records that an unpublished write created or deleted a key. Requires the index's write lock. */
     void addUnpublished(byte[] key, int delta) {
-        int size = unpublishedKeys.size();
-        if (unpublishedOverflow) {
-            return;
-        }
-        if (size == MAX_UNPUBLISHED_KEYS) {
+        if (createdKeys.size() + deletedKeys.size() < MAX_UNPUBLISHED_KEYS) {
+            (delta > 0 ? createdKeys : deletedKeys).add(key);
+        } else if (!unpublishedOverflow) {
             unpublishedOverflow = true;
-            unpublishedKeys.clear();
-            return;
         }
-        if (size == unpublishedDeltas.length) {
-            unpublishedDeltas = Arrays.copyOf(unpublishedDeltas, 2 * size);
-        }
-        unpublishedDeltas[size] = delta;
-        unpublishedKeys.add(key);
     }
 
     boolean canCountWithoutScan() {
@@ -104,10 +95,14 @@ final class PublishedState {
         if (unpublishedOverflow) {
             return UNKNOWN_COUNT;
         }
-        int count = index.count(from, end);
-        for (int i = 0; i < unpublishedKeys.size(); i++) {
-            if (KeyBytes.isInRange(unpublishedKeys.get(i), from, end)) {
-                count -= unpublishedDeltas[i];
+        return index.count(from, end) - countInRange(createdKeys, from, end) + countInRange(deletedKeys, from, end);
+    }
+
+    private static int countInRange(List<byte[]> keys, byte[] from, byte @Nullable [] end) {
+        int count = 0;
+        for (int i = 0; i < keys.size(); i++) {
+            if (KeyBytes.isInRange(keys.get(i), from, end)) {
+                count++;
             }
         }
         return count;

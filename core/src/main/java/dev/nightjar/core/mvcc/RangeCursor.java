@@ -56,7 +56,13 @@ public final class RangeCursor implements ChunkedRead {
     /** Closed with the cursor; null if the records belong to a scope of the caller. */
     private final @Nullable ReadScope scope;
 
-    private final RecordLookup lookup = new RecordLookup();
+    /**
+     * The snapshots of the log that buffered addresses were collected from, newest first; usually just one. Segments
+     * can be merged between chunks, so no single snapshot has every address. Addresses are never reused, so any
+     * snapshot that has one is correct.
+     */
+    private final List<RecordStore.RecordReader> logs = new ArrayList<>(1);
+
     private volatile boolean open;
     private long chargedBytes;
     private byte tag = TAG_KVS;
@@ -84,7 +90,7 @@ public final class RangeCursor implements ChunkedRead {
         this.query = reader.query();
         this.scope = scope;
         this.budget = budget;
-        this.records = new BufferedRecords(lookup, addresses, 0);
+        this.records = new BufferedRecords(addresses, 0);
     }
 
     /** Opens a cursor over the whole result. Takes ownership of the scope, even if it fails. */
@@ -150,7 +156,7 @@ public final class RangeCursor implements ChunkedRead {
 
     /** Returns the last key of a non-empty cursor opened by {@link MvccStore#chunkCursor}. */
     public byte[] lastKey() {
-        return lookup.read(addresses[(int) keys - 1]).key();
+        return read(addresses[(int) keys - 1]).key();
     }
 
     @Override
@@ -201,14 +207,14 @@ public final class RangeCursor implements ChunkedRead {
 
     private void measureInKeyOrder(long limit) {
         if (query.isFiltered()) {
-            reader.keepingPin().scan(Long.MAX_VALUE, (chunk, table) -> addMatching(chunk, table, limit));
+            reader.keepingPin().scan(Long.MAX_VALUE, (chunk, log) -> addMatching(chunk, log, limit));
         } else {
             reader.keepingPin().scan(limit, this::addAll);
             more = query.limit() > 0 && reader.count() > keys;
         }
         if (allBuffered) {
             reader.unpin();
-            records = new BufferedRecords(lookup, addresses, (int) keys);
+            records = new BufferedRecords(addresses, (int) keys);
         } else {
             records = new ScannedRecords();
         }
@@ -218,13 +224,13 @@ public final class RangeCursor implements ChunkedRead {
         Sorter sorter = new Sorter(limit);
         reader.scan(Long.MAX_VALUE, sorter::add);
         long[] sorted = sorter.finish();
-        RecordIterator all = new BufferedRecords(lookup, sorted, sorted.length);
+        RecordIterator all = new BufferedRecords(sorted, sorted.length);
         while (all.next() != null) {
             bytes += fieldBytes(all.length());
         }
         keys = sorted.length;
         more = sorter.matched > keys;
-        records = new BufferedRecords(lookup, sorted, sorted.length);
+        records = new BufferedRecords(sorted, sorted.length);
     }
 
     private void measureChunk(long targetBytes, boolean withCount) {
@@ -232,51 +238,51 @@ public final class RangeCursor implements ChunkedRead {
         if (limit <= 0 || limit > MAX_BUFFERED_KEYS) {
             throw new IllegalArgumentException("invalid chunk limit " + limit);
         }
-        (withCount ? reader : reader.withoutCount()).scan(query.countOnly() ? 0 : limit + 1, (chunk, table) -> {
+        (withCount ? reader : reader.withoutCount()).scan(query.countOnly() ? 0 : limit + 1, (chunk, log) -> {
             if (!more) {
-                loadLengths(chunk, table);
+                loadLengths(chunk, log);
             }
             for (int i = 0; i < chunk.size() && !more; i++) {
                 if (keys == limit || bytes >= targetBytes) {
                     more = true;
                 } else {
-                    add(chunk, i, 1, table);
+                    add(chunk, i, 1, log);
                 }
             }
             return withCount || !more;
         });
-        records = new BufferedRecords(lookup, addresses, (int) keys);
+        records = new BufferedRecords(addresses, (int) keys);
     }
 
-    private boolean addAll(KeyScan chunk, RecordStore.RecordReader table) {
-        loadLengths(chunk, table);
-        add(chunk, 0, chunk.size(), table);
+    private boolean addAll(KeyScan chunk, RecordStore.RecordReader log) {
+        loadLengths(chunk, log);
+        add(chunk, 0, chunk.size(), log);
         return true;
     }
 
-    private boolean addMatching(KeyScan chunk, RecordStore.RecordReader table, long limit) {
-        loadLengths(chunk, table);
+    private boolean addMatching(KeyScan chunk, RecordStore.RecordReader log, long limit) {
+        loadLengths(chunk, log);
         for (int i = 0; i < chunk.size(); i++) {
-            if (query.filter().accepts(RangeReader.read(table, chunk.address(i)))) {
+            if (query.filter().accepts(RangeReader.read(log, chunk.address(i)))) {
                 if (keys == limit) {
                     more = true;
                     break;
                 }
-                add(chunk, i, 1, table);
+                add(chunk, i, 1, log);
             }
         }
         return true;
     }
 
-    private void loadLengths(KeyScan chunk, RecordStore.RecordReader table) {
+    private void loadLengths(KeyScan chunk, RecordStore.RecordReader log) {
         if (chunkLengths.length < chunk.size()) {
             chunkLengths = new int[chunk.size()];
         }
-        chunk.lengths(table, query.keysOnly(), chunkLengths);
+        chunk.lengths(log, query.keysOnly(), chunkLengths);
     }
 
     /** Adds keys of a chunk to the result, buffering their addresses while all of them fit. */
-    private void add(KeyScan chunk, int from, int count, RecordStore.RecordReader table) {
+    private void add(KeyScan chunk, int from, int count, RecordStore.RecordReader log) {
         long addedBytes = 0;
         for (int i = from; i < from + count; i++) {
             addedBytes += fieldBytes(chunkLengths[i]);
@@ -289,10 +295,27 @@ public final class RangeCursor implements ChunkedRead {
                 addresses = Arrays.copyOf(addresses, (int) Math.clamp(expected, keys + count, MAX_BUFFERED_KEYS));
             }
             chunk.copyAddresses(from, count, addresses, (int) keys);
-            lookup.add(table);
+            addLog(log);
         }
         keys += count;
         bytes += addedBytes;
+    }
+
+    @SuppressWarnings("ReferenceEquality") // an unchanged snapshot is the same object
+    private void addLog(RecordStore.RecordReader log) {
+        if (logs.isEmpty() || logs.getFirst() != log) {
+            logs.addFirst(log);
+        }
+    }
+
+    private StoredRecord read(long address) {
+        for (RecordStore.RecordReader log : logs) {
+            StoredRecord record = log.read(address);
+            if (record != null) {
+                return record;
+            }
+        }
+        throw new IllegalStateException("no record at index address " + Long.toHexString(address));
     }
 
     private static long fieldBytes(int length) {
@@ -386,33 +409,6 @@ public final class RangeCursor implements ChunkedRead {
         }
     }
 
-    /**
-     * Resolves addresses that were collected over several chunks. Segments can be merged between chunks, so no single
-     * table has them all; but addresses are never reused, so any table that has an address is correct.
-     */
-    private static final class RecordLookup {
-
-        /** Newest first; usually just one. */
-        private final List<RecordStore.RecordReader> tables = new ArrayList<>(1);
-
-        @SuppressWarnings("ReferenceEquality") // an unchanged table is the same object
-        void add(RecordStore.RecordReader table) {
-            if (tables.isEmpty() || tables.getFirst() != table) {
-                tables.addFirst(table);
-            }
-        }
-
-        StoredRecord read(long address) {
-            for (RecordStore.RecordReader table : tables) {
-                StoredRecord record = table.read(address);
-                if (record != null) {
-                    return record;
-                }
-            }
-            throw new IllegalStateException("no record at index address " + Long.toHexString(address));
-        }
-    }
-
     /** The records of the result, in order. */
     private interface RecordIterator {
 
@@ -427,7 +423,6 @@ public final class RangeCursor implements ChunkedRead {
     /** Iterates over buffered addresses. */
     private final class BufferedRecords implements RecordIterator {
 
-        private final RecordLookup table;
         private final long[] buffer;
         private final int size;
         private final StoredRecord[] group = new StoredRecord[READ_AHEAD];
@@ -436,8 +431,7 @@ public final class RangeCursor implements ChunkedRead {
         private int groupSize;
         private int next;
 
-        BufferedRecords(RecordLookup table, long[] buffer, int size) {
-            this.table = table;
+        BufferedRecords(long[] buffer, int size) {
             this.buffer = buffer;
             this.size = size;
         }
@@ -451,7 +445,7 @@ public final class RangeCursor implements ChunkedRead {
             next = 0;
             groupSize = Math.min(READ_AHEAD, size - resolved);
             for (int i = 0; i < groupSize; i++) {
-                group[i] = table.read(buffer[resolved + i]);
+                group[i] = read(buffer[resolved + i]);
             }
             for (int i = 0; i < groupSize; i++) {
                 lengths[i] = encodedLength(group[i]);
@@ -470,7 +464,7 @@ public final class RangeCursor implements ChunkedRead {
     private final class ScannedRecords implements RecordIterator {
 
         private final KeyScan scan = reader.newScan(Long.MAX_VALUE);
-        private RecordStore.@Nullable RecordReader table;
+        private RecordStore.@Nullable RecordReader log;
         private long remaining = keys;
         private int next;
         private int length;
@@ -478,16 +472,16 @@ public final class RangeCursor implements ChunkedRead {
         @Override
         public @Nullable StoredRecord next() {
             while (remaining > 0) {
-                if (table == null || next == scan.size()) {
+                if (log == null || next == scan.size()) {
                     if (scan.isDone()) {
                         throw new IllegalStateException("a pinned range lost " + remaining + " keys");
                     }
                     scan.clear();
                     next = 0;
-                    table = reader.readChunk(scan);
+                    log = reader.readChunk(scan);
                     continue;
                 }
-                StoredRecord record = RangeReader.read(table, scan.address(next++));
+                StoredRecord record = RangeReader.read(log, scan.address(next++));
                 if (query.filter().accepts(record)) {
                     remaining--;
                     length = encodedLength(record);
@@ -504,13 +498,12 @@ public final class RangeCursor implements ChunkedRead {
 
         /** Finishes the scan now, so that the revision need not stay pinned. */
         BufferedRecords bufferRemaining() {
-            RecordLookup tables = new RecordLookup();
             long[] buffer = new long[Math.toIntExact(remaining)];
             for (int i = 0; next() != null; i++) {
                 buffer[i] = scan.address(next - 1);
-                tables.add(Objects.requireNonNull(table));
+                addLog(Objects.requireNonNull(log));
             }
-            return new BufferedRecords(tables, buffer, buffer.length);
+            return new BufferedRecords(buffer, buffer.length);
         }
     }
 
@@ -535,10 +528,10 @@ public final class RangeCursor implements ChunkedRead {
         }
 
         /** Adds a chunk. Chunks arrive in key order, which the stable sort uses to break ties. */
-        boolean add(KeyScan chunk, RecordStore.RecordReader table) {
-            lookup.add(table);
+        boolean add(KeyScan chunk, RecordStore.RecordReader log) {
+            addLog(log);
             for (int i = 0; i < chunk.size(); i++) {
-                KvView view = new KvView(RangeReader.read(table, chunk.address(i)));
+                KvView view = new KvView(RangeReader.read(log, chunk.address(i)));
                 if (query.filter().accepts(view)) {
                     if (size == buffer.length) {
                         truncateOrGrow();
@@ -628,7 +621,7 @@ public final class RangeCursor implements ChunkedRead {
         private int compare(int a, int b) {
             int order = Long.compare(sortKeys[a], sortKeys[b]);
             if (order == 0 && query.sort().target() == RangeQuery.SortTarget.VALUE) {
-                order = new KvView(lookup.read(buffer[a])).compareValue(new KvView(lookup.read(buffer[b])));
+                order = new KvView(read(buffer[a])).compareValue(new KvView(read(buffer[b])));
             }
             return query.sort().order() == RangeQuery.SortOrder.DESCEND ? -order : order;
         }

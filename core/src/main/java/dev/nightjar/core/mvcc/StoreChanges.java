@@ -50,7 +50,7 @@ final class StoreChanges implements ChangeSource {
             // Take the snapshot before the check, so that it has whatever a later compaction removes.
             RecordStore.Snapshot log = scope.log();
             if (fromRevision < scope.published().compactedRevision()) {
-                return -1;
+                return COMPACTED;
             }
             return log.scan(fromRevision, toRevision, record -> visitor.visit(new Change(record, scope)));
         }
@@ -65,7 +65,7 @@ final class StoreChanges implements ChangeSource {
             long stamp = index.lock().readLock();
             try {
                 if (fromRevision < scope.published().compactedRevision()) {
-                    return -1;
+                    return COMPACTED;
                 }
                 changes.readChunk();
                 if (!changes.isComplete()) {
@@ -189,7 +189,7 @@ final class StoreChanges implements ChangeSource {
         public long scan(long fromRevision, long toRevision, Visitor visitor) {
             try (ReadScope shared = scope.tryShare()) {
                 if (shared == null || fromRevision < firstRevision) {
-                    return -1;
+                    return COMPACTED;
                 }
                 return log.scan(fromRevision, toRevision, record -> visitor.visit(new Change(record, shared)));
             }

@@ -65,7 +65,7 @@ public final class StoreReplay implements RecordStore.ReplayVisitor {
     private void endRowRewrite() {
         Set<ByteBuffer> rewritten = rewrittenRows;
         if (rewritten != null) { // otherwise the snapshot was taken during the rewrite and is already accurate
-            rows.retain(putRow -> rewritten.contains(rowKey(putRow.type(), putRow.id())));
+            rows.retain(row -> rewritten.contains(rowKey(row.type(), row.id())));
             rewrittenRows = null;
         }
     }

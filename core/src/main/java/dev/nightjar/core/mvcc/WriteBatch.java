@@ -22,8 +22,8 @@ import org.jspecify.annotations.Nullable;
 final class WriteBatch implements IndexSnapshot.FrameCounter {
 
     /**
-     * Limit on the changes that a commit returns. The watch cache holds no more by default, and watchers read the
-     * others from the log.
+     * Limit on the changes that a commit returns. The watch engine's in-memory history holds no more by default, and
+     * watchers read the others from the log.
      */
     static final long MAX_LISTED_BYTES = 32L << 20;
 

@@ -14,9 +14,12 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Sends {@link ChunkedResponse}s. A stream has at most one in progress and sends nothing else until it ends. A chunk is
- * read only when the stream can accept it, and the shard reads one chunk at a time, which bounds the memory. Afterwards
- * the watcher continues from the next revision like any unsynced watcher.
+ * Sends {@link ChunkedResponse}s. All events of a revision belong in one response, and one revision can delete millions
+ * of keys. etcd builds such a response in memory; here it is streamed from the store.
+ *
+ * <p>A stream has at most one in progress and sends nothing else until it ends. A chunk is read only when the stream
+ * can accept it, and the shard reads one chunk at a time, which bounds the memory. Afterwards the watcher continues
+ * from the next revision like any unsynced watcher.
  */
 final class ChunkedSender {
     private static final long MAX_MESSAGE_BYTES = Integer.MAX_VALUE - 1024;

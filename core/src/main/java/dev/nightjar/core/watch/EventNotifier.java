@@ -8,7 +8,7 @@ import dev.nightjar.common.Throttle;
 import dev.nightjar.core.mvcc.Change;
 import dev.nightjar.core.mvcc.ChangeHistory;
 import dev.nightjar.core.watch.history.EventHistory;
-import dev.nightjar.core.watch.history.HistoryChunk;
+import dev.nightjar.core.watch.history.HistoryFetch;
 import dev.nightjar.core.watch.history.WatchHistory;
 import dev.nightjar.core.watch.match.MatchCollector;
 import dev.nightjar.core.watch.match.WatchedRange;
@@ -49,9 +49,9 @@ final class EventNotifier {
     private enum Phase {
         /** No round is in progress. */
         IDLE,
-        /** The cursor has fallen out of the in-memory history, and a history reader is fetching a chunk. */
+        /** The cursor has fallen out of the in-memory history, and a history reader is fetching the next changes. */
         FETCHING,
-        /** Matching continues in the next step, with a fetched chunk or inside a large revision. */
+        /** Matching continues in the next step, with fetched changes or inside a large revision. */
         MATCHING,
         /** The watchers of the matched ranges are being queued on their streams. The cursor advances after that. */
         QUEUING,
@@ -73,7 +73,7 @@ final class EventNotifier {
     private Phase phase = Phase.IDLE;
 
     // Matching
-    private @Nullable HistoryChunk chunk;
+    private @Nullable HistoryFetch fetched;
     private @Nullable Change current;
     private long visitedRevision;
     private int visitedChanges;
@@ -201,8 +201,8 @@ final class EventNotifier {
         visitedChanges = 0;
         visitedBytes = 0;
         visitedRevision = synced.cursor();
-        if (chunk != null) {
-            matchChunk(chunk);
+        if (fetched != null) {
+            matchFetched(fetched);
             return;
         }
         long end = history.recent().read(synced.cursor() + 1, publishedRevision, visitor);
@@ -214,23 +214,23 @@ final class EventNotifier {
         }
     }
 
-    private void matchChunk(HistoryChunk fetched) {
-        long end = fetched.end();
-        for (Change change : fetched.changes()) {
+    private void matchFetched(HistoryFetch result) {
+        long end = result.end();
+        for (Change change : result.changes()) {
             if (!visit(change)) {
                 if (pauseIfInside(change.revision())) {
                     return;
                 }
-                // The rest of the chunk is fetched again.
+                // The remaining changes are fetched again.
                 end = change.revision();
                 break;
             }
         }
-        chunk = null;
-        if (fetched.isPartial()) {
-            synced.setMatchedRevision(fetched.from());
+        fetched = null;
+        if (result.isPartial()) {
+            synced.setMatchedRevision(result.from());
             visitedChanges = 0;
-            read(fetched);
+            read(result);
         } else {
             roundReachedPublished = false;
             finishMatching(end);
@@ -288,9 +288,9 @@ final class EventNotifier {
             phase = Phase.IDLE;
         }
         visitedChanges = 0;
-        if (chunk != null) {
-            chunk.close();
-            chunk = null;
+        if (fetched != null) {
+            fetched.close();
+            fetched = null;
         }
         collector.clear();
     }
@@ -383,7 +383,7 @@ final class EventNotifier {
         long next = synced.cursor() + 1;
         ChangeHistory source = history.sourceOf(next);
         if (source != null) {
-            read(new HistoryChunk(source, next, Math.min(publishedRevision, source.publishedRevision()), limits));
+            read(new HistoryFetch(source, next, Math.min(publishedRevision, source.publishedRevision()), limits));
             return;
         }
         long compacted = history.compactedRevision();
@@ -398,16 +398,16 @@ final class EventNotifier {
         synced.setCursor(compacted - 1);
     }
 
-    private void read(HistoryChunk request) {
+    private void read(HistoryFetch request) {
         phase = Phase.FETCHING;
         scheduler.readHistory(request::read, _ -> onFetched(request));
     }
 
-    private void onFetched(HistoryChunk fetched) {
+    private void onFetched(HistoryFetch result) {
         phase = Phase.MATCHING;
-        chunk = fetched;
-        Throwable failure = fetched.failure();
-        if (fetched.from() != synced.cursor() + 1 || fetched.isCompacted()) {
+        fetched = result;
+        Throwable failure = result.failure();
+        if (result.from() != synced.cursor() + 1 || result.isCompacted()) {
             discardMatches();
         } else if (failure != null) {
             discardMatches();

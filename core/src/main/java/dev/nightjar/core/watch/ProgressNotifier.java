@@ -24,7 +24,10 @@ final class ProgressNotifier {
     private static final int JITTER_DIVISOR = 10;
 
     private enum Reason {
-        /** The client asked: one response if all watchers are synced, otherwise one for each synced watcher. */
+        /**
+         * The client asked: one response if all watchers are synced. Otherwise each synced watcher gets its own,
+         * whereas etcd sends none.
+         */
         REQUEST,
         /** For {@code progress_notify} watchers that had no events for a period. */
         PERIOD,
@@ -326,7 +329,7 @@ final class ProgressNotifier {
         }
 
         private void notifyIfIdle(Watcher watcher) {
-            if (watcher.options.progressNotify() && watcher.pollIdle()) {
+            if (watcher.options.progressNotify() && watcher.checkAndResetIdle()) {
                 notifyIfSynced(watcher);
             }
         }

@@ -13,8 +13,8 @@ import java.util.SequencedSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The engine's state for one stream: its watchers, their queues, and the counters that progress notifications depend
- * on.
+ * The state of one stream that the parts of a shard share: its watchers, their queues, and the counters that progress
+ * notifications depend on. {@link WatchStream} is its public interface.
  */
 final class StreamState {
     final WatchSink sink;
@@ -30,10 +30,13 @@ final class StreamState {
     /** Watchers that are unsynced or victims. */
     int laggingWatchers;
 
-    /** See {@link Watcher#setBlocked}. */
+    /** Watchers with a response that could not be written yet; see {@link Watcher#setBlocked}. */
     int blockedWatchers;
 
-    /** Watchers with a start revision in the future. It is noticed lazily that a start has been reached. */
+    /**
+     * Watchers with a start revision in the future. May include watchers whose start has been reached, which is
+     * detected lazily.
+     */
     int futureWatchers;
 
     /** Watchers that requested periodic progress notifications. */
@@ -118,7 +121,7 @@ final class StreamState {
             compactedIds = new LinkedHashSet<>();
         }
         compactedIds.add(id);
-        if (compactedIds.size() > limits.canceledIds()) {
+        if (compactedIds.size() > limits.compactedIds()) {
             compactedIds.removeFirst();
         }
     }

@@ -25,7 +25,7 @@ final class SyncVictimsLoop {
     /** A stream that is blocked for this long is reported as stalled. */
     static final long STALL_THRESHOLD_NANOS = TimeUnit.SECONDS.toNanos(30);
 
-    /** A chunked response pins files, so it is aborted when its stream is blocked for this long. */
+    /** A chunked response keeps files open, so it is aborted when its stream is blocked for this long. */
     private static final long CHUNK_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(60);
 
     private final VictimGroup victims;
@@ -46,10 +46,6 @@ final class SyncVictimsLoop {
         this.chunkedSender = chunkedSender;
         this.history = history;
         this.observer = observer;
-    }
-
-    void onWritable(StreamState stream) {
-        victims.addWritable(stream);
     }
 
     /** Moves a bounded number of victims, round-robin by stream, and returns whether more are ready. */

@@ -11,7 +11,7 @@ import dev.nightjar.core.watch.history.WatchHistory;
 import dev.nightjar.core.watch.match.Matches;
 import dev.nightjar.core.watch.model.WatchLimits;
 import dev.nightjar.core.watch.model.WatcherState;
-import java.util.List;
+import java.util.Queue;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -45,8 +45,8 @@ final class SyncWatchersLoop {
     private final Throttle throttle;
     private final ShardScheduler.Wakeup throttleWakeup;
 
-    private @Nullable CompletedPass recentPass;
-    private @Nullable CompletedPass oldPass;
+    private @Nullable CatchUpPass<Watcher> recentPass;
+    private @Nullable CatchUpPass<Watcher> oldPass;
 
     /** Whether a pass for old watchers is running on a history reader. */
     private boolean reading;
@@ -85,7 +85,8 @@ final class SyncWatchersLoop {
             }
             scan.run();
             unsynced.onRecentScanned(scan);
-            recentPass = complete(scan);
+            observer.catchUpPassCompleted(scan.changes());
+            recentPass = scan;
         }
         if (deliver(recentPass, RECENT_SLICE_NANOS)) {
             recentPass = null;
@@ -123,7 +124,8 @@ final class SyncWatchersLoop {
 
     private void onOldPassRead(CatchUpPass<Watcher> pass, long readNanos) {
         reading = false;
-        oldPass = complete(pass);
+        observer.catchUpPassCompleted(pass.changes());
+        oldPass = pass;
         if (pass instanceof HistoryScan<?> scan) {
             unsynced.onOldScanned(scan);
         }
@@ -134,27 +136,22 @@ final class SyncWatchersLoop {
         throttle.record(nanos, history.publishedRevision(), scheduler.nanoTime());
     }
 
-    private CompletedPass complete(CatchUpPass<Watcher> pass) {
-        observer.catchUpPassCompleted(pass.changes());
-        return new CompletedPass(pass);
-    }
-
     /** Writes responses for up to one time slice and returns whether the pass is fully delivered. */
-    private boolean deliver(CompletedPass completed, long sliceNanos) {
-        List<CatchUpPass.Entry<Watcher>> entries = completed.pass.entries();
+    private boolean deliver(CatchUpPass<Watcher> pass, long sliceNanos) {
+        Queue<CatchUpPass.Entry<Watcher>> entries = pass.entries();
         long start = scheduler.nanoTime();
-        for (int budget = maxResponses; budget > 0 && completed.nextEntry < entries.size(); budget--) {
-            if (deliverNext(completed.pass, entries.get(completed.nextEntry))) {
-                completed.nextEntry++;
+        for (int budget = maxResponses; budget > 0 && !entries.isEmpty(); budget--) {
+            if (deliverNext(pass, entries.element())) {
+                entries.remove();
             }
             if (scheduler.nanoTime() - start >= sliceNanos) {
                 break;
             }
         }
-        if (completed.nextEntry < entries.size()) {
+        if (!entries.isEmpty()) {
             return false;
         }
-        completed.pass.release();
+        pass.release();
         return true;
     }
 
@@ -195,15 +192,5 @@ final class SyncWatchersLoop {
             case OVERSIZED -> watchers.toChunked(watcher);
         }
         return true;
-    }
-
-    /** A pass that has run, and the position of its delivery. */
-    private static final class CompletedPass {
-        final CatchUpPass<Watcher> pass;
-        int nextEntry;
-
-        CompletedPass(CatchUpPass<Watcher> pass) {
-            this.pass = pass;
-        }
     }
 }

@@ -9,7 +9,13 @@ import dev.nightjar.core.watch.match.WatchedRange;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** The watchers that are up to date with the shard, indexed by key range. */
+/**
+ * The watchers that are up to date with the shard, indexed by key range.
+ *
+ * <p>A watcher may join only if it needs nothing that has already been matched; see {@link #canJoin}. That rule
+ * replaces etcd's lock in making the hand-over from catch-up free of gaps. Duplicates are excluded because every write
+ * starts at the watcher's own next revision.
+ */
 final class SyncedGroup {
     private final RangeIndex<Watcher> index;
     private long cursor;
@@ -30,7 +36,8 @@ final class SyncedGroup {
     }
 
     /**
-     * Returns the highest revision that has been matched against the index, at least in part. It can exceed the cursor.
+     * Returns the highest revision that has been matched against the index, at least in part. It exceeds the cursor
+     * until the current dispatch round has queued its watchers.
      */
     long matchedRevision() {
         return matchedRevision;

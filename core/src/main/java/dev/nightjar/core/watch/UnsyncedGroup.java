@@ -158,7 +158,7 @@ final class UnsyncedGroup {
                 lookup = lookup == null ? new KeyLookup<>(history, limits, hashSeed) : lookup;
                 join(lookup, watcher);
             } else {
-                // Compaction has removed its revisions from the key index; a pinned view may still have them.
+                // Compaction has removed its revisions from the key index; a retained history may still have them.
                 add(watcher);
             }
         }
@@ -222,7 +222,8 @@ final class UnsyncedGroup {
     private long reachOf(long fromRevision, boolean inline) {
         long reach = fromRevision
                 + (inline ? limits.dispatch().changes() : limits.catchUp().changes());
-        // A pinned view lacks previous values, so watchers that can be served from memory must not join a scan of one.
+        // A retained history lacks previous values, so watchers that can be served from memory must not join a scan of
+        // one.
         return history.mayLackPrevKv(fromRevision)
                 ? Math.min(reach, history.recent().oldestRevision())
                 : reach;

@@ -13,9 +13,9 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
 
 /**
- * The watch streams of one event loop. Methods must be called on that loop unless they say otherwise.
+ * The watch streams of one event loop. Confined to that event loop unless a method states otherwise.
  *
- * <p>etcd runs notification and its two sync loops on separate goroutines under one lock. Here they are steps of one
+ * <p>etcd runs notification and its two sync loops on separate goroutines under one lock. Here they are parts of one
  * task, {@link #step}. Each does a bounded amount of work, and the task is queued again while any has work left, so the
  * connections on the event loop are never starved.
  */
@@ -28,6 +28,7 @@ public final class WatchShard {
     private final long hashSeed;
 
     private final SyncedGroup synced;
+    private final VictimGroup victims;
     private final StreamRegistry streams;
     private final ResponseWriter writer;
     private final WatcherStateMachine watchers;
@@ -59,7 +60,7 @@ public final class WatchShard {
 
         synced = new SyncedGroup(hashSeed);
         UnsyncedGroup unsynced = new UnsyncedGroup(history, limits, hashSeed);
-        VictimGroup victims = new VictimGroup(scheduler, this::checkStalledStreams);
+        victims = new VictimGroup(scheduler, this::checkStalledStreams);
         streams = new StreamRegistry(victims, scheduler, observer);
         writer = new ResponseWriter(streams, history, limits, observer);
         watchers = new WatcherStateMachine(
@@ -131,7 +132,7 @@ public final class WatchShard {
         compactionRevision.accumulateAndGet(revision, Math::max);
         VarHandle.fullFence();
         if (watchers.isActive()) {
-            history.pin(scheduler.nanoTime());
+            history.retain(scheduler.nanoTime());
             scheduler.schedule();
         }
     }
@@ -157,11 +158,11 @@ public final class WatchShard {
         more |= chunkedSender.sendChunks();
         more |= progress.sendProgress(compaction);
         more |= streams.reapClosed(watchers::release);
-        releasePinnedHistory();
+        releaseRetainedHistory();
         return more;
     }
 
-    private void releasePinnedHistory() {
+    private void releaseRetainedHistory() {
         // Without watchers the cursor stands still, and nothing is needed.
         boolean active = watchers.isActive();
         boolean lagging = active && (watchers.hasLagging() || !notifier.isIdle());
@@ -176,10 +177,12 @@ public final class WatchShard {
     private void onWritable(StreamState stream) {
         if (!stream.isClosed()) {
             chunkedSender.onWritable(stream);
-            syncVictims.onWritable(stream);
+            victims.addWritable(stream);
             progress.resume(stream);
         }
     }
+
+    // Callbacks from parts that are constructed earlier to parts that are constructed later.
 
     private void resumeProgress(StreamState stream) {
         progress.resume(stream);

@@ -57,9 +57,9 @@ public interface WatchSink {
     void events(long watchId, long headerRevision, EventBatch batch, boolean fragment);
 
     /**
-     * Returns a consumer that measures the next unfragmented chunked response, or null if the protobuf size is
-     * sufficient. It receives all events on a history reader before {@link #beginChunked}. If a response is abandoned
-     * before it starts, a new meter replaces this one.
+     * Returns a consumer that measures the next unfragmented chunked response in the sink's own encoding, such as JSON,
+     * or null if the protobuf size is sufficient. It receives all events on a history reader before
+     * {@link #beginChunked}. If a response is abandoned before it starts, a new meter replaces this one.
      */
     default @Nullable Consumer<EventBatch> newMeter() {
         return null;

@@ -72,8 +72,8 @@ public final class WatchableStore {
     }
 
     /**
-     * Announces a compaction that is about to take effect. The shards pin the history that their watchers still need,
-     * and send progress notifications so that idle clients can resume elsewhere. Apply thread only.
+     * Announces a compaction that is about to take effect. The shards retain the history that their watchers still
+     * need, and send progress notifications so that idle clients can resume elsewhere. Apply thread only.
      *
      * @throws IllegalStateException if the store is already compacted to that revision
      */

@@ -101,7 +101,7 @@ final class Watcher extends WatchedRange.Member<Watcher> {
     }
 
     /** Returns whether no event was sent since the previous call. */
-    boolean pollIdle() {
+    boolean checkAndResetIdle() {
         return !set(IDLE, true);
     }
 

@@ -6,24 +6,33 @@
  * The watch engine: turns the store's history into responses on watch streams. It follows etcd's
  * {@code watchableStore}, with one shard per event loop instead of one lock.
  *
- * <p>A <em>watcher</em> is one key range with a start revision and options. A <em>stream</em> carries any number of
- * watchers to one client. A <em>shard</em> owns the streams of one event loop. Its <em>cursor</em> is the revision up
- * to which its synced watchers have been notified.
+ * <pre>
+ *   etcd                    here                                 difference
+ *   watchableStore          WatchableStore, WatchShard           the apply thread never touches a watcher
+ *   watchStream, watcher    WatchStream, StreamState, Watcher    the sink replaces the response channel
+ *   synced, unsynced        SyncedGroup, UnsyncedGroup           synced with the shard's cursor, not with the store
+ *   victims                 VictimGroup                          a victim holds no events and resumes as unsynced
+ *   notify                  EventNotifier                        runs after the write, for several revisions at once
+ *   syncWatchersLoop        SyncWatchersLoop                     driven by events, not by a 100 ms timer
+ *   syncVictimsLoop         SyncVictimsLoop                      driven by the stream's writability
+ *   progress, progressAll   ProgressNotifier                     also notifies before a compaction
+ *   (none)                  ChunkedSender                        streams a revision that is too large for memory
+ * </pre>
  *
- * <p>Read the classes in this order:
+ * <p>Start with {@link WatchableStore}, {@link WatchShard} and {@link WatcherStateMachine}, then follow the table. The
+ * sub-packages do not depend on this one. These terms are used throughout:
  *
- * <ol>
- *   <li>{@link WatchableStore}: the entry point for the apply thread.
- *   <li>{@link WatchShard}: wires the parts of a shard and runs its loops.
- *   <li>{@link WatchStream}: create, cancel and progress requests.
- *   <li>{@link WatcherStateMachine}: moves a {@link Watcher} between the {@link SyncedGroup}, the {@link UnsyncedGroup}
- *       and the {@link VictimGroup}.
- *   <li>{@link EventNotifier}: etcd's {@code notify}.
- *   <li>{@link SyncWatchersLoop} and {@link SyncVictimsLoop}: etcd's loops of the same names.
- * </ol>
+ * <ul>
+ *   <li>A <em>shard</em> owns the streams of one event loop. Its <em>cursor</em> is the revision up to which its synced
+ *       watchers have been notified.
+ *   <li>A <em>step</em> is a bounded amount of work in one event loop task.
+ *   <li>A <em>dispatch round</em> advances the cursor and serves the synced watchers. A <em>catch-up pass</em> reads
+ *       history for unsynced watchers. Each may take several steps.
+ *   <li>A watcher is <em>lagging</em> if it is unsynced or a victim.
+ * </ul>
  *
- * <p>Unless a class says otherwise, it is confined to the event loop of its shard and needs no locks. The apply thread
- * only appends to the shared history and wakes the shards. Disk reads run on history reader threads.
+ * <p>Unless documented otherwise, a class is confined to the event loop of its shard and needs no locks. The apply
+ * thread only appends to the shared history and wakes the shards. Disk reads run on <em>history reader</em> threads.
  */
 @org.jspecify.annotations.NullMarked
 package dev.nightjar.core.watch;

@@ -158,7 +158,7 @@ class SegmentMergeTest {
     }
 
     @Test
-    void rows_after_a_reset_marker_survive_the_merge_of_its_segment() throws IOException {
+    void rows_of_a_rewrite_survive_the_merge_of_its_first_segment() throws IOException {
         byte[] body = new byte[(int) Rows.MIN_OBSOLETE_BYTES / 50];
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             store.putRow(1, bytes("kept"), bytes("row"));

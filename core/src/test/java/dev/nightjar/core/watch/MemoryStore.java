@@ -40,7 +40,7 @@ public class MemoryStore implements ChangeSource, ChangeSource.RetainedHistory {
     private int keyScans;
     private int lookups;
 
-    /** Counts the pinned views and revision readers that are open. Shared with the pinned views. */
+    /** Counts the retained histories and revision readers that are open. Shared with the retained histories. */
     private AtomicInteger openReaders = new AtomicInteger();
 
     @Override
@@ -288,7 +288,7 @@ public class MemoryStore implements ChangeSource, ChangeSource.RetainedHistory {
                 changes, change -> before.get(change.previousAddress()), openReaders::decrementAndGet);
     }
 
-    /** Only called on a pinned view. */
+    /** Only called on a retained history. */
     @Override
     public void close() {
         compacted = Long.MAX_VALUE;

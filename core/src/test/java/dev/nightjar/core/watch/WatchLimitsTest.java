@@ -298,7 +298,7 @@ class WatchLimitsTest {
     }
 
     @Test
-    void chunk_fetched_for_canceled_watchers_is_ignored() {
+    void changes_fetched_for_canceled_watchers_are_ignored() {
         WatchScript script = new WatchScript(dispatch(4, LARGE, 1000), 1000);
         script.check("""
                 > s create k

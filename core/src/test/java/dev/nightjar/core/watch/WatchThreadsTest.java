@@ -245,7 +245,7 @@ class WatchThreadsTest {
             watchable.append(SequenceStore.changes(revision));
             store.publish(revision);
             watchable.wake();
-            if (revision % 8_000 == 0) { // more compactions than a shard can pin
+            if (revision % 8_000 == 0) { // more compactions than a shard retains
                 watchable.beforeCompaction(revision - 5000);
                 store.compact(revision - 5000);
             }

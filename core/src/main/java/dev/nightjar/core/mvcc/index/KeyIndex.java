@@ -336,17 +336,13 @@ public final class KeyIndex implements AutoCloseable {
 
     /** Returns whether the index has the change at the given address. */
     public boolean contains(byte[] key, long revision, long address) {
-        return locate(key, revision, address, address);
+        return relocate(key, revision, address, address); // writes nothing, so the read lock suffices
     }
 
     /**
      * Updates the address of a moved record; returns false if the index does not have the change at the old address.
      */
     public boolean relocate(byte[] key, long revision, long oldAddress, long newAddress) {
-        return locate(key, revision, oldAddress, newAddress);
-    }
-
-    private boolean locate(byte[] key, long revision, long oldAddress, long newAddress) {
         int page = pageOf(key);
         int slot = pages.find(page, key);
         if (slot < 0) {

@@ -22,9 +22,9 @@ import org.jspecify.annotations.Nullable;
  * @param bytes total size of the log
  * @param bytesInUse size of the records that are still readable
  * @param rows number of metadata rows
- * @param imageRevision newest revision that the index snapshot is guaranteed to contain, or -1 if there is no usable
- *     snapshot
- * @param imageBytes size of the index snapshot, or 0
+ * @param indexSnapshotRevision newest revision that the index snapshot is guaranteed to contain, or -1 if there is no
+ *     usable snapshot
+ * @param indexSnapshotBytes size of the index snapshot, or 0
  */
 public record StoreStats(
         long keys,

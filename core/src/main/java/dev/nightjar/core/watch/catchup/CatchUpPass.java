@@ -14,8 +14,8 @@ import dev.nightjar.core.watch.match.RangeIndex;
 import dev.nightjar.core.watch.match.WatchedRange;
 import dev.nightjar.core.watch.model.WatchLimits;
 import dev.nightjar.core.watch.model.WatchOptions;
-import java.util.ArrayList;
-import java.util.List;
+import java.util.ArrayDeque;
+import java.util.Queue;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -43,7 +43,7 @@ public abstract sealed class CatchUpPass<W> permits HistoryScan, KeyLookup {
     final WatchHistory history;
     final MatchCollector<Entry<W>> collector;
 
-    private final List<Entry<W>> entries = new ArrayList<>();
+    private final Queue<Entry<W>> entries = new ArrayDeque<>();
     private final RetainedChanges retained = new RetainedChanges();
     private final long hashSeed;
     private final int maxChanges;
@@ -94,7 +94,8 @@ public abstract sealed class CatchUpPass<W> permits HistoryScan, KeyLookup {
         return false;
     }
 
-    public final List<Entry<W>> entries() {
+    /** Returns the watchers of the pass. After it has run, the caller removes each one that it has served. */
+    public final Queue<Entry<W>> entries() {
         return entries;
     }
 
@@ -123,7 +124,7 @@ public abstract sealed class CatchUpPass<W> permits HistoryScan, KeyLookup {
     }
 
     /** Counts a change. A matched one is retained, and a small previous value is prefetched to spare the event loop. */
-    final void account(Change change, boolean matched) {
+    final void onChangeRead(Change change, boolean matched) {
         changes++;
         if (!matched) {
             return;

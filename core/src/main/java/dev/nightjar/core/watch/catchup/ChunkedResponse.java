@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * A response that is too large to hold in memory and is read from the store one chunk at a time.
  *
- * <p>The changes are read twice from one snapshot. The first pass computes what precedes the events on the wire: the
+ * <p>The changes are read twice from one snapshot. The first read computes what precedes the events on the wire: the
  * header revision and the message length. The second produces the chunks. A response that is a single message covers
  * one revision; a fragmented response also includes the following revisions, up to a limit.
  */
@@ -63,7 +63,7 @@ public final class ChunkedResponse {
 
     /**
      * @param noPrevKvRevision a revision whose events get no previous value, or 0
-     * @param meter receives all events during the first pass, for a sink with its own encoding
+     * @param meter receives all events during the first read, for a sink with its own encoding
      */
     public ChunkedResponse(
             WatchHistory history,
@@ -86,7 +86,7 @@ public final class ChunkedResponse {
                 : firstRevision;
     }
 
-    /** Returns, once measured, the revision of the last event, or the first revision if there are no events. */
+    /** Returns the revision of the last event, or the first revision if there are no events. Valid once measured. */
     public long lastRevision() {
         return lastRevision;
     }
@@ -180,7 +180,7 @@ public final class ChunkedResponse {
                 phase = Phase.COMPLETE;
                 finishChunk();
                 if (!options.fragment() && producedBytes != measuredBytes) {
-                    // Compaction removed a previous value between the passes, so the announced length is wrong.
+                    // Compaction removed a previous value between the two reads, so the announced length is wrong.
                     throw new IllegalStateException("revision " + lastRevision + " is being compacted");
                 }
                 return;

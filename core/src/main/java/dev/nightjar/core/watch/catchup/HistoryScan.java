@@ -82,7 +82,7 @@ public final class HistoryScan<W> extends CatchUpPass<W> {
         current = change;
         matched = false;
         index.match(change.key(), onMatch);
-        account(change, matched);
+        onChangeRead(change, matched);
         return true;
     }
 

@@ -62,7 +62,7 @@ public final class KeyLookup<W> extends CatchUpPass<W> {
             }
             visitedRevision = change.revision();
         }
-        account(change, collector.add(range, change));
+        onChangeRead(change, collector.add(range, change));
         return true;
     }
 

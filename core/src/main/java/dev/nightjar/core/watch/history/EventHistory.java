@@ -65,7 +65,7 @@ public class EventHistory {
      * Appends changes before the store publishes their revisions. Apply thread only. A revision that is too large for
      * the ring empties it.
      *
-     * @param changes consecutive whole revisions; an {@linkplain Change#isGap omission} empties the ring
+     * @param changes consecutive whole revisions; a {@linkplain Change#isGap gap marker} empties the ring
      */
     public void append(List<Change> changes) {
         int from = 0;

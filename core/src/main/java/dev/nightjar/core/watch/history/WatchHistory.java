@@ -13,28 +13,31 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * All history available to the watchers of one shard: the in-memory {@link EventHistory}, the store, and views of the
- * store that were pinned before recent compactions.
+ * All history available to the watchers of one shard: the in-memory {@link EventHistory}, the store, and the history
+ * retained from before recent compactions.
  *
- * <p>The pinned views keep a compaction from canceling watchers that are only slightly behind. A view is released when
- * the shard's cursor has passed it, or up to ten seconds later if watchers are lagging.
+ * <p>etcd cancels every unsynced watcher that a compaction overtakes. A retained history spares those that are only
+ * slightly behind. It is released when the shard's cursor has passed it, or up to ten seconds after the compaction if
+ * watchers are lagging.
  *
  * <p>Thread-safe, except where a method names its thread.
  */
 public final class WatchHistory {
     /** A shard that falls behind by more compactions than this cancels the affected watchers. */
-    private static final int MAX_PINNED = 16;
+    private static final int MAX_RETAINED = 16;
 
-    /** Views pinned only for lagging watchers are released early beyond this number, to leave slots for new ones. */
-    private static final int MAX_PINNED_FOR_LAGGING = 8;
+    /**
+     * Beyond this number, histories retained only for lagging watchers are released early, to leave slots for new ones.
+     */
+    private static final int MAX_RETAINED_FOR_LAGGING = 8;
 
     private static final long GRACE_PERIOD_NANOS = TimeUnit.SECONDS.toNanos(10);
 
-    private record PinnedView(ChangeSource.RetainedHistory history, long deadlineNanos) {}
+    private record Retained(ChangeSource.RetainedHistory history, long deadlineNanos) {}
 
     private final ChangeSource store;
     private final EventHistory recent;
-    private final Queue<PinnedView> pinned = new ConcurrentLinkedQueue<>();
+    private final Queue<Retained> retained = new ConcurrentLinkedQueue<>();
 
     public WatchHistory(ChangeSource store, EventHistory recent) {
         this.store = store;
@@ -67,13 +70,13 @@ public final class WatchHistory {
         return revision < store.compactedRevision() && revision < recent.oldestRevision();
     }
 
-    /** Returns the store or the pinned view that has a revision on disk, or null if it is compacted. */
+    /** Returns the store or the retained history that has a revision on disk, or null if it is compacted. */
     public @Nullable ChangeHistory sourceOf(long revision) {
         if (revision >= store.compactedRevision()) {
             return store;
         }
-        for (PinnedView view : pinned) {
-            ChangeHistory history = view.history;
+        for (Retained entry : retained) {
+            ChangeHistory history = entry.history;
             if (history.compactedRevision() <= revision && revision <= history.publishedRevision()) {
                 return history;
             }
@@ -82,45 +85,47 @@ public final class WatchHistory {
     }
 
     /**
-     * Opens a reader of published revisions, or returns null if the first is compacted. A pinned view may end before
-     * {@code toRevision}.
+     * Opens a reader of published revisions, or returns null if the first is compacted. A retained history may end
+     * before {@code toRevision}.
      */
     public @Nullable RevisionChanges open(long fromRevision, long toRevision) {
         RevisionChanges changes = store.revisions(fromRevision, toRevision);
-        ChangeHistory view = changes == null ? sourceOf(fromRevision) : null;
-        return view == null ? changes : view.revisions(fromRevision, Math.min(toRevision, view.publishedRevision()));
+        ChangeHistory source = changes == null ? sourceOf(fromRevision) : null;
+        return source == null
+                ? changes
+                : source.revisions(fromRevision, Math.min(toRevision, source.publishedRevision()));
     }
 
-    /** Pins the store's history before a compaction takes effect. Apply thread only. */
-    public void pin(long nowNanos) {
-        if (pinned.size() < MAX_PINNED) {
-            pinned.add(new PinnedView(store.retainHistory(), nowNanos + GRACE_PERIOD_NANOS));
+    /** Retains the store's history before a compaction takes effect. Apply thread only. */
+    public void retain(long nowNanos) {
+        if (retained.size() < MAX_RETAINED) {
+            retained.add(new Retained(store.retainHistory(), nowNanos + GRACE_PERIOD_NANOS));
         }
     }
 
     /**
-     * Releases the views that the shard no longer needs. Event loop only.
+     * Releases the retained histories that the shard no longer needs. Event loop only.
      *
      * @param lagging whether any watcher may still need revisions at or below the cursor
      * @return nanoseconds until the next grace period ends, or 0 if none is running
      */
     public long releasePassed(long cursor, boolean lagging, long nowNanos) {
-        for (PinnedView view = pinned.peek();
-                view != null && view.history.publishedRevision() <= cursor;
-                view = pinned.peek()) {
-            long remainingNanos = view.deadlineNanos - nowNanos;
-            if (lagging && remainingNanos > 0 && pinned.size() <= MAX_PINNED_FOR_LAGGING) {
+        for (Retained entry = retained.peek();
+                entry != null && entry.history.publishedRevision() <= cursor;
+                entry = retained.peek()) {
+            long remainingNanos = entry.deadlineNanos - nowNanos;
+            if (lagging && remainingNanos > 0 && retained.size() <= MAX_RETAINED_FOR_LAGGING) {
                 return remainingNanos;
             }
-            pinned.remove().history.close();
+            retained.remove().history.close();
         }
         return 0;
     }
 
-    /** Releases all pinned views. Event loop only. */
+    /** Releases all retained histories. Event loop only. */
     public void releaseAll() {
-        for (PinnedView view = pinned.poll(); view != null; view = pinned.poll()) {
-            view.history.close();
+        for (Retained entry = retained.poll(); entry != null; entry = retained.poll()) {
+            entry.history.close();
         }
     }
 }

@@ -5,6 +5,7 @@
 package dev.nightjar.core.watch.match;
 
 import java.util.Arrays;
+import java.util.SplittableRandom;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -15,11 +16,11 @@ import org.jspecify.annotations.Nullable;
 final class IntervalTree<M extends WatchedRange.Member<M>> {
 
     private @Nullable Node<M> root;
-    private long random;
+    private final SplittableRandom random;
 
-    /** @param seed non-zero seed of the xorshift generator for node priorities */
+    /** @param seed for the node priorities */
     IntervalTree(long seed) {
-        random = seed;
+        random = new SplittableRandom(seed);
     }
 
     private static final class Node<M extends WatchedRange.Member<M>> {
@@ -63,7 +64,7 @@ final class IntervalTree<M extends WatchedRange.Member<M>> {
             }
             node = order < 0 ? node.left : node.right;
         }
-        root = insert(root, new Node<>(range, nextPriority()));
+        root = insert(root, new Node<>(range, random.nextInt()));
         return range;
     }
 
@@ -159,12 +160,5 @@ final class IntervalTree<M extends WatchedRange.Member<M>> {
         node.update();
         right.left = node;
         return right.update();
-    }
-
-    private int nextPriority() {
-        random ^= random << 13;
-        random ^= random >>> 7;
-        random ^= random << 17;
-        return (int) (random >>> 32);
     }
 }

@@ -193,21 +193,7 @@ final class PrefixTree<M extends WatchedRange.Member<M>> {
 
         /** Returns the index of the child with this next byte, or {@code -insertionPoint - 1}. */
         int find(byte label) {
-            int low = 0;
-            int high = labels.length - 1;
-            while (low <= high) {
-                int middle = (low + high) >>> 1;
-                int order = Byte.compareUnsigned(labels[middle], label);
-                if (order == 0) {
-                    return middle;
-                }
-                if (order < 0) {
-                    low = middle + 1;
-                } else {
-                    high = middle - 1;
-                }
-            }
-            return -low - 1;
+            return Arrays.binarySearch(labels, label);
         }
 
         Object child(int index) {

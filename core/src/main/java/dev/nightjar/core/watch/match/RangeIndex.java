@@ -24,7 +24,7 @@ public final class RangeIndex<M extends WatchedRange.Member<M>> {
      */
     public RangeIndex(long seed) {
         keys = new KeyTable<>(seed);
-        intervals = new IntervalTree<>(seed | 1);
+        intervals = new IntervalTree<>(seed);
     }
 
     /** Returns the number of members. */
@@ -74,6 +74,7 @@ public final class RangeIndex<M extends WatchedRange.Member<M>> {
         }
     }
 
+    /** Visible for testing. */
     boolean hasNoRanges() {
         return keys.isEmpty() && prefixes.isEmpty() && intervals.isEmpty() && openEnded.isEmpty();
     }

@@ -74,11 +74,15 @@ public record WatchLimits(
      * @param watchersPerConnection the same, over all streams of a connection
      * @param responseBytes a response with several revisions ends with the revision that reaches this size
      * @param fragmentBytes a response of this size is split if the watcher allows fragments
-     * @param canceledIds IDs remembered after cancellation by compaction, to acknowledge the client's own cancel
+     * @param compactedIds IDs remembered after cancellation by compaction, to acknowledge the client's own cancel
      *     request
      */
     public record Stream(
-            int watchersPerStream, int watchersPerConnection, long responseBytes, long fragmentBytes, int canceledIds) {
+            int watchersPerStream,
+            int watchersPerConnection,
+            long responseBytes,
+            long fragmentBytes,
+            int compactedIds) {
         public static final Stream DEFAULT = new Stream(10_000_000, 10_000_000, 48 << 10, 2 << 20, 1024);
     }
 }

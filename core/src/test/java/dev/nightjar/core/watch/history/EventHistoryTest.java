@@ -94,7 +94,7 @@ class EventHistoryTest {
     }
 
     @Test
-    void omission_empties_the_ring() {
+    void gap_marker_empties_the_ring() {
         EventHistory history = new EventHistory(10 * SIZE, 2);
         history.append(revision(3, 2));
         List<Change> changes = new ArrayList<>();
@@ -140,7 +140,7 @@ class EventHistoryTest {
     }
 
     @Test
-    void gap_is_rejected_unless_marked_as_an_omission() {
+    void gap_without_a_marker_is_rejected() {
         EventHistory history = new EventHistory(100 * SIZE, 1);
         history.append(revision(2, 1));
         assertThatThrownBy(() -> history.append(revision(4, 1))).isInstanceOf(IllegalStateException.class);

@@ -71,7 +71,7 @@ final class WatcherQuotaTest {
                         MAX_WATCHERS,
                         stream.responseBytes(),
                         stream.fragmentBytes(),
-                        stream.canceledIds()),
+                        stream.compactedIds()),
                 WatchLimits.DEFAULT.progressInterval(),
                 WatchLimits.DEFAULT.maxThrottleDelay());
         MemberId self = new MemberId(5);

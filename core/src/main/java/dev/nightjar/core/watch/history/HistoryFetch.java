@@ -13,12 +13,12 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A bounded read from the store for a shard whose cursor has fallen out of the in-memory history. Created on the event
- * loop, filled on a history reader, and then handed back.
+ * A bounded read from the store for the synced watchers, used when the shard's cursor has fallen out of the in-memory
+ * history. Created on the event loop, filled on a history reader, and then handed back.
  *
  * <p>A revision that is too large to hold is read alone, over several calls of {@link #read}.
  */
-public final class HistoryChunk {
+public final class HistoryFetch {
     private final ChangeHistory source;
     private final long from;
     private final long to;
@@ -34,7 +34,7 @@ public final class HistoryChunk {
     private long end;
     private @Nullable Throwable failure;
 
-    public HistoryChunk(ChangeHistory source, long from, long to, WatchLimits limits) {
+    public HistoryFetch(ChangeHistory source, long from, long to, WatchLimits limits) {
         this.source = source;
         this.from = from;
         this.to = to;
@@ -61,7 +61,7 @@ public final class HistoryChunk {
         }
     }
 
-    /** Releases the files of an abandoned partial chunk. Its changes stay readable. */
+    /** Releases the files of an abandoned partial fetch. Its changes stay readable. */
     public void close() {
         if (largeRevision != null) {
             largeRevision.close();
@@ -131,7 +131,7 @@ public final class HistoryChunk {
         return from;
     }
 
-    /** Returns the first revision that is not in the chunk. */
+    /** Returns the first revision that was not fetched. */
     public long end() {
         return end;
     }
