@@ -14,7 +14,6 @@ import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.InitialCluster;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerUrl;
-import dev.nightjar.server.metrics.Metrics;
 import dev.nightjar.server.node.datadir.Identity;
 import dev.nightjar.server.node.datadir.MemberRemovedException;
 import dev.nightjar.wire.server.WireServer.ListenException;
@@ -72,7 +71,7 @@ final class ServerProcess {
         @Override
         public RunningServer start(ServerConfig config) throws StartupException {
             DevCluster.runTrainingIfRequested();
-            NightjarServer server = NightjarServer.start(config, new Metrics());
+            NightjarServer server = NightjarServer.start(config);
             return new RunningServer(
                     server.memberId(),
                     server.clientUrls(),

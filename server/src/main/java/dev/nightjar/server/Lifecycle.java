@@ -68,8 +68,8 @@ final class Lifecycle {
         ThreadTracker.joinUninterruptibly(thread);
         PRELOADER.join();
         if (result.isCompletedExceptionally()) {
-            if (Thread.currentThread()
-                    .isInterrupted()) { // otherwise an interrupted file operation is reported as a disk error
+            // Checked first, so that an interrupted file operation is not reported as a disk error.
+            if (Thread.currentThread().isInterrupted()) {
                 throw new StartupException("interrupted while starting", result.exceptionNow());
             }
             if (abandoned) {

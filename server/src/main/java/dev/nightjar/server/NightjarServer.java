@@ -94,12 +94,7 @@ public final class NightjarServer implements AutoCloseable {
                 TimeUnit.NANOSECONDS.convert(timeout));
     }
 
-    /** Like {@link #start(ServerConfig)}, but records to the given metrics. */
-    public static NightjarServer start(ServerConfig config, Metrics metrics) throws StartupException {
-        return start(config, metrics, ServerEnvironment.DEFAULT);
-    }
-
-    /** Like {@link #start(ServerConfig, Metrics)}, but with injected event loops, network and disk. */
+    /** Like {@link #start(ServerConfig)}, but with injected metrics, event loops, network and disk. */
     public static NightjarServer start(ServerConfig config, Metrics metrics, ServerEnvironment environment)
             throws StartupException {
         return Lifecycle.start(() -> new ServerStartup(config, metrics, environment).run(), Long.MAX_VALUE);

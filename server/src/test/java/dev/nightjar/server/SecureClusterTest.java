@@ -116,7 +116,7 @@ final class SecureClusterTest {
                 starts.add(CompletableFuture.supplyAsync(
                         () -> {
                             try {
-                                return NightjarServer.start(config, memberMetrics);
+                                return NightjarServer.start(config, memberMetrics, ServerEnvironment.DEFAULT);
                             } catch (StartupException e) {
                                 throw new AssertionError(e);
                             }

@@ -275,7 +275,7 @@ public final class Applier {
             return new Result.Failed(ApiError.LEASE_EXISTS);
         }
         lessor.grant(command.id(), command.ttlSeconds(), command.millis());
-        counts.recordLeaseGranted();
+        counts.leasesGranted.increment();
         return new Result.Leased(store.currentRevision(), command.ttlSeconds());
     }
 
@@ -298,7 +298,7 @@ public final class Applier {
             return new Result.Failed(ApiError.TOO_MANY_REQUESTS);
         }
         lessor.remove(lease);
-        counts.recordLeaseRevoked();
+        counts.leasesRevoked.increment();
         return new Result.Leased(store.currentRevision(), 0);
     }
 

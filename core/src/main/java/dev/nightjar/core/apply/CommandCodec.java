@@ -62,8 +62,8 @@ public final class CommandCodec {
 
     /** Returns the encoded size of a command. */
     public static int encodedSize(Caller caller, byte[] body) {
-        int name = isAnonymous(caller) ? 0 : Long.BYTES + Integer.BYTES + name(caller).length;
-        return COMMAND_HEADER_BYTES + name + body.length;
+        int callerBytes = isAnonymous(caller) ? 0 : Long.BYTES + Integer.BYTES + name(caller).length;
+        return COMMAND_HEADER_BYTES + callerBytes + body.length;
     }
 
     public static void writeCommand(ByteBuffer out, CommandType type, Caller caller, byte[] body) {
@@ -129,9 +129,9 @@ public final class CommandCodec {
     }
 
     private static byte[] readBytes(ByteBuffer in) {
-        byte[] encodedSize = new byte[readLength(in)];
-        in.get(encodedSize);
-        return encodedSize;
+        byte[] bytes = new byte[readLength(in)];
+        in.get(bytes);
+        return bytes;
     }
 
     private static int readLength(ByteBuffer in) {

@@ -158,7 +158,7 @@ final class KvApplier {
                 }
                 txn.deleteExisting(key);
                 lessor.reattach(key, lease.id(), 0);
-                counts.recordDelete();
+                counts.deletes.increment();
             }
             return true;
         } finally {
@@ -173,7 +173,8 @@ final class KvApplier {
     private void putKey(WriteTxn txn, byte[] key, ByteBuffer value, long lease) {
         txn.put(key, value, lease);
         lessor.reattach(key, txn.previousLease(), lease);
-        counts.recordPut(key.length + (long) value.remaining());
+        counts.puts.increment();
+        counts.putBytes.add(key.length + (long) value.remaining());
     }
 
     private DeleteResult deleteKeys(WriteTxn txn, byte[] key, byte[] end) {
@@ -181,7 +182,7 @@ final class KvApplier {
         if (deleted.hadLeases()) {
             deleted.forEach(kv -> lessor.reattach(kv.key(), kv.lease(), 0));
         }
-        counts.recordDelete();
+        counts.deletes.increment();
         return deleted;
     }
 
@@ -246,7 +247,7 @@ final class KvApplier {
             TxnResponse.Builder response = TxnResponse.newBuilder().setSucceeded(succeeded);
             List<RequestOp> ops = succeeded ? request.getSuccessList() : request.getFailureList();
             if (ops.size() > 1) {
-                counts.recordTxn();
+                counts.txns.increment();
             }
             for (RequestOp op : ops) {
                 response.addResponses(executeOp(op));
@@ -259,7 +260,7 @@ final class KvApplier {
             ResponseOp.Builder response = ResponseOp.newBuilder();
             return switch (op.getRequestCase()) {
                 case REQUEST_RANGE -> {
-                    counts.recordRange();
+                    counts.ranges.increment();
                     yield response.setResponseRange(builder.range(op.getRequestRange(), txn.revision()));
                 }
                 case REQUEST_PUT -> response.setResponsePut(put(op.getRequestPut()));

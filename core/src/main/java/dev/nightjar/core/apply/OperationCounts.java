@@ -6,71 +6,22 @@ package dev.nightjar.core.apply;
 
 import java.util.concurrent.atomic.LongAdder;
 
-/** Operation counters for metrics. Thread-safe. */
+/** Operation counters for metrics, since startup. Thread-safe. */
 public final class OperationCounts {
-    private final LongAdder ranges = new LongAdder();
-    private final LongAdder puts = new LongAdder();
-    private final LongAdder deletes = new LongAdder();
-    private final LongAdder txns = new LongAdder();
-    private final LongAdder putBytes = new LongAdder();
-    private final LongAdder leasesGranted = new LongAdder();
-    private final LongAdder leasesRevoked = new LongAdder();
+    public final LongAdder ranges = new LongAdder();
+    public final LongAdder puts = new LongAdder();
 
-    public void recordRange() {
-        ranges.increment();
-    }
+    /** The size of the keys and values that were put. */
+    public final LongAdder putBytes = new LongAdder();
 
-    /** Counts a put with the given size of key and value. */
-    void recordPut(long bytes) {
-        puts.increment();
-        putBytes.add(bytes);
-    }
+    /** Delete operations, however many keys each one covers. */
+    public final LongAdder deletes = new LongAdder();
 
-    /** Counts a delete operation, however many keys it covers. */
-    void recordDelete() {
-        deletes.increment();
-    }
+    /** Transactions with more than one operation. */
+    public final LongAdder txns = new LongAdder();
 
-    /** Counts a transaction with more than one operation. */
-    void recordTxn() {
-        txns.increment();
-    }
+    public final LongAdder leasesGranted = new LongAdder();
 
-    void recordLeaseGranted() {
-        leasesGranted.increment();
-    }
-
-    /** Counts a revoked or expired lease. */
-    void recordLeaseRevoked() {
-        leasesRevoked.increment();
-    }
-
-    public long leasesGranted() {
-        return leasesGranted.sum();
-    }
-
-    public long leasesRevoked() {
-        return leasesRevoked.sum();
-    }
-
-    public long ranges() {
-        return ranges.sum();
-    }
-
-    public long puts() {
-        return puts.sum();
-    }
-
-    public long deletes() {
-        return deletes.sum();
-    }
-
-    public long txns() {
-        return txns.sum();
-    }
-
-    /** Returns the total size of the keys and values put since startup. */
-    public long putBytes() {
-        return putBytes.sum();
-    }
+    /** Leases that were revoked or have expired. */
+    public final LongAdder leasesRevoked = new LongAdder();
 }

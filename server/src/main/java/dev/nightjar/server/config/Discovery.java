@@ -34,7 +34,7 @@ public record Discovery(
         /** Omits the password. */
         @Override
         public String toString() {
-            return "Access[user=" + user + "]";
+            return "Security[user=" + user + "]";
         }
     }
 

@@ -21,8 +21,8 @@ final class FlagValues {
                 throw new ConfigException("flag provided but not defined: -" + entry.getKey());
             }
             try {
-                values.set.put(
-                        flag, flag.type().parse(entry.getValue())); // unlike in set(), an empty URL list stays empty
+                // Unlike in set(), an empty URL list stays empty.
+                values.set.put(flag, flag.type().parse(entry.getValue()));
             } catch (ConfigException e) {
                 throw new ConfigException(
                         "invalid value \"" + entry.getValue() + "\" for flag -" + flag.name() + ": " + e.getMessage());

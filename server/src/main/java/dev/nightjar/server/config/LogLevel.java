@@ -18,20 +18,14 @@ public enum LogLevel {
     /** Accepts the level names of zap, etcd's logging library. */
     static LogLevel parse(String text) throws ConfigException {
         return switch (text.toLowerCase(Locale.ROOT)) {
-            case "" -> INFO;
-            case "warning" -> WARN;
-            case "dpanic" -> PANIC;
-            default -> forName(text);
+            case "debug" -> DEBUG;
+            case "", "info" -> INFO;
+            case "warn", "warning" -> WARN;
+            case "error" -> ERROR;
+            case "dpanic", "panic" -> PANIC;
+            case "fatal" -> FATAL;
+            default -> throw new ConfigException("unrecognized level: \"" + text + "\"");
         };
-    }
-
-    private static LogLevel forName(String text) throws ConfigException {
-        for (LogLevel level : values()) {
-            if (level.text().equals(text.toLowerCase(Locale.ROOT))) {
-                return level;
-            }
-        }
-        throw new ConfigException("unrecognized level: \"" + text + "\"");
     }
 
     /** Returns the name used in flags and log lines. */

@@ -82,7 +82,7 @@ public record ServerConfig(
     /**
      * Outgoing peer connections.
      *
-     * @param tls if {@code auto} is set, peers are expected to have self-signed certificates
+     * @param tls if {@code autoTls} is set, peers are expected to have self-signed certificates
      * @param serverName the name that peer certificates must be valid for, or empty for the host of each URL
      * @param readTimeout time without inbound data after which a connection is considered dead
      */

@@ -73,10 +73,12 @@ public record ServerUrl(Scheme scheme, String host, int port, String path) {
         int slash = remainder.indexOf('/');
         String authority = slash < 0 ? remainder : remainder.substring(0, slash);
         String path = slash < 0 ? "" : remainder.substring(slash);
-        checkCharacters(text, authority);
+        if (ILLEGAL_CHARACTER.matcher(text).find() || authority.indexOf('@') >= 0) {
+            throw new ConfigException("URL must only consist of scheme, host and port: " + text);
+        }
         HostPort hostPort = HostPort.split(text, authority);
         if (!scheme.isUnixSocket()) {
-            if (!hostPort.hasPort()) {
+            if (hostPort.port() < 0) {
                 throw new ConfigException("URL address does not have the form \"host:port\": " + text);
             }
             if (!path.isEmpty()) {
@@ -92,12 +94,12 @@ public record ServerUrl(Scheme scheme, String host, int port, String path) {
     }
 
     /** Parses at least one URL and returns the URLs sorted and deduplicated. */
-    public static List<ServerUrl> parseAll(List<String> toStrings) throws ConfigException {
-        if (toStrings.isEmpty()) {
+    public static List<ServerUrl> parseAll(List<String> urls) throws ConfigException {
+        if (urls.isEmpty()) {
             throw new ConfigException("no valid URLs given");
         }
         TreeMap<String, ServerUrl> sorted = new TreeMap<>();
-        for (String text : toStrings) {
+        for (String text : urls) {
             ServerUrl url = parse(text);
             sorted.put(url.toString(), url);
         }
@@ -153,14 +155,8 @@ public record ServerUrl(Scheme scheme, String host, int port, String path) {
         return null;
     }
 
-    private static void checkCharacters(String text, String authority) throws ConfigException {
-        if (ILLEGAL_CHARACTER.matcher(text).find() || authority.indexOf('@') >= 0) {
-            throw new ConfigException("URL must only consist of scheme, host and port: " + text);
-        }
-    }
-
-    /** The parsed authority of a URL. */
-    private record HostPort(String host, int port, boolean hasPort) {
+    /** The parsed authority of a URL. The port is -1 if absent. */
+    private record HostPort(String host, int port) {
         private static final int MAX_PORT = 65_535;
 
         static HostPort split(String url, String authority) throws ConfigException {
@@ -179,21 +175,17 @@ public record ServerUrl(Scheme scheme, String host, int port, String path) {
                 portSuffix = colon < 0 ? "" : authority.substring(colon);
             }
             if (portSuffix.isEmpty()) {
-                return new HostPort(host, -1, false);
+                return new HostPort(host, -1);
             }
             if (host.indexOf(':') >= 0 && !authority.startsWith("[")) {
                 throw new ConfigException("URL address does not have the form \"host:port\": " + url);
             }
-            return new HostPort(host, parsePort(url, portSuffix), true);
+            return new HostPort(host, parsePort(url, portSuffix));
         }
 
         private static int parsePort(String url, String portSuffix) throws ConfigException {
-            String digits = portSuffix.substring(1);
-            if (!portSuffix.startsWith(":") || !digits.matches("\\d{0,9}")) {
-                throw new ConfigException("parse \"" + url + "\": invalid port \"" + portSuffix + "\" after host");
-            }
-            int port = digits.isEmpty() ? 0 : Integer.parseInt(digits);
-            if (port > MAX_PORT) {
+            int port = portSuffix.matches(":\\d{0,9}") ? Integer.parseInt("0" + portSuffix.substring(1)) : -1;
+            if (port < 0 || port > MAX_PORT) {
                 throw new ConfigException("parse \"" + url + "\": invalid port \"" + portSuffix + "\" after host");
             }
             return port;

@@ -23,7 +23,7 @@ public record TlsConfig(String certFile, String keyFile, boolean autoTls, Verifi
      * @param crlFile the revocation list (DER)
      * @param allowedHostnames if not empty, the certificate must be valid for one of these
      * @param allowedCommonNames if not empty, the certificate must have one of these
-     * @param fromTheirAddress whether the certificate must be valid for the connection's remote address
+     * @param verifyRemoteAddress whether the certificate must be valid for the connection's remote address
      */
     public record Verification(
             boolean certAuth,

@@ -103,21 +103,13 @@ public final class PeerAddressBook implements AddressBook {
     private static List<ServerUrl> urls(Member member) {
         List<ServerUrl> urls = new ArrayList<>();
         for (String text : member.getPeerURLsList()) {
-            ServerUrl url = parse(text);
-            if (url != null) {
-                urls.add(url);
+            try {
+                urls.add(ServerUrl.parse(text));
+            } catch (ConfigException _) {
+                // Skipped: MemberUpdate accepts any string.
             }
         }
         return urls;
-    }
-
-    /** Returns null for an invalid URL. {@code MemberUpdate} accepts any string. */
-    private static @Nullable ServerUrl parse(String text) {
-        try {
-            return ServerUrl.parse(text);
-        } catch (ConfigException e) {
-            return null;
-        }
     }
 
     @Override

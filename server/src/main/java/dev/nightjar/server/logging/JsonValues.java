@@ -22,8 +22,15 @@ public final class JsonValues {
             JsonString.append(out, text);
         } else if (value == null || value instanceof Boolean) {
             out.append(value);
-        } else if (value instanceof Number number) {
-            appendNumber(out, number);
+        } else if (value instanceof Double || value instanceof Float) {
+            double number = ((Number) value).doubleValue();
+            if (Double.isFinite(number)) {
+                out.append(number);
+            } else {
+                JsonString.append(out, Double.toString(number));
+            }
+        } else if (value instanceof Number) {
+            out.append(value);
         } else if (value instanceof Duration duration) {
             JsonString.append(out, GoDuration.format(duration));
         } else if (value instanceof Throwable failure) {
@@ -37,26 +44,10 @@ public final class JsonValues {
         }
     }
 
-    private static void appendNumber(StringBuilder out, Number number) {
-        if (number instanceof Double || number instanceof Float) {
-            appendDouble(out, number.doubleValue());
-        } else {
-            out.append(number);
-        }
-    }
-
     /** Returns the text of an exception for an {@code error} field: its message, or else its class name. */
     public static String describe(Throwable failure) {
         String message = failure.getMessage();
         return message == null || message.isEmpty() ? failure.getClass().getName() : message;
-    }
-
-    private static void appendDouble(StringBuilder out, double number) {
-        if (Double.isNaN(number) || Double.isInfinite(number)) {
-            JsonString.append(out, Double.toString(number));
-        } else {
-            out.append(number);
-        }
     }
 
     private static void appendMap(StringBuilder out, Map<?, ?> map) {

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.metrics;
 
+import dev.nightjar.server.rpc.Errors;
 import dev.nightjar.wire.WireObserver;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
@@ -12,7 +13,6 @@ import io.prometheus.metrics.core.metrics.Histogram;
 import java.util.Collection;
 import java.util.EnumMap;
 import java.util.HashMap;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.atomic.LongAdder;
@@ -61,7 +61,8 @@ public final class GrpcMetrics implements WireObserver {
             started.bind(series.started::sum, name, service, type);
             received.bind(series.received::sum, name, service, type);
             sent.bind(series.sent::sum, name, service, type);
-            series.handled.forEach((code, count) -> handled.bind(count::sum, codeName(code), name, service, type));
+            series.handled.forEach(
+                    (code, count) -> handled.bind(count::sum, Errors.codeName(code), name, service, type));
             seriesByMethod.put(method.getFullMethodName(), series);
         }
         this.byMethod = Map.copyOf(seriesByMethod);
@@ -115,21 +116,6 @@ public final class GrpcMetrics implements WireObserver {
             case BIDI_STREAMING -> "bidi_stream";
             case UNKNOWN -> "unknown";
         };
-    }
-
-    /** Returns the name that grpc-go uses, such as {@code NotFound}. */
-    static String codeName(Status.Code code) {
-        if (code == Status.Code.OK) {
-            return "OK";
-        }
-        if (code == Status.Code.CANCELLED) {
-            return "Canceled";
-        }
-        StringBuilder name = new StringBuilder();
-        for (String word : code.name().split("_", -1)) {
-            name.append(word.charAt(0)).append(word.substring(1).toLowerCase(Locale.ROOT));
-        }
-        return name.toString();
     }
 
     /** The series of one method. */

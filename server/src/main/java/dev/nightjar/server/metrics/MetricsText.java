@@ -102,7 +102,10 @@ final class MetricsText {
         char separator = '{';
         for (int i = 0; i < labels.size(); i++) {
             out.append(separator).append(labels.getName(i)).append("=\"");
-            appendEscaped(out, labels.getValue(i));
+            out.append(labels.getValue(i)
+                    .replace("\\", "\\\\")
+                    .replace("\"", "\\\"")
+                    .replace("\n", "\\n"));
             out.append('"');
             separator = ',';
         }
@@ -116,10 +119,6 @@ final class MetricsText {
         out.append(' ');
         appendFloat(out, value);
         out.append('\n');
-    }
-
-    private static void appendEscaped(StringBuilder out, String labelValue) {
-        out.append(labelValue.replace("\\", "\\\\").replace("\"", "\\\"").replace("\n", "\\n"));
     }
 
     /**

@@ -65,13 +65,13 @@ public final class NodeMetrics {
     }
 
     private static void bindCounts(Metrics metrics, OperationCounts counts) {
-        metrics.ranges.bind(counts::ranges);
-        metrics.puts.bind(counts::puts);
-        metrics.deletes.bind(counts::deletes);
-        metrics.txns.bind(counts::txns);
-        metrics.totalPutSize.bind(counts::putBytes);
-        metrics.leasesGranted.bind(counts::leasesGranted);
-        metrics.leasesRevoked.bind(counts::leasesRevoked);
+        metrics.ranges.bind(counts.ranges::sum);
+        metrics.puts.bind(counts.puts::sum);
+        metrics.deletes.bind(counts.deletes::sum);
+        metrics.txns.bind(counts.txns::sum);
+        metrics.totalPutSize.bind(counts.putBytes::sum);
+        metrics.leasesGranted.bind(counts.leasesGranted::sum);
+        metrics.leasesRevoked.bind(counts.leasesRevoked::sum);
     }
 
     /** Returns the local and remote ID for each member that matches. */

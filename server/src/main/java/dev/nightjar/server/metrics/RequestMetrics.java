@@ -89,7 +89,7 @@ public final class RequestMetrics implements RequestObserver {
     @Override
     public void onRange(boolean success, long nanos, byte[] request) {
         slowApplies.onRead("range", RangeRequest.parser(), request, nanos);
-        counts.recordRange();
+        counts.ranges.increment();
         ranges.observe(success, nanos);
         rangeReads.observe(success, nanos);
     }

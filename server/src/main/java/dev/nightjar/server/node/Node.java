@@ -281,7 +281,10 @@ public final class Node implements AutoCloseable {
 
         long watchdogMillis = watchdog.interval().toMillis();
         repeat(threads.watchdog(), watchdogMillis, watchdog::tick);
-        repeat(ticker, watchdogMillis, () -> quota.checkAdditions(counts.puts() + counts.leasesGranted(), ticker));
+        repeat(
+                ticker,
+                watchdogMillis,
+                () -> quota.checkAdditions(counts.puts.sum() + counts.leasesGranted.sum(), ticker));
         repeat(ticker, TICK_MILLIS, () -> quota.checkHeap(ticker));
         repeat(ticker, TIMEOUT_CHECK_MILLIS, proposer::expirePending);
         repeat(ticker, TICK_MILLIS, proposer::retryPending);

@@ -266,9 +266,9 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
         if (paused) {
             try {
                 resume();
-            } catch (RuntimeException
-                    | Error e) { // the transport handles failures only for messages that it delivers itself
-                LOG.atError().setCause(e).log("a call failed");
+            } catch (RuntimeException | Error e) {
+                // The transport handles failures only for messages that it delivers itself.
+                LOG.atError().setCause(e).log("call failed");
                 reject(statusOf(e, Errors.INTERNAL_ERROR));
             }
         }

@@ -11,6 +11,8 @@ import io.netty.buffer.ByteBuf;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+import java.util.function.LongSupplier;
 
 /**
  * Sends one large response message in chunks, as fast as the client reads them. Confined to the call's event loop;
@@ -27,10 +29,37 @@ public final class ChunkedResponse {
     public static final Status TOO_SLOW = Status.RESOURCE_EXHAUSTED.withDescription(
             "etcdserver: the answer was read too slowly, a compaction waits for the end of it");
 
-    /** The bytes per period that a client must read while its response blocks a compaction. */
+    /** The bytes per period that a client must read while its response blocks other work, such as a compaction. */
     public record MinReadRate(long periodNanos, long bytes) {
         /** Low enough for slow networks. */
         public static final MinReadRate DEFAULT = new MinReadRate(TimeUnit.SECONDS.toNanos(10), 1 << 20);
+
+        /**
+         * Runs {@code onTooSlow} on the call's event loop after each period in which the client read less, until the
+         * response is closed.
+         *
+         * @param sentBytes the bytes passed to the call so far
+         */
+        public void monitor(RawCall call, LongSupplier sentBytes, BooleanSupplier closed, Runnable onTooSlow) {
+            schedule(call, sentBytes, closed, onTooSlow, 0);
+        }
+
+        private void schedule(
+                RawCall call, LongSupplier sentBytes, BooleanSupplier closed, Runnable onTooSlow, long lastReadBytes) {
+            Runnable check = () -> {
+                if (closed.getAsBoolean()) {
+                    return;
+                }
+                long readBytes = sentBytes.getAsLong() - call.queuedBytes();
+                if (readBytes - lastReadBytes < bytes) {
+                    onTooSlow.run();
+                }
+                if (!closed.getAsBoolean()) {
+                    schedule(call, sentBytes, closed, onTooSlow, readBytes);
+                }
+            };
+            var _ = call.eventLoop().schedule(check, periodNanos, TimeUnit.NANOSECONDS);
+        }
     }
 
     /**
@@ -77,7 +106,6 @@ public final class ChunkedResponse {
     private State state = State.IDLE;
     private boolean started;
     private long sentBytes;
-    private long lastConsumedBytes;
 
     /** Takes ownership of {@code body}. */
     public ChunkedResponse(
@@ -95,7 +123,7 @@ public final class ChunkedResponse {
     }
 
     void start() {
-        scheduleRateCheck();
+        minReadRate.monitor(raw, () -> sentBytes, () -> state == State.CLOSED, this::onTooSlow);
         advance();
     }
 
@@ -184,21 +212,10 @@ public final class ChunkedResponse {
         }
     }
 
-    private void scheduleRateCheck() {
-        var _ = raw.eventLoop().schedule(this::checkReadRate, minReadRate.periodNanos(), TimeUnit.NANOSECONDS);
-    }
-
-    private void checkReadRate() {
-        if (state == State.CLOSED) {
-            return;
-        }
-        long consumedBytes = sentBytes - raw.queuedBytes();
-        if (body.blocksCompaction() && consumedBytes - lastConsumedBytes < minReadRate.bytes()) {
+    private void onTooSlow() {
+        if (body.blocksCompaction()) {
             close();
             call.finish(TOO_SLOW);
-            return;
         }
-        lastConsumedBytes = consumedBytes;
-        scheduleRateCheck();
     }
 }

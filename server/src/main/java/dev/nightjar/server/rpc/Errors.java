@@ -40,11 +40,22 @@ public final class Errors {
 
     /** Formats an error as grpc-go does. Clients compare the cancel reason of a watch with this text. */
     public static String text(ApiError error) {
-        StringBuilder code = new StringBuilder();
-        for (String word : status(error).getCode().name().split("_", -1)) {
-            code.append(word.charAt(0)).append(word.substring(1).toLowerCase(Locale.ROOT));
+        return "rpc error: code = " + codeName(status(error).getCode()) + " desc = " + error.text();
+    }
+
+    /** Returns the name that grpc-go uses for a code, such as {@code NotFound}. */
+    public static String codeName(Status.Code code) {
+        if (code == Status.Code.OK) {
+            return "OK";
         }
-        return "rpc error: code = " + code + " desc = " + error.text();
+        if (code == Status.Code.CANCELLED) {
+            return "Canceled";
+        }
+        StringBuilder name = new StringBuilder();
+        for (String word : code.name().split("_", -1)) {
+            name.append(word.charAt(0)).append(word.substring(1).toLowerCase(Locale.ROOT));
+        }
+        return name.toString();
     }
 
     /** Returns the status for a request that could not be parsed. */

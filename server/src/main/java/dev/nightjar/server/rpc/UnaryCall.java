@@ -293,7 +293,7 @@ public final class UnaryCall implements RawCall.Listener {
 
     /** Logs an unexpected exception, caused by a bug or by corrupt files, and fails the call. */
     public void failInternal(Throwable cause) {
-        LOG.atError().setCause(cause).log("a call failed");
+        LOG.atError().setCause(cause).log("call failed");
         finish(Errors.status(cause, Errors.INTERNAL_ERROR));
     }
 
@@ -319,12 +319,9 @@ public final class UnaryCall implements RawCall.Listener {
         }
     }
 
-    // Logging and tracing
-
-    /** Retains the request for logging and returns it. It must not contain unknown fields. */
-    public byte[] recordRequest(byte[] request) {
+    /** Retains the request for logging. It must not contain unknown fields. */
+    public void recordRequest(byte[] request) {
         requestBytes = request;
-        return request;
     }
 
     /** Returns the recorded request, or an empty array. */

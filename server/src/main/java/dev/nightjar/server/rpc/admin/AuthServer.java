@@ -166,7 +166,7 @@ public final class AuthServer implements ServiceRegistry.Service {
 
     // Login
 
-    /** {@link AccessPolicy#LOGIN} has already waited for a read barrier. */
+    /** Runs after the read barrier of {@link AccessPolicy#LOGIN}. */
     private void authenticate(UnaryCall call, AuthenticateRequest request) {
         checkPassword(call, PasswordHasher.trim(view(), request));
     }

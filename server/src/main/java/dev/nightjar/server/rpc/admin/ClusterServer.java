@@ -50,12 +50,6 @@ public final class ClusterServer implements ServiceRegistry.Service {
     private static final Logger LOG = LoggerFactory.getLogger(ClusterServer.class);
     private static final long RECHECK_MILLIS = 50;
 
-    /** One of the checks of {@link StrictReconfigCheck}. */
-    private interface StrictRule {
-        @Nullable
-        ApiError check(StrictReconfigCheck cluster);
-    }
-
     private final Node node;
     private final HeaderWriter headers;
     private final ServerConfig.Reconfig config;
@@ -163,11 +157,11 @@ public final class ClusterServer implements ServiceRegistry.Service {
     }
 
     /** Evaluates the strict check as it will be after the given time, if no connection changes until then. */
-    private @Nullable ApiError check(StrictRule rule, long afterNanos) {
+    private @Nullable ApiError check(Function<StrictReconfigCheck, @Nullable ApiError> rule, long afterNanos) {
         if (!config.strictCheck()) {
             return null;
         }
-        return rule.check(new StrictReconfigCheck(
+        return rule.apply(new StrictReconfigCheck(
                 node.members().all(),
                 node.identity().memberId(),
                 node::connectedSinceNanos,
@@ -175,7 +169,10 @@ public final class ClusterServer implements ServiceRegistry.Service {
     }
 
     private void change(
-            UnaryCall call, StrictRule rule, MemberChange change, Function<List<Member>, Message.Builder> response) {
+            UnaryCall call,
+            Function<StrictReconfigCheck, @Nullable ApiError> rule,
+            MemberChange change,
+            Function<List<Member>, Message.Builder> response) {
         ApiError error = check(rule, 0);
         if (error != null && check(rule, StrictReconfigCheck.CONNECT_GRACE_NANOS) == null) {
             Runnable retry = () -> {

@@ -72,7 +72,6 @@ final class SnapshotCall extends ServerStreamCall<SnapshotRequest> {
 
     private final Executor readers;
     private final Supplier<StoreBackup> source;
-    private final MinReadRate minReadRate;
     private final Permit permit;
     private final Throttle throttle;
     private final LongSupplier revision;
@@ -88,7 +87,6 @@ final class SnapshotCall extends ServerStreamCall<SnapshotRequest> {
     private boolean measured;
     private long remainingBytes;
     private long sentBytes;
-    private long lastConsumedBytes;
 
     /**
      * @param source opens the backup, on a reader thread
@@ -106,11 +104,10 @@ final class SnapshotCall extends ServerStreamCall<SnapshotRequest> {
         super(call, authorization, SnapshotRequest.parser(), "a snapshot");
         this.readers = readers;
         this.source = source;
-        this.minReadRate = minReadRate;
         this.permit = permit;
         this.throttle = new Throttle(THROTTLE_DELAY_FACTOR, maxThrottleDelay);
         this.revision = revision;
-        scheduleRateCheck();
+        minReadRate.monitor(call, () -> sentBytes, this::isClosed, this::onTooSlow);
     }
 
     @Override
@@ -276,27 +273,14 @@ final class SnapshotCall extends ServerStreamCall<SnapshotRequest> {
         }
     }
 
-    private void scheduleRateCheck() {
-        var _ = call.eventLoop().schedule(this::checkReadRate, minReadRate.periodNanos(), TimeUnit.NANOSECONDS);
-    }
-
-    private void checkReadRate() {
-        if (isClosed()) {
-            return;
+    private void onTooSlow() {
+        if (busy) {
+            return; // the server is the bottleneck, not the client
         }
-        long consumedBytes = sentBytes - call.queuedBytes();
-        // While a step is pending, the server is the bottleneck and not the client.
-        if (!busy && consumedBytes - lastConsumedBytes < minReadRate.bytes()) {
-            if (backup != null && backup.blocksCompaction()) {
-                finish(ChunkedResponse.TOO_SLOW);
-                return;
-            }
-            if (permit.isContended()) {
-                finish(BLOCKS_OTHERS);
-                return;
-            }
+        if (backup != null && backup.blocksCompaction()) {
+            finish(ChunkedResponse.TOO_SLOW);
+        } else if (permit.isContended()) {
+            finish(BLOCKS_OTHERS);
         }
-        lastConsumedBytes = consumedBytes;
-        scheduleRateCheck();
     }
 }

@@ -98,7 +98,7 @@ public final class KvServer implements ServiceRegistry.Service {
     }
 
     private void range(UnaryCall call, RangeRequest request) {
-        var _ = call.recordRequest(request.toByteArray());
+        call.recordRequest(request.toByteArray());
         ApiError error = RequestChecks.check(request);
         if (error != null) {
             call.fail(error);
@@ -127,7 +127,7 @@ public final class KvServer implements ServiceRegistry.Service {
             call.finish(Errors.malformed(e));
             return;
         }
-        var _ = call.recordRequest(body);
+        call.recordRequest(body);
         ApiError invalid = orTooLarge(put.check(), message);
         if (!authorizeWrite(call, invalid, permissions -> permissions.checkPut(put.key(), put.lease(), put.prevKv()))) {
             return;
@@ -152,7 +152,8 @@ public final class KvServer implements ServiceRegistry.Service {
         if (request == null) {
             return;
         }
-        byte[] body = call.recordRequest(request.toByteArray());
+        byte[] body = request.toByteArray();
+        call.recordRequest(body);
         ApiError invalid = orTooLarge(RequestChecks.check(request), message);
         if (invalid != null) {
             call.fail(invalid);
@@ -177,7 +178,8 @@ public final class KvServer implements ServiceRegistry.Service {
             call.finish(Errors.malformed(e));
             return;
         }
-        byte[] body = call.recordRequest(request.toByteArray());
+        byte[] body = request.toByteArray();
+        call.recordRequest(body);
         Authorization.Check check = permissions -> permissions.check(request);
         ApiError invalid = RequestChecks.check(request, txnLimits.maxOps());
         if (!RequestChecks.isReadOnly(request)) {

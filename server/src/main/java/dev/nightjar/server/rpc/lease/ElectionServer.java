@@ -36,9 +36,11 @@ import dev.nightjar.server.rpc.UnaryCall;
 import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.RequestBudget;
 import io.grpc.Status;
+import io.netty.channel.EventLoop;
 import java.nio.ByteBuffer;
 import java.util.function.Consumer;
 import java.util.function.LongFunction;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -194,15 +196,19 @@ public final class ElectionServer implements ServiceRegistry.Service {
                 return;
             }
             if (leader == null) {
-                watch = new KeyWatch(node, call.eventLoop(), call::isWritable, _ -> true, this::findLeader);
-                watch.start(LockQueue.allEntries(name), revision + 1);
+                watch(LockQueue.allEntries(name), revision + 1, _ -> true);
                 return;
             }
             // The key was read after the revision and may be newer; if it is older, its revision may be compacted.
             long current = Math.max(revision, leader.getModRevision());
             send(leader, current);
-            watch = new KeyWatch(node, call.eventLoop(), call::isWritable, this::onLeaderChange, this::findLeader);
-            watch.start(RangeQuery.of(leader.getKey().toByteArray()), current + 1);
+            watch(RangeQuery.of(leader.getKey().toByteArray()), current + 1, this::onLeaderChange);
+        }
+
+        private void watch(RangeQuery range, long startRevision, Predicate<Change> until) {
+            EventLoop eventLoop = call.eventLoop();
+            watch = new KeyWatch(node.watchShard(eventLoop), eventLoop, call::isWritable, until, this::findLeader);
+            watch.start(range, startRevision);
         }
 
         /** Forwards a proclamation, or returns true if the leader's key was deleted. */

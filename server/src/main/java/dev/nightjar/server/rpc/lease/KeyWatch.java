@@ -6,13 +6,13 @@ package dev.nightjar.server.rpc.lease;
 
 import dev.nightjar.core.mvcc.Change;
 import dev.nightjar.core.mvcc.RangeQuery;
+import dev.nightjar.core.watch.WatchShard;
 import dev.nightjar.core.watch.WatchSink;
 import dev.nightjar.core.watch.WatchStream;
 import dev.nightjar.core.watch.WatcherQuota;
 import dev.nightjar.core.watch.model.EventBatch;
 import dev.nightjar.core.watch.model.WatchCreate;
 import dev.nightjar.core.watch.model.WatchOptions;
-import dev.nightjar.server.node.Node;
 import io.netty.channel.EventLoop;
 import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
@@ -33,12 +33,12 @@ final class KeyWatch implements WatchSink {
      * @param onDone runs when {@code until} stops the watch or when the watch is lost, for example to compaction; the
      *     caller must then read the current state
      */
-    KeyWatch(Node node, EventLoop loop, BooleanSupplier writable, Predicate<Change> until, Runnable onDone) {
+    KeyWatch(WatchShard shard, EventLoop loop, BooleanSupplier writable, Predicate<Change> until, Runnable onDone) {
         this.loop = loop;
         this.writable = writable;
         this.until = until;
         this.onDone = onDone;
-        this.stream = node.watchShard(loop).openStream(this, new WatcherQuota(1));
+        this.stream = shard.openStream(this, new WatcherQuota(1));
     }
 
     void start(RangeQuery range, long startRevision) {

@@ -243,10 +243,8 @@ public final class LeaseServer implements ServiceRegistry.Service {
                 return () -> call.runFinalStep(() -> call.fail(denied));
             }
             MessageLite message = response.get();
-            ByteBuf framed = ProtoEncoding.frame(
-                    Unpooled.wrappedBuffer(new byte[ProtoEncoding.PREFIX_BYTES + message.getSerializedSize()])
-                            .clear(),
-                    message);
+            ByteBuf framed = Unpooled.buffer(ProtoEncoding.PREFIX_BYTES + message.getSerializedSize());
+            var _ = ProtoEncoding.frame(framed, message);
             return () -> call.runFinalStep(() -> call.respond(framed));
         });
     }

@@ -59,7 +59,7 @@ final class LockQueue {
     /** Each transaction here has one compare and one operation. */
     private static final int MAX_TXN_OPS = 1;
 
-    /** The TTL of the lease that is granted if the client names none. That lease is never renewed. */
+    /** The TTL of the lease that is granted if the request has none. That lease is never renewed. */
     private static final long DEFAULT_TTL_SECONDS = 60;
 
     /** A waiting call holds its name in the request, its key, its queries, its watch and the store's index. */
@@ -152,7 +152,7 @@ final class LockQueue {
     }
 
     /**
-     * Continues with the given lease, or with a new one if that is 0, so that no key stays forever.
+     * Continues with the given lease, or grants a new one if that is 0, so that every key eventually expires.
      *
      * @param write returns the transaction that needs the lease; none is granted unless that is valid and permitted
      */
@@ -225,7 +225,8 @@ final class LockQueue {
                     return;
                 }
                 Runnable retry = () -> awaitHead(call, name, entry, onHead);
-                KeyWatch watch = new KeyWatch(node, call.loop(), () -> true, Change::isDelete, retry);
+                KeyWatch watch =
+                        new KeyWatch(node.watchShard(call.loop()), call.loop(), () -> true, Change::isDelete, retry);
                 watch.start(RangeQuery.of(predecessor), found.revision() + 1);
                 call.onAbort(() -> {
                     watch.close();

@@ -199,7 +199,9 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink {
 
     // Send path (etcd's sendLoop)
 
-    /** Called for every watcher, so it skips the call, whose writability cannot change until the next flush. */
+    /**
+     * Called for every watcher, so it avoids querying the call, whose writability cannot change until the next flush.
+     */
     @Override
     public boolean isWritable() {
         ResponseBuffer current = out;
@@ -312,9 +314,9 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink {
             while (!deferredResponses.isEmpty()) {
                 send(deferredResponses.remove());
             }
-        }
-        if (last && call.isWritable()) {
-            call.setAutoRead(true);
+            if (call.isWritable()) {
+                call.setAutoRead(true);
+            }
         }
     }
 
@@ -366,11 +368,11 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink {
         if (buffer == null) {
             return;
         }
-        Responses drain = drain(buffer);
+        Responses responses = drain(buffer);
         if (chunked == null) {
-            send(drain);
+            send(responses);
         } else {
-            deferredResponses.add(drain);
+            deferredResponses.add(responses);
         }
     }
 
