@@ -62,8 +62,8 @@ public final class FaultHooks {
     /** Checks whether all events up to a revision have been dispatched to the synced watchers. */
     public CompletableFuture<Boolean> hasDispatched(long revision) {
         return loops.stream()
-                .map(loop -> CompletableFuture.supplyAsync(
-                        () -> node.watchShard(loop).hasDispatched(revision), loop))
+                .map(eventLoop -> CompletableFuture.supplyAsync(
+                        () -> node.watchShard(eventLoop).hasDispatched(revision), eventLoop))
                 .reduce((first, second) -> first.thenCombine(second, Boolean::logicalAnd))
                 .orElseThrow();
     }
@@ -74,7 +74,8 @@ public final class FaultHooks {
      */
     public CompletableFuture<Void> cancelWatchersAsCompacted() {
         return CompletableFuture.allOf(loops.stream()
-                .map(loop -> CompletableFuture.runAsync(node.watchShard(loop)::cancelAllAsCompacted, loop))
+                .map(eventLoop ->
+                        CompletableFuture.runAsync(node.watchShard(eventLoop)::cancelAllAsCompacted, eventLoop))
                 .toArray(CompletableFuture[]::new));
     }
 }

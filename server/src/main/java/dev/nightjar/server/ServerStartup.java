@@ -150,7 +150,7 @@ final class ServerStartup {
                 (method, handler) -> decorate(method, handler, tracing));
         HttpHandler http = clientHandler(node, monitoring, services.gateway());
         ClientListener clients = ClientListener.open(config, loops, budget, services, http);
-        defragmentIfWorthwhile(node);
+        maybeDefragment(node);
         NightjarServer server =
                 new NightjarServer(config, loops, node, connections, peers, clients, metricsListener, tracing);
         rollback.clear();
@@ -335,7 +335,7 @@ final class ServerStartup {
     }
 
     /** Applies {@code --bootstrap-defrag-threshold-megabytes}. Unlike etcd, the member serves while it defragments. */
-    private void defragmentIfWorthwhile(Node node) {
+    private void maybeDefragment(Node node) {
         long thresholdMegabytes = config.storage().defragThresholdMegabytes();
         if (thresholdMegabytes == 0) {
             return;

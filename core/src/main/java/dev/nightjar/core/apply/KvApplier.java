@@ -208,7 +208,7 @@ final class KvApplier {
         }
 
         @Override
-        public void walk(RangeQuery query, Predicate<KvView> visitor) {
+        public void forEach(RangeQuery query, Predicate<KvView> visitor) {
             txn.forEach(query, visitor);
         }
 

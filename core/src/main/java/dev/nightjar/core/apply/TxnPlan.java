@@ -39,7 +39,7 @@ final class TxnPlan {
         RangeResult range(RangeQuery query);
 
         /** Visits any number of keys in order, until the visitor returns false. */
-        void walk(RangeQuery query, Predicate<KvView> visitor);
+        void forEach(RangeQuery query, Predicate<KvView> visitor);
     }
 
     private final Source source;
@@ -128,7 +128,7 @@ final class TxnPlan {
     private boolean applyCompare(Compare compare) {
         // A missing key has no value to compare, and all its numeric fields are zero.
         boolean[] result = {compare.getTarget() != Compare.CompareTarget.VALUE && compareNumber(compare, 0)};
-        source.walk(RangeQueries.all(compare.getKey(), compare.getRangeEnd()), kv -> {
+        source.forEach(RangeQueries.all(compare.getKey(), compare.getRangeEnd()), kv -> {
             result[0] = compareKv(compare, kv);
             return result[0];
         });

@@ -55,7 +55,7 @@ public final class TxnReader {
         }
 
         @Override
-        public void walk(RangeQuery query, Predicate<KvView> visitor) {
+        public void forEach(RangeQuery query, Predicate<KvView> visitor) {
             view.forEach(withRevision(query), visitor);
         }
 

@@ -97,31 +97,32 @@ public final class ClientServices {
         HeaderWriter headers = new HeaderWriter(node.identity().clusterId(), memberId, node::term);
         RequestObserver observer =
                 new RequestMetrics(metrics, node.counts(), config.monitoring().slowApplyThreshold());
-        Authenticator authority = new Authenticator(
+        Authenticator authenticator = new Authenticator(
                 node, tokens, config.client().tls().verification().certAuth());
         PasswordHasher passwords =
                 new PasswordHasher(config.client().auth().bcryptCost(), SecureRandom::new, node.passwordExecutor());
-        RequestSizeLimit maxSize = new RequestSizeLimit(memberId, requests.maxRequestBytes());
+        RequestSizeLimit sizeLimit = new RequestSizeLimit(memberId, requests.maxRequestBytes());
         Duration electionTimeout = config.raft().electionTimeout();
         LeaseServer leases = new LeaseServer(node, headers, observer, electionTimeout);
         Predicate<String> hasLeader = method -> method.equals(KEEP_ALIVE) ? node.canRenewLeases() : node.hasLeader();
         CallInterceptor interceptor = new CallInterceptor(node::isLearner, hasLeader, metrics::recordClientRequest);
 
         handlers = new ServiceRegistry(
-                        interceptor, authority, config.monitoring().slowRequestThreshold())
-                .add(new KvServer(node, headers, observer, maxSize, requests.maxTxnOps()))
+                        interceptor, authenticator, config.monitoring().slowRequestThreshold())
+                .add(new KvServer(node, headers, observer, sizeLimit, requests.maxTxnOps()))
                 .add(new WatchServer(node, headers, observer))
                 .add(leases)
-                .add(new LockServer(node, headers, leases, maxSize))
-                .add(new ElectionServer(node, headers, leases, maxSize))
-                .add(new AuthServer(node, headers, observer, tokens, passwords, maxSize))
+                .add(new LockServer(node, headers, leases, sizeLimit))
+                .add(new ElectionServer(node, headers, leases, sizeLimit))
+                .add(new AuthServer(node, headers, observer, tokens, passwords, sizeLimit))
                 .add(new MaintenanceServer(node, headers, config.maxThrottleDelay()))
                 .add(new ClusterServer(node, headers, config.cluster().reconfig(), InstantSource.system(), observer))
                 .handlers();
         handlers.replaceAll(decorator);
         health = new HealthService(node::isLearner, () -> node.storageFault() == null);
         gateway = config.http().gateway()
-                ? new Gateway(handlers, calls, requests.maxMessageBytes(), node.jsonExecutor(), authority::isEnabled)
+                ? new Gateway(
+                        handlers, calls, requests.maxMessageBytes(), node.jsonExecutor(), authenticator::isEnabled)
                 : null;
 
         long periodMillis = electionTimeout.toMillis();

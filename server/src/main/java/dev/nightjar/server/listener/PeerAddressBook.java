@@ -31,29 +31,29 @@ public final class PeerAddressBook implements AddressBook {
     private static final int MAX_ADVERTISED_MEMBERS = 100;
 
     private final List<Member> bootstrapMembers;
-    private final List<ServerUrl> ownUrls;
+    private final List<ServerUrl> localUrls;
     private final Map<MemberId, List<ServerUrl>> advertised = new ConcurrentHashMap<>();
     private volatile @Nullable MemberRegistry registry;
     private volatile @Nullable Handshake handshake;
-    private volatile Predicate<MemberId> isStillNeeded = _ -> true;
+    private volatile Predicate<MemberId> isRequired = _ -> true;
 
     /**
      * @param bootstrapMembers the bootstrap list; empty for a member that already has data
-     * @param ownUrls the peer URLs that this member advertises
+     * @param localUrls the peer URLs that this member advertises
      */
-    public PeerAddressBook(List<Member> bootstrapMembers, List<ServerUrl> ownUrls) {
-        this.ownUrls = List.copyOf(ownUrls);
+    public PeerAddressBook(List<Member> bootstrapMembers, List<ServerUrl> localUrls) {
+        this.localUrls = List.copyOf(localUrls);
         this.bootstrapMembers = List.copyOf(bootstrapMembers);
     }
 
     /**
      * Switches to the replicated registry.
      *
-     * @param stillNeeded whether a removed member must remain reachable for now; a removed leader, for example, still
+     * @param required whether a removed member must remain reachable for now; a removed leader, for example, still
      *     needs responses to commit its own removal
      */
-    public void useRegistry(MemberRegistry replicated, Predicate<MemberId> stillNeeded) {
-        isStillNeeded = stillNeeded;
+    public void useRegistry(MemberRegistry replicated, Predicate<MemberId> required) {
+        isRequired = required;
         registry = replicated;
     }
 
@@ -88,7 +88,7 @@ public final class PeerAddressBook implements AddressBook {
 
     @Override
     public List<ServerUrl> localUrls() {
-        return ownUrls;
+        return localUrls;
     }
 
     @Override
@@ -115,7 +115,7 @@ public final class PeerAddressBook implements AddressBook {
     @Override
     public boolean isRemoved(MemberId member) {
         MemberRegistry replicated = registry;
-        return replicated != null && replicated.removed().containsKey(member.value()) && !isStillNeeded.test(member);
+        return replicated != null && replicated.removed().containsKey(member.value()) && !isRequired.test(member);
     }
 
     /** Enables peer connections, which are rejected until a handshake is set. */

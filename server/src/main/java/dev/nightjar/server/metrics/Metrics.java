@@ -109,7 +109,7 @@ public final class Metrics {
             registry.callbackGauge("etcd_mvcc_db_total_size_in_bytes", "Size of the store on disk.");
     final CallbackMetric dbTotalSizeInUse =
             registry.callbackGauge("etcd_mvcc_db_total_size_in_use_in_bytes", "Size of the live data in the store.");
-    final CallbackMetric removedBytes = registry.callbackGauge(
+    final CallbackMetric deletedBytes = registry.callbackGauge(
             "nightjar_store_removed_bytes", "Disk space held by deleted files that are still in use by readers.");
     public final CallbackMetric scrubbedBytes =
             registry.callbackCounter("nightjar_store_scrubbed_bytes_total", "Bytes verified by the scrubber.");

@@ -56,7 +56,7 @@ public final class NodeMetrics {
     private static void bindStore(Metrics metrics, MvccStore store) {
         metrics.dbTotalSize.bind(store::sizeBytes);
         metrics.dbTotalSizeInUse.bind(store::sizeInUseBytes);
-        metrics.removedBytes.bind(store::deletedBytes);
+        metrics.deletedBytes.bind(store::deletedBytes);
         metrics.keysTotal.bind(store::keyCount);
         metrics.currentRevision.bind(store::publishedRevision);
         metrics.compactRevision.bind(store::compactedRevision);

@@ -188,7 +188,7 @@ public final class Authenticator {
         /** Provides read barriers, see {@link #await}. */
         @FunctionalInterface
         interface Source {
-            void await(Executor loop, Wait wait, Consumer<@Nullable ApiError> then);
+            void await(Executor eventLoop, Wait wait, Consumer<@Nullable ApiError> callback);
         }
 
         private final Source source;
@@ -207,13 +207,13 @@ public final class Authenticator {
         }
 
         static AuthBarrier of(Node node) {
-            Source source = (loop, wait, then) -> {
+            Source source = (eventLoop, wait, callback) -> {
                 if (wait == Wait.FULL) {
-                    node.afterReadBarrier(loop, then);
+                    node.afterReadBarrier(eventLoop, callback);
                 } else if (node.hasLeader()) {
-                    node.afterReadBarrier(loop, BRIEF_TIMEOUT, then);
+                    node.afterReadBarrier(eventLoop, BRIEF_TIMEOUT, callback);
                 } else {
-                    then.accept(ApiError.NO_LEADER);
+                    callback.accept(ApiError.NO_LEADER);
                 }
             };
             return new AuthBarrier(
@@ -221,23 +221,23 @@ public final class Authenticator {
         }
 
         /** Calls back on the event loop, possibly before returning, with null or the reason why the barrier failed. */
-        void await(Executor loop, Wait wait, Consumer<@Nullable ApiError> then) {
-            source.await(loop, wait, then);
+        void await(Executor eventLoop, Wait wait, Consumer<@Nullable ApiError> callback) {
+            source.await(eventLoop, wait, callback);
         }
 
         /** Like {@link #await}, for a caller that is not authorized yet and whose call holds the given bytes. */
-        void awaitLimited(Executor loop, Wait wait, int heldBytes, Consumer<@Nullable ApiError> then) {
+        void awaitLimited(Executor eventLoop, Wait wait, int heldBytes, Consumer<@Nullable ApiError> callback) {
             int bytes = heldBytes > CALL_BYTES ? Math.min(heldBytes, limitBytes) : 0;
             if (!calls.tryAcquire()) {
-                then.accept(ApiError.TOO_MANY_REQUESTS);
+                callback.accept(ApiError.TOO_MANY_REQUESTS);
             } else if (!largeRequestBytes.tryAcquire(bytes)) {
                 calls.release();
-                then.accept(ApiError.TOO_MANY_REQUESTS);
+                callback.accept(ApiError.TOO_MANY_REQUESTS);
             } else {
-                await(loop, wait, error -> {
+                await(eventLoop, wait, error -> {
                     calls.release();
                     largeRequestBytes.release(bytes);
-                    then.accept(error);
+                    callback.accept(error);
                 });
             }
         }

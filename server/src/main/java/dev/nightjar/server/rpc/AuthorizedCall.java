@@ -43,7 +43,7 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
     private static final Logger LOG = LoggerFactory.getLogger(AuthorizedCall.class);
 
     private final RawCall transport;
-    private final Authenticator authority;
+    private final Authenticator authenticator;
     private final CallCredentials credentials;
     private final AccessPolicy policy;
     private final boolean bidirectional;
@@ -76,34 +76,35 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
     private AuthorizedCall(
             RawCall call,
             Http2Headers headers,
-            Authenticator authority,
+            Authenticator authenticator,
             AccessPolicy policy,
             boolean bidirectional,
             Handler handler) {
         super(call);
         this.transport = call;
-        this.authority = authority;
-        this.credentials = authority.credentials(call, headers, policy);
+        this.authenticator = authenticator;
+        this.credentials = authenticator.credentials(call, headers, policy);
         this.policy = policy;
         this.bidirectional = bidirectional;
         this.handler = handler;
     }
 
     /** Wraps the handler of a method with one request message. The handler starts once the request is authorized. */
-    static RawHandler singleRequest(Authenticator authority, AccessPolicy policy, Handler handler) {
+    static RawHandler singleRequest(Authenticator authenticator, AccessPolicy policy, Handler handler) {
         return (call, headers) -> {
-            AuthorizedCall authorized = new AuthorizedCall(call, headers, authority, policy, false, handler);
+            AuthorizedCall authorized = new AuthorizedCall(call, headers, authenticator, policy, false, handler);
             authorized.checkHeaders();
             return authorized;
         };
     }
 
     /** Wraps the handler of a bidirectional stream. The handler starts at once and must {@link #check} each message. */
-    static RawHandler bidirectional(Authenticator authority, Handler handler) {
+    static RawHandler bidirectional(Authenticator authenticator, Handler handler) {
         return (call, headers) -> {
-            AuthorizedCall authorized = new AuthorizedCall(call, headers, authority, AccessPolicy.USER, true, handler);
+            AuthorizedCall authorized =
+                    new AuthorizedCall(call, headers, authenticator, AccessPolicy.USER, true, handler);
             if (!call.isAuthenticated()) {
-                AuthView view = authority.view();
+                AuthView view = authenticator.view();
                 authorized.markConnection(view, authorized.credentials.caller(view));
             }
             var _ = authorized.listener();
@@ -121,7 +122,7 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
 
     @Override
     public @Nullable ApiError check(Check check) {
-        AuthView view = authority.view();
+        AuthView view = authenticator.view();
         Caller current = credentials.caller(view);
         if (current == null) {
             if (barrier == Barrier.DONE || !credentials.isAhead(view)) {
@@ -137,7 +138,7 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
             return null;
         }
         ApiError error = policy.check(view, current);
-        return error == null ? check.apply(authority.permissions(view, current)) : error;
+        return error == null ? check.apply(authenticator.permissions(view, current)) : error;
     }
 
     /** Gives the connection its full share of the request budget if the caller is a valid user or auth is disabled. */
@@ -173,7 +174,7 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
             return;
         }
         if (barrier == Barrier.NOT_STARTED) {
-            await(credentials.isAhead(authority.view()) ? Wait.FULL : Wait.BRIEF, true, null);
+            await(credentials.isAhead(authenticator.view()) ? Wait.FULL : Wait.BRIEF, true, null);
         } else {
             reject(status(error));
         }
@@ -197,7 +198,7 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
 
     private void admit(ByteBuf message) {
         ApiError error = bidirectional ? null : check(Check.NONE);
-        AuthView view = authority.view();
+        AuthView view = authenticator.view();
         boolean login = policy.ignoresCredentials();
         // Clusters that never had a root user skip the barrier.
         boolean requiresBarrier =
@@ -245,9 +246,9 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
         barrier = Barrier.PENDING;
         if (limited) {
             int bytes = credentials.tokenLength() + (message == null ? 0 : message.readableBytes());
-            authority.barrier().awaitLimited(eventLoop(), wait, bytes, this::onBarrier);
+            authenticator.barrier().awaitLimited(eventLoop(), wait, bytes, this::onBarrier);
         } else {
-            authority.barrier().await(eventLoop(), wait, this::onBarrier);
+            authenticator.barrier().await(eventLoop(), wait, this::onBarrier);
         }
         if (barrier == Barrier.PENDING) {
             pendingMessage = message == null ? null : ByteBufUtil.getBytes(message);

@@ -41,7 +41,7 @@ public final class CallInterceptor {
 
     /** Counts calls by type and client version. */
     public interface Counter {
-        void clientRequest(boolean stream, String clientApiVersion);
+        void recordRequest(boolean stream, String clientApiVersion);
     }
 
     private final BooleanSupplier learner;
@@ -83,7 +83,7 @@ public final class CallInterceptor {
         if (version != null && !isUtf8(version)) {
             return ApiError.INVALID_CLIENT_VERSION;
         }
-        counter.clientRequest(stream, version == null ? UNKNOWN_VERSION : version.toString());
+        counter.recordRequest(stream, version == null ? UNKNOWN_VERSION : version.toString());
         return requiresLeader(headers) && !hasLeader.test(method) ? ApiError.NO_LEADER : null;
     }
 

@@ -106,8 +106,8 @@ public abstract class ForwardingCall implements RawCall {
     }
 
     @Override
-    public void reserveResponse(long expectedBytes, Runnable make) {
-        call.reserveResponse(expectedBytes, make);
+    public void reserveResponse(long expectedBytes, Runnable task) {
+        call.reserveResponse(expectedBytes, task);
     }
 
     @Override

@@ -25,14 +25,14 @@ public final class ServiceRegistry {
     }
 
     private final CallInterceptor interceptor;
-    private final Authenticator authority;
+    private final Authenticator authenticator;
     private final Duration slowThreshold;
     private final Map<String, RawHandler> handlers = new LinkedHashMap<>();
 
     /** @param slowThreshold unary calls that take longer are logged as warnings */
-    public ServiceRegistry(CallInterceptor interceptor, Authenticator authority, Duration slowThreshold) {
+    public ServiceRegistry(CallInterceptor interceptor, Authenticator authenticator, Duration slowThreshold) {
         this.interceptor = interceptor;
-        this.authority = authority;
+        this.authenticator = authenticator;
         this.slowThreshold = slowThreshold;
     }
 
@@ -64,17 +64,17 @@ public final class ServiceRegistry {
     public void rawUnary(MethodDescriptor<?, ?> method, AccessPolicy policy, UnaryCall.Handler handler) {
         CallLog log = CallLog.of(method.getFullMethodName(), slowThreshold);
         Authorization.Handler start = (call, authorization) -> new UnaryCall(call, authorization, log, handler);
-        put(method, false, AuthorizedCall.singleRequest(authority, policy, start));
+        put(method, false, AuthorizedCall.singleRequest(authenticator, policy, start));
     }
 
     /** Registers a method with one request and a stream of responses. */
     public void serverStream(MethodDescriptor<?, ?> method, AccessPolicy policy, Authorization.Handler handler) {
-        put(method, true, AuthorizedCall.singleRequest(authority, policy, handler));
+        put(method, true, AuthorizedCall.singleRequest(authenticator, policy, handler));
     }
 
     /** Registers a bidirectional stream. Its handler must {@linkplain Authorization#check check} each message. */
     public void bidirectional(MethodDescriptor<?, ?> method, Authorization.Handler handler) {
-        put(method, true, AuthorizedCall.bidirectional(authority, handler));
+        put(method, true, AuthorizedCall.bidirectional(authenticator, handler));
     }
 
     private void put(MethodDescriptor<?, ?> method, boolean stream, RawHandler handler) {

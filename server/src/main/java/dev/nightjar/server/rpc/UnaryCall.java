@@ -72,7 +72,7 @@ public final class UnaryCall implements RawCall.Listener {
     }
 
     /** Returns the call's event loop. Thread-safe. */
-    public EventLoop loop() {
+    public EventLoop eventLoop() {
         return call.eventLoop();
     }
 

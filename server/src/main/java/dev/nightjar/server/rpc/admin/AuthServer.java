@@ -61,7 +61,7 @@ public final class AuthServer implements ServiceRegistry.Service {
 
     private final PasswordHasher passwords;
 
-    private final RequestSizeLimit maxSize;
+    private final RequestSizeLimit sizeLimit;
 
     public AuthServer(
             Node node,
@@ -69,13 +69,13 @@ public final class AuthServer implements ServiceRegistry.Service {
             RequestObserver observer,
             TokenProvider tokens,
             PasswordHasher passwords,
-            RequestSizeLimit maxSize) {
+            RequestSizeLimit sizeLimit) {
         this.node = node;
         this.headers = headers;
         this.observer = observer;
         this.tokens = tokens;
         this.passwords = passwords;
-        this.maxSize = maxSize;
+        this.sizeLimit = sizeLimit;
     }
 
     @Override
@@ -114,23 +114,23 @@ public final class AuthServer implements ServiceRegistry.Service {
     private void userAdd(UnaryCall call, AuthUserAddRequest request) {
         passwords.hash(
                 request,
-                hashed -> call.loop().execute(() -> change(call, AuthChange.USER_ADD, hashed)),
+                hashed -> call.eventLoop().execute(() -> change(call, AuthChange.USER_ADD, hashed)),
                 error -> failOnEventLoop(call, error));
     }
 
     private void userChangePassword(UnaryCall call, AuthUserChangePasswordRequest request) {
         passwords.hash(
                 request,
-                hashed -> call.loop().execute(() -> change(call, AuthChange.USER_CHANGE_PASSWORD, hashed)),
+                hashed -> call.eventLoop().execute(() -> change(call, AuthChange.USER_CHANGE_PASSWORD, hashed)),
                 error -> failOnEventLoop(call, error));
     }
 
     private static void failOnEventLoop(UnaryCall call, ApiError error) {
-        call.loop().execute(() -> call.fail(error));
+        call.eventLoop().execute(() -> call.fail(error));
     }
 
     private void change(UnaryCall call, AuthChange change, Message request) {
-        ApiError invalid = maxSize.isExceededBy(request.getSerializedSize())
+        ApiError invalid = sizeLimit.isExceededBy(request.getSerializedSize())
                 ? ApiError.REQUEST_TOO_LARGE
                 : RequestChecks.checkNewName(request);
         if (invalid != null) {
@@ -148,7 +148,7 @@ public final class AuthServer implements ServiceRegistry.Service {
         if (!call.reauthorize()) { // it may have waited for a password hash
             return;
         }
-        if (maxSize.isExceededBy(request.length)) {
+        if (sizeLimit.isExceededBy(request.length)) {
             call.fail(ApiError.REQUEST_TOO_LARGE);
             return;
         }
@@ -179,7 +179,7 @@ public final class AuthServer implements ServiceRegistry.Service {
                 view,
                 request,
                 aborted::get,
-                () -> call.loop().execute(() -> logIn(call, request, view)),
+                () -> call.eventLoop().execute(() -> logIn(call, request, view)),
                 error -> rejectLogin(call, request.getName(), error));
     }
 

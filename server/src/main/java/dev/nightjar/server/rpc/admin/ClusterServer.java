@@ -180,7 +180,7 @@ public final class ClusterServer implements ServiceRegistry.Service {
                     change(call, rule, change, response);
                 }
             };
-            var _ = call.loop().schedule(() -> call.runStep(retry), RECHECK_MILLIS, TimeUnit.MILLISECONDS);
+            var _ = call.eventLoop().schedule(() -> call.runStep(retry), RECHECK_MILLIS, TimeUnit.MILLISECONDS);
             return;
         }
         if (error != null) {
@@ -204,7 +204,7 @@ public final class ClusterServer implements ServiceRegistry.Service {
                 throw new IllegalStateException("unexpected result of a membership change: " + result, failure);
             }
         });
-        var _ = node.changeMembers(change).whenCompleteAsync(onComplete, call.loop());
+        var _ = node.changeMembers(change).whenCompleteAsync(onComplete, call.eventLoop());
     }
 
     private void recordPromotion(MemberChange change, @Nullable ApiError error) {

@@ -136,7 +136,7 @@ public final class MaintenanceServer implements ServiceRegistry.Service {
                 && !call.authorizeWrite(permissions -> permissions.view().checkRoot(permissions.caller()))) {
             return;
         }
-        node.submit(PendingWrite.of(CommandType.ALARM, request.toByteArray(), call.loop(), result -> {
+        node.submit(PendingWrite.of(CommandType.ALARM, request.toByteArray(), call.eventLoop(), result -> {
             switch (result) {
                 case Result.Alarms(long revision, List<AlarmMember> alarms) ->
                     call.respond(AlarmResponse.newBuilder()
@@ -224,11 +224,11 @@ public final class MaintenanceServer implements ServiceRegistry.Service {
                 Status status = failure instanceof RejectedExecutionException
                         ? Errors.status(rejectionError())
                         : Errors.status(failure, Status.UNKNOWN.withDescription(failure.getMessage()));
-                call.loop().execute(() -> call.finish(status));
+                call.eventLoop().execute(() -> call.finish(status));
                 return;
             }
             LOG.info("finished defragment");
-            call.loop().execute(() -> call.runStep(() -> call.respond(DefragmentResponse.getDefaultInstance())));
+            call.eventLoop().execute(() -> call.runStep(() -> call.respond(DefragmentResponse.getDefaultInstance())));
         });
     }
 
@@ -255,7 +255,7 @@ public final class MaintenanceServer implements ServiceRegistry.Service {
                 call.fail(ApiError.TRANSFER_TIMEOUT);
             }
         };
-        var _ = node.transferLeadership(target).whenCompleteAsync(onComplete, call.loop());
+        var _ = node.transferLeadership(target).whenCompleteAsync(onComplete, call.eventLoop());
     }
 
     /** The response carries the cluster version from before the change. */
@@ -270,7 +270,7 @@ public final class MaintenanceServer implements ServiceRegistry.Service {
             case ENABLE, CANCEL -> {
                 String previous = version.current();
                 Consumer<Result> callback = result -> respondDowngrade(call, result.errorOrNull(), previous);
-                node.submit(PendingWrite.of(CommandType.DOWNGRADE, request.toByteArray(), call.loop(), callback));
+                node.submit(PendingWrite.of(CommandType.DOWNGRADE, request.toByteArray(), call.eventLoop(), callback));
             }
             case UNRECOGNIZED -> call.finish(Status.UNKNOWN.withDescription("etcdserver: unknown method"));
         }

@@ -65,7 +65,7 @@ public final class KvServer implements ServiceRegistry.Service {
 
     private final Node node;
     private final RequestObserver observer;
-    private final RequestSizeLimit maxSize;
+    private final RequestSizeLimit sizeLimit;
     private final KvEncoder encoder;
     private final LargeResponseSender largeResponses;
     private final ResponseAdmission admission;
@@ -73,10 +73,10 @@ public final class KvServer implements ServiceRegistry.Service {
     private final TxnLimits txnLimits;
 
     public KvServer(
-            Node node, HeaderWriter headers, RequestObserver observer, RequestSizeLimit maxSize, int maxTxnOps) {
+            Node node, HeaderWriter headers, RequestObserver observer, RequestSizeLimit sizeLimit, int maxTxnOps) {
         this.node = node;
         this.observer = observer;
-        this.maxSize = maxSize;
+        this.sizeLimit = sizeLimit;
         this.encoder = new KvEncoder(headers);
         this.largeResponses = new LargeResponseSender(node.readExecutor(), node.responseBudget(), encoder);
         this.admission = new ResponseAdmission(node.responseBudget().limitBytes() / 2);
@@ -90,7 +90,7 @@ public final class KvServer implements ServiceRegistry.Service {
         registry.serverStream(
                 KVGrpc.getRangeStreamMethod(),
                 AccessPolicy.USER,
-                (call, authorization) -> new RangeStreamCall(call, authorization, node, encoder, maxSize.bytes()));
+                (call, authorization) -> new RangeStreamCall(call, authorization, node, encoder, sizeLimit.bytes()));
         registry.rawUnary(KVGrpc.getPutMethod(), AccessPolicy.USER, this::put);
         registry.rawUnary(KVGrpc.getDeleteRangeMethod(), AccessPolicy.USER, this::deleteRange);
         registry.rawUnary(KVGrpc.getTxnMethod(), AccessPolicy.ANYONE, this::txn);
@@ -133,7 +133,7 @@ public final class KvServer implements ServiceRegistry.Service {
             return;
         }
         long cost = RequestChecks.putCost(put.key().length, put.value().remaining());
-        if (node.rejectIfNoSpace(cost, call.loop(), call::fail)) {
+        if (node.rejectIfNoSpace(cost, call.eventLoop(), call::fail)) {
             return;
         }
         if (invalid != null) {
@@ -196,7 +196,7 @@ public final class KvServer implements ServiceRegistry.Service {
     private void writeTxn(
             UnaryCall call, TxnRequest request, byte[] body, @Nullable ApiError invalid, Authorization.Check check) {
         if (!authorizeWrite(call, invalid, check)
-                || node.rejectIfNoSpace(RequestChecks.cost(request), call.loop(), call::fail)) {
+                || node.rejectIfNoSpace(RequestChecks.cost(request), call.eventLoop(), call::fail)) {
             return;
         }
         if (invalid != null) {
@@ -213,7 +213,7 @@ public final class KvServer implements ServiceRegistry.Service {
         if (request == null) {
             return;
         }
-        if (maxSize.isExceededBy(message.readableBytes())) {
+        if (sizeLimit.isExceededBy(message.readableBytes())) {
             call.fail(ApiError.REQUEST_TOO_LARGE);
         } else if (request.getPhysical()) {
             compactPhysically(call, request);
@@ -227,7 +227,7 @@ public final class KvServer implements ServiceRegistry.Service {
      * clients can wait for a running compaction.
      */
     private void compactPhysically(UnaryCall call, CompactionRequest request) {
-        CompactionWaiter waiter = node.newCompactionWaiter(call.loop());
+        CompactionWaiter waiter = node.newCompactionWaiter(call.eventLoop());
         if (waiter == null) {
             call.fail(ApiError.TOO_MANY_REQUESTS);
             return;
@@ -263,7 +263,7 @@ public final class KvServer implements ServiceRegistry.Service {
 
     /** As in etcd, unknown fields count towards the size of a write. They do not enter the log. */
     private @Nullable ApiError orTooLarge(@Nullable ApiError error, ByteBuf message) {
-        return error == null && maxSize.isExceededBy(message.readableBytes()) ? ApiError.REQUEST_TOO_LARGE : error;
+        return error == null && sizeLimit.isExceededBy(message.readableBytes()) ? ApiError.REQUEST_TOO_LARGE : error;
     }
 
     /**
@@ -291,7 +291,7 @@ public final class KvServer implements ServiceRegistry.Service {
             return;
         }
         long startNanos = System.nanoTime();
-        PendingWrite pending = new PendingWrite(type, body, call.loop()) {
+        PendingWrite pending = new PendingWrite(type, body, call.eventLoop()) {
             @Override
             protected void complete(Result result) {
                 observer.onWrite(type.label(), result.errorOrNull(), System.nanoTime() - startNanos);

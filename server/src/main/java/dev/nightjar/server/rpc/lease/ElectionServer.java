@@ -55,10 +55,10 @@ public final class ElectionServer implements ServiceRegistry.Service {
     private final HeaderWriter headers;
     private final LockQueue queue;
 
-    public ElectionServer(Node node, HeaderWriter headers, LeaseServer leases, RequestSizeLimit maxSize) {
+    public ElectionServer(Node node, HeaderWriter headers, LeaseServer leases, RequestSizeLimit sizeLimit) {
         this.node = node;
         this.headers = headers;
-        this.queue = new LockQueue(node, leases, maxSize);
+        this.queue = new LockQueue(node, leases, sizeLimit);
     }
 
     @Override

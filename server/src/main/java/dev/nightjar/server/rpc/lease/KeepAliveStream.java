@@ -45,7 +45,7 @@ final class KeepAliveStream implements RawCall.Listener {
     private final RawCall call;
     private final Node node;
     private final Lessor lessor;
-    private final LeaseRenewer renewals;
+    private final LeaseRenewer renewer;
     private final HeaderWriter headers;
     private final RequestObserver observer;
     private final Authorization authorization;
@@ -73,18 +73,18 @@ final class KeepAliveStream implements RawCall.Listener {
         }
     }
 
-    /** @param renewals batches the logged renewals of the call's event loop */
+    /** @param renewer batches the logged renewals of the call's event loop */
     KeepAliveStream(
             RawCall call,
             Node node,
-            LeaseRenewer renewals,
+            LeaseRenewer renewer,
             HeaderWriter headers,
             RequestObserver observer,
             Authorization authorization) {
         this.authorization = authorization;
         this.call = call;
         this.node = node;
-        this.renewals = renewals;
+        this.renewer = renewer;
         this.lessor = node.lessor();
         this.headers = headers;
         this.observer = observer;
@@ -178,7 +178,7 @@ final class KeepAliveStream implements RawCall.Listener {
     }
 
     private void propose(Renewal renewal) {
-        renewals.renew(renewal.id, (ttlSeconds, error) -> {
+        renewer.renew(renewal.id, (ttlSeconds, error) -> {
             if (error == null) {
                 complete(renewal, ttlSeconds);
                 flush();

@@ -20,7 +20,7 @@ import java.util.function.Predicate;
 /** An internal watch for a lock or election call that waits for a key to change. Confined to the call's event loop. */
 final class KeyWatch implements WatchSink {
 
-    private final EventLoop loop;
+    private final EventLoop eventLoop;
     private final BooleanSupplier writable;
     private final Predicate<Change> until;
     private final Runnable onDone;
@@ -33,8 +33,9 @@ final class KeyWatch implements WatchSink {
      * @param onDone runs when {@code until} stops the watch or when the watch is lost, for example to compaction; the
      *     caller must then read the current state
      */
-    KeyWatch(WatchShard shard, EventLoop loop, BooleanSupplier writable, Predicate<Change> until, Runnable onDone) {
-        this.loop = loop;
+    KeyWatch(
+            WatchShard shard, EventLoop eventLoop, BooleanSupplier writable, Predicate<Change> until, Runnable onDone) {
+        this.eventLoop = eventLoop;
         this.writable = writable;
         this.until = until;
         this.onDone = onDone;
@@ -58,7 +59,7 @@ final class KeyWatch implements WatchSink {
 
     /** Evaluates the condition in a separate event loop task, because a sink must not call back into its shard. */
     private void finishIf(BooleanSupplier condition) {
-        loop.execute(() -> {
+        eventLoop.execute(() -> {
             if (!closed && condition.getAsBoolean()) {
                 close();
                 onDone.run();

@@ -69,7 +69,7 @@ public final class LeaseServer implements ServiceRegistry.Service {
     private final HeaderWriter headers;
     private final RequestObserver observer;
     private final long minTtlSeconds;
-    private final ConcurrentHashMap<EventLoop, LeaseRenewer> renewalsByLoop = new ConcurrentHashMap<>();
+    private final ConcurrentHashMap<EventLoop, LeaseRenewer> renewers = new ConcurrentHashMap<>();
 
     /** @param electionTimeout determines the minimum TTL, so that a lease outlasts an election */
     public LeaseServer(Node node, HeaderWriter headers, RequestObserver observer, Duration electionTimeout) {
@@ -90,7 +90,7 @@ public final class LeaseServer implements ServiceRegistry.Service {
     }
 
     private void leaseGrant(UnaryCall call, LeaseGrantRequest request) {
-        if (node.rejectIfNoSpace(QUOTA_COST_BYTES, call.loop(), call::fail)) {
+        if (node.rejectIfNoSpace(QUOTA_COST_BYTES, call.eventLoop(), call::fail)) {
             return;
         }
         if (request.getTTL() > MAX_TTL_SECONDS) {
@@ -156,13 +156,13 @@ public final class LeaseServer implements ServiceRegistry.Service {
     }
 
     private RawCall.Listener leaseKeepAlive(RawCall call, Authorization authorization) {
-        LeaseRenewer renewals = renewalsByLoop.computeIfAbsent(call.eventLoop(), node::newLeaseRenewer);
-        return new KeepAliveStream(call, node, renewals, headers, observer, authorization);
+        LeaseRenewer renewer = renewers.computeIfAbsent(call.eventLoop(), node::newLeaseRenewer);
+        return new KeepAliveStream(call, node, renewer, headers, observer, authorization);
     }
 
     /** Waits for a read barrier, because another member may just have granted the lease. */
     private void leaseTimeToLive(UnaryCall call, LeaseTimeToLiveRequest request) {
-        node.afterReadBarrier(call.loop(), error -> {
+        node.afterReadBarrier(call.eventLoop(), error -> {
             if (error != null) {
                 call.finish(KeepAliveStream.leaderErrorStatus(node, error));
             } else if (call.reauthorize()) {

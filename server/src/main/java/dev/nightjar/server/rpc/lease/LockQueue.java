@@ -96,12 +96,12 @@ final class LockQueue {
 
     private final Node node;
     private final LeaseServer leases;
-    private final RequestSizeLimit maxSize;
+    private final RequestSizeLimit sizeLimit;
 
-    LockQueue(Node node, LeaseServer leases, RequestSizeLimit maxSize) {
+    LockQueue(Node node, LeaseServer leases, RequestSizeLimit sizeLimit) {
         this.node = node;
         this.leases = leases;
-        this.maxSize = maxSize;
+        this.sizeLimit = sizeLimit;
     }
 
     /** Returns the range of a queue's keys; "0" is the successor of "/". */
@@ -201,7 +201,7 @@ final class LockQueue {
      */
     private void dequeue(UnaryCall call, Entry entry) {
         Caller server = node.registries().auth().view().rootCaller();
-        node.submit(PendingWrite.of(CommandType.TXN, entry.delete().toByteArray(), call.loop(), _ -> {})
+        node.submit(PendingWrite.of(CommandType.TXN, entry.delete().toByteArray(), call.eventLoop(), _ -> {})
                 .withCaller(server));
     }
 
@@ -225,8 +225,8 @@ final class LockQueue {
                     return;
                 }
                 Runnable retry = () -> awaitHead(call, name, entry, onHead);
-                KeyWatch watch =
-                        new KeyWatch(node.watchShard(call.loop()), call.loop(), () -> true, Change::isDelete, retry);
+                KeyWatch watch = new KeyWatch(
+                        node.watchShard(call.eventLoop()), call.eventLoop(), () -> true, Change::isDelete, retry);
                 watch.start(RangeQuery.of(predecessor), found.revision() + 1);
                 call.onAbort(() -> {
                     watch.close();
@@ -256,12 +256,13 @@ final class LockQueue {
     private boolean admit(UnaryCall call, TxnRequest request) {
         return validate(call, request, RequestChecks.check(request, MAX_TXN_OPS))
                 && call.authorizeWrite(permissions -> permissions.check(request))
-                && !node.rejectIfNoSpace(RequestChecks.cost(request), call.loop(), error -> fail(call, error.text()));
+                && !node.rejectIfNoSpace(
+                        RequestChecks.cost(request), call.eventLoop(), error -> fail(call, error.text()));
     }
 
     /** Fails the call if the request is invalid or too large; such requests must not enter the log. */
     private boolean validate(UnaryCall call, MessageLite request, @Nullable ApiError invalid) {
-        if (invalid != null || maxSize.isExceededBy(request.getSerializedSize())) {
+        if (invalid != null || sizeLimit.isExceededBy(request.getSerializedSize())) {
             fail(call, (invalid == null ? ApiError.REQUEST_TOO_LARGE : invalid).text());
             return false;
         }

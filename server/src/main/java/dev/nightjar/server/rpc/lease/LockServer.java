@@ -26,10 +26,10 @@ public final class LockServer implements ServiceRegistry.Service {
     private final HeaderWriter headers;
     private final LockQueue queue;
 
-    public LockServer(Node node, HeaderWriter headers, LeaseServer leases, RequestSizeLimit maxSize) {
+    public LockServer(Node node, HeaderWriter headers, LeaseServer leases, RequestSizeLimit sizeLimit) {
         this.node = node;
         this.headers = headers;
-        this.queue = new LockQueue(node, leases, maxSize);
+        this.queue = new LockQueue(node, leases, sizeLimit);
     }
 
     @Override
