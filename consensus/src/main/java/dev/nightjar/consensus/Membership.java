@@ -61,7 +61,7 @@ public interface Membership {
      * @param voters the members that form the quorum
      * @param learners the members that receive the log but do not vote
      */
-    public record Members(List<MemberId> voters, List<MemberId> learners) {
+    record Members(List<MemberId> voters, List<MemberId> learners) {
         public Members {
             voters = List.copyOf(voters);
             learners = List.copyOf(learners);
@@ -69,7 +69,7 @@ public interface Membership {
     }
 
     /** Why a membership change failed. */
-    public enum MembershipFailure {
+    enum MembershipFailure {
         /** This member is not the leader. */
         NOT_LEADER,
         /** Another membership change or a leadership transfer is in progress. */
@@ -83,7 +83,7 @@ public interface Membership {
     }
 
     /** A membership change failed. */
-    public static final class MembershipException extends RuntimeException {
+    final class MembershipException extends RuntimeException {
         private static final long serialVersionUID = 1L;
 
         private final MembershipFailure failure;

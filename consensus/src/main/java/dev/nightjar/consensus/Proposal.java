@@ -22,7 +22,7 @@ public interface Proposal {
     }
 
     /** Why a proposal or another {@link Consensus} operation failed. */
-    public enum ProposalFailure {
+    enum ProposalFailure {
         /** This member is not the leader in the given term. Nothing was appended. */
         NOT_LEADER,
         /** Too many operations are in flight. Nothing was appended. */

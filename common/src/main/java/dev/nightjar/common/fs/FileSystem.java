@@ -38,12 +38,14 @@ public interface FileSystem {
     /** Creates a directory and its missing parents. */
     void createDirectories(Path directory) throws IOException;
 
-    /** Creates a directory if it is missing, and then fsyncs its parent. */
+    /** Creates a directory and fsyncs its parent. Does nothing if the directory exists. */
     default void createDirectoriesDurably(Path directory) throws IOException {
-        boolean existed = exists(directory);
+        if (exists(directory)) {
+            return;
+        }
         createDirectories(directory);
         Path parent = directory.toAbsolutePath().getParent();
-        if (!existed && parent != null) {
+        if (parent != null) {
             syncDirectory(parent);
         }
     }
@@ -107,7 +109,7 @@ public interface FileSystem {
     }
 
     /** How {@link FileSystem#open} opens a file. All modes except {@link #READ} allow both reads and writes. */
-    public enum OpenMode {
+    enum OpenMode {
         /** Opens an existing file for reading. */
         READ,
         /** Opens an existing file. */

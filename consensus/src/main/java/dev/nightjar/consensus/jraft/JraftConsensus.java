@@ -109,56 +109,37 @@ public final class JraftConsensus implements Consensus {
 
     /**
      * Starts a member and loads its latest snapshot into the state machine. Committed entries after the snapshot are
-     * applied asynchronously.
+     * applied asynchronously. The member owns the loader and the transport; both are closed if it cannot start.
      *
-     * @param loader closed by this method if the member cannot start
-     * @param transport started and closed by the member
      * @throws LogCorruptException if a file has damage that a crash cannot explain
      * @throws IOException if the member cannot start, in which case no threads are left running
      */
     public static Consensus start(LogLoader loader, StateMachine stateMachine, Transport transport) throws IOException {
-        try (loader) {
-            FileSystem files = loader.config().environment().fileSystem();
-            files.createDirectoriesDurably(loader.config().snapshotDirectory());
-            return start(loader, stateMachine, transport, files);
-        }
-    }
-
-    /** Starts a member with the log and the vote file on a test's file systems. */
-    static Consensus start(
-            ConsensusConfig config,
-            StateMachine stateMachine,
-            Transport transport,
-            FileSystem logFiles,
-            FileSystem voteFiles)
-            throws IOException {
-        try (LogLoader loader = LogLoader.start(config, logFiles)) {
-            return start(loader, stateMachine, transport, voteFiles);
-        }
-    }
-
-    private static Consensus start(
-            LogLoader loader, StateMachine stateMachine, Transport transport, FileSystem voteFiles) throws IOException {
         ConsensusConfig config = loader.config();
-        VoteStorage vote = VoteStorage.open(voteFiles, config.snapshotDirectory(), config.fsync());
-        LoadedLog loaded = loader.finish();
-        vote.check(loaded.log());
-        SnapshotFiles.check(config.snapshotDirectory(), loaded.log().firstIndex());
-        StateMachine.Applied applied = stateMachine.lastApplied();
-        long snapshotIndex = SnapshotFiles.latestIndex(config.snapshotDirectory());
-        AppliedStateGuard.checkLog(applied, loaded.log(), snapshotIndex);
-        long appliedInLog = applied.index() > snapshotIndex ? applied.index() : 0;
-
-        var consensus =
-                new JraftConsensus(config, stateMachine, transport, vote, loaded, appliedInLog, loader.threads());
-        loader.transferOwnership();
+        JraftConsensus consensus = null;
         boolean started = false;
-        try {
+        try (loader) {
+            FileSystem files = config.environment().fileSystem();
+            files.createDirectoriesDurably(config.snapshotDirectory());
+            VoteStorage vote = VoteStorage.open(files, config.snapshotDirectory(), config.fsync());
+            LoadedLog loaded = loader.finish();
+            vote.check(loaded.log());
+            SnapshotFiles.check(config.snapshotDirectory(), loaded.log().firstIndex());
+            StateMachine.Applied applied = stateMachine.lastApplied();
+            long snapshotIndex = SnapshotFiles.latestIndex(config.snapshotDirectory());
+            AppliedStateGuard.checkLog(applied, loaded.log(), snapshotIndex);
+            long appliedInLog = applied.index() > snapshotIndex ? applied.index() : 0;
+
+            consensus =
+                    new JraftConsensus(config, stateMachine, transport, vote, loaded, appliedInLog, loader.threads());
+            loader.transferOwnership();
             consensus.startNode();
             started = true;
             return consensus;
         } finally {
-            if (!started) {
+            if (consensus == null) {
+                transport.close();
+            } else if (!started) {
                 consensus.close();
             }
         }

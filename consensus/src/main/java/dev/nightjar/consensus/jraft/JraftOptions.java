@@ -77,8 +77,8 @@ final class JraftOptions extends NodeOptions implements PeerRpcFactory.Options {
         raft.setSync(config.fsync());
         raft.setSyncMeta(config.fsync()); // JRaft does not sync snapshot metadata by default
         raft.setMaxAppendBufferSize(MAX_GROUP_COMMIT_BYTES);
-        raft.setApplyBatch(
-                1); // JRaft never splits a batch, so a group commit could exceed its limit by 32 large entries
+        // JRaft never splits a batch, so with the default a group commit could exceed its limit by 32 large entries.
+        raft.setApplyBatch(1);
         raft.setMaxBodySize(MAX_APPEND_BYTES);
         raft.setMaxLogsInMemoryBytes(MAX_LOG_MEMORY_BYTES);
         raft.setDisruptorBufferSize(RING_BUFFER_SIZE);

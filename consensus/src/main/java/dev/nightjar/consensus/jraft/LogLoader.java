@@ -21,7 +21,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -46,25 +45,15 @@ public final class LogLoader implements AutoCloseable {
     /** An open log, with the configuration entries that it contains. */
     record LoadedLog(SegmentedLog log, List<LogEntry> configurations) {}
 
-    private LogLoader(ConsensusConfig config, @Nullable FileSystem files) {
+    private LogLoader(ConsensusConfig config) {
         this.config = config;
-        runInBackground(() -> {
-            try {
-                result.complete(open(files == null ? prepareDirectory() : files));
-            } catch (IOException | RuntimeException | Error e) {
-                result.completeExceptionally(e);
-            }
-        });
     }
 
-    /** Starts loading the log. Errors are reported by {@link #end} or when the member starts. */
+    /** Starts loading the log. Errors are reported by {@link #lastIndex} or when the member starts. */
     public static LogLoader start(ConsensusConfig config) {
-        return new LogLoader(config, null);
-    }
-
-    /** Starts loading the log from a test's file system. */
-    static LogLoader start(ConsensusConfig config, FileSystem files) {
-        return new LogLoader(config, files);
+        LogLoader loader = new LogLoader(config);
+        loader.runInBackground(loader::load);
+        return loader;
     }
 
     ConsensusConfig config() {
@@ -80,13 +69,12 @@ public final class LogLoader implements AutoCloseable {
         threads.start("nightjar-log-helper", task);
     }
 
-    private FileSystem prepareDirectory() throws IOException {
-        if (!Files.isDirectory(config.logDirectory())) {
-            awaitWritesAllowed();
+    private void load() {
+        try {
+            result.complete(open());
+        } catch (IOException | RuntimeException | Error e) {
+            result.completeExceptionally(e);
         }
-        FileSystem files = config.environment().fileSystem();
-        files.createDirectoriesDurably(config.logDirectory());
-        return files;
     }
 
     private void awaitWritesAllowed() throws IOException {
@@ -98,13 +86,14 @@ public final class LogLoader implements AutoCloseable {
         }
     }
 
-    private LoadedLog open(FileSystem files) throws IOException {
-        FileSystem gated = new ForwardingFileSystem(files) {
+    private LoadedLog open() throws IOException {
+        FileSystem gated = new ForwardingFileSystem(config.environment().fileSystem()) {
             @Override
             protected void beforeChange(Path path) throws IOException {
                 awaitWritesAllowed();
             }
         };
+        gated.createDirectoriesDurably(config.logDirectory());
         LogOptions options = new LogOptions(
                 config.limits().segmentBytes(),
                 config.fsync(),
@@ -123,7 +112,7 @@ public final class LogLoader implements AutoCloseable {
      *
      * @throws LogCorruptException if the log has damage that a crash cannot explain
      */
-    public long end() throws IOException {
+    public long lastIndex() throws IOException {
         return Math.max(lastLogIndex(), SnapshotFiles.latestIndex(config.snapshotDirectory()));
     }
 

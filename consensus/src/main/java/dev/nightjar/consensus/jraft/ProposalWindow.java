@@ -31,23 +31,18 @@ final class ProposalWindow {
         this.maxBytes = maxBytes;
     }
 
-    /** Reserves capacity for a proposal. Returns false if the window is full. */
-    synchronized boolean tryAcquire(int size) {
+    /** Reserves capacity for a proposal, and returns the closure to pass to JRaft, or null if the window is full. */
+    synchronized @Nullable Permit tryAcquire(Proposal proposal, int size) {
         if (count == maxCount || bytes + size > maxBytes) {
-            return false;
+            return null;
         }
+        Permit permit = new Permit(proposal, size);
         count++;
         bytes += size;
-        return true;
+        return permit;
     }
 
-    /** Reserves capacity for a proposal, and returns the closure to pass to JRaft, or null if the window is full. */
-    @Nullable
-    Permit tryAcquire(Proposal proposal, int size) {
-        return tryAcquire(size) ? new Permit(proposal, size) : null;
-    }
-
-    synchronized void release(int size) {
+    private synchronized void release(int size) {
         count--;
         bytes -= size;
         if (count == 0) {
@@ -98,6 +93,7 @@ final class ProposalWindow {
             this.size = size;
         }
 
+        /** Releases the capacity, and returns the proposal for the state machine to complete. */
         Proposal deliver() {
             if (released.compareAndSet(false, true)) {
                 release(size);

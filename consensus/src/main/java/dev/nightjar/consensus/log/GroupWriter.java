@@ -82,10 +82,10 @@ final class GroupWriter {
         }
         flush(segment);
         options.observer().onWrite(position - groupStart, writeNanos);
-        if (options.sync()) {
-            long startNanos = options.ticker().getAsLong();
+        if (options.fsync()) {
+            long startNanos = options.nanoClock().getAsLong();
             segment.file.sync();
-            options.observer().onSync(options.ticker().getAsLong() - startNanos);
+            options.observer().onSync(options.nanoClock().getAsLong() - startNanos);
         }
         for (int i = 0; i < count; i++) {
             long end = i + 1 < count ? offsets[i + 1] : position;
@@ -105,9 +105,9 @@ final class GroupWriter {
         buffer.flip();
         int bytes = buffer.remaining();
         if (bytes > 0) {
-            long startNanos = options.ticker().getAsLong();
+            long startNanos = options.nanoClock().getAsLong();
             files.writeWithRetry(segment.file, buffer, bufferStart);
-            writeNanos += options.ticker().getAsLong() - startNanos;
+            writeNanos += options.nanoClock().getAsLong() - startNanos;
             bufferStart += bytes;
         }
         buffer.clear();

@@ -12,12 +12,13 @@ import java.util.function.LongSupplier;
  * Settings of a {@link SegmentedLog}.
  *
  * @param segmentBytes maximum segment size
- * @param sync whether appends are fsynced; if false, power loss can lose acknowledged entries
- * @param ticker monotonic clock in nanoseconds
+ * @param fsync whether appends are fsynced; if false, power loss can lose acknowledged entries
+ * @param nanoClock monotonic clock in nanoseconds
  * @param observer receives write and fsync latencies
- * @param helper preallocates the next segment and deletes old ones
+ * @param background preallocates the next segment and deletes old ones
  */
-public record LogOptions(int segmentBytes, boolean sync, LongSupplier ticker, LogObserver observer, Executor helper) {
+public record LogOptions(
+        int segmentBytes, boolean fsync, LongSupplier nanoClock, LogObserver observer, Executor background) {
 
     /** The first segment is small so that a new member starts quickly. Each later one doubles in size. */
     public static final int FIRST_SEGMENT_BYTES = 1 << 20;

@@ -17,7 +17,8 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Creates, opens and deletes the files of a Raft log. Confined to the log thread once the log is open.
+ * Creates, opens and deletes the files of a Raft log. Confined to the log thread once the log is open, except for
+ * {@link #deleteGradually}.
  *
  * <p>Each segment belongs to a <em>generation</em>, and resetting the log starts a new one. The state file
  * {@code first} holds the current generation and the first index. A reset creates the new segment, replaces
@@ -55,8 +56,8 @@ final class SegmentDirectory {
         this.directory = directory;
         this.options = options;
         this.preallocator = preallocator;
-        this.first = new StateFile(files, directory.resolve(FIRST), options.sync());
-        this.last = new StateFile(files, directory.resolve(LAST), options.sync());
+        this.first = new StateFile(files, directory.resolve(FIRST), options.fsync());
+        this.last = new StateFile(files, directory.resolve(LAST), options.fsync());
     }
 
     static boolean isLogFile(String name) {
@@ -71,21 +72,17 @@ final class SegmentDirectory {
      * Opens the current segments in log order without reading their records. Creates the first segment of a new log.
      */
     List<Segment> open() throws IOException {
-        byte @Nullable [] state = first.read();
+        SegmentHeader start = readPosition(first);
         List<Segment> found = openAll();
-        recordedLast = readLast();
-        if (state == null) {
+        recordedLast = readPosition(last);
+        if (start == null) {
             if (recordedLast != null && found.isEmpty()) {
                 throw new LogCorruptException(describe(FIRST), 0, "the file and all segments are missing");
             }
             return List.of(createLog(found));
         }
-        ByteBuffer content = ByteBuffer.wrap(state);
-        if (content.remaining() != 16) {
-            throw new LogCorruptException(describe(FIRST), 0, "unexpected content");
-        }
-        generation = content.getLong();
-        firstIndex = content.getLong();
+        generation = start.generation();
+        firstIndex = start.firstIndex();
         requireLast(found);
         List<Segment> current = new ArrayList<>();
         for (Segment segment : found) {
@@ -104,16 +101,24 @@ final class SegmentDirectory {
         return current;
     }
 
-    private @Nullable SegmentHeader readLast() throws IOException {
-        byte @Nullable [] state = last.read();
+    /** Returns the generation and index in a state file, or null if the file does not exist. */
+    private static @Nullable SegmentHeader readPosition(StateFile file) throws IOException {
+        byte @Nullable [] state = file.read();
         if (state == null) {
             return null;
         }
-        if (state.length != 16) {
-            throw new LogCorruptException(describe(LAST), 0, "unexpected content");
+        if (state.length != 2 * Long.BYTES) {
+            throw new LogCorruptException(file.describe(), 0, "unexpected content");
         }
         ByteBuffer content = ByteBuffer.wrap(state);
         return new SegmentHeader(content.getLong(), content.getLong());
+    }
+
+    private static void writePosition(StateFile file, long generation, long index) throws IOException {
+        file.write(ByteBuffer.allocate(2 * Long.BYTES)
+                .putLong(generation)
+                .putLong(index)
+                .array());
     }
 
     /** The recorded segment itself may be gone if a later one exists: a reset or a prefix truncation removed it. */
@@ -141,10 +146,7 @@ final class SegmentDirectory {
         if (recorded == null
                 || recorded.generation() != header.generation()
                 || recorded.firstIndex() != header.firstIndex()) {
-            last.write(ByteBuffer.allocate(16)
-                    .putLong(header.generation())
-                    .putLong(header.firstIndex())
-                    .array());
+            writePosition(last, header.generation(), header.firstIndex());
             recordedLast = header;
         }
     }
@@ -161,7 +163,7 @@ final class SegmentDirectory {
         generation = 0;
         firstIndex = 1;
         Segment segment = create(new SegmentHeader(0, 1), options.nextSegmentBytes(0));
-        writeFirst();
+        writePosition(first, generation, firstIndex);
         return segment;
     }
 
@@ -179,16 +181,14 @@ final class SegmentDirectory {
     }
 
     private List<Segment> openAll() throws IOException {
-        List<Segment> found = opened;
         for (String name : files.list(directory)) {
-            if (!SegmentHeader.isSegmentName(name)) {
-                continue;
+            if (SegmentHeader.isSegmentName(name)) {
+                opened.add(openOne(name));
             }
-            found.add(openOne(name));
         }
         // Comparator.comparingLong cannot be stored in the AOT cache and would slow down the start.
-        found.sort((one, other) -> Long.compare(one.firstIndex(), other.firstIndex()));
-        return List.copyOf(found);
+        opened.sort((one, other) -> Long.compare(one.firstIndex(), other.firstIndex()));
+        return List.copyOf(opened);
     }
 
     private Segment openOne(String name) throws IOException {
@@ -258,7 +258,7 @@ final class SegmentDirectory {
     /** Durably sets the first index. */
     void setFirstIndex(long index) throws IOException {
         firstIndex = index;
-        writeFirst();
+        writePosition(first, generation, firstIndex);
     }
 
     /** Durably starts a new generation with an empty segment at {@code index}. All other segments become obsolete. */
@@ -266,13 +266,8 @@ final class SegmentDirectory {
         Segment segment = create(new SegmentHeader(generation + 1, index), options.nextSegmentBytes(0));
         generation++;
         firstIndex = index;
-        writeFirst();
+        writePosition(first, generation, firstIndex);
         return segment;
-    }
-
-    private void writeFirst() throws IOException {
-        first.write(
-                ByteBuffer.allocate(16).putLong(generation).putLong(firstIndex).array());
     }
 
     /**

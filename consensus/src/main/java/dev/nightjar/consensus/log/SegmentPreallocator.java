@@ -34,20 +34,20 @@ final class SegmentPreallocator implements AutoCloseable {
 
     private final FileSystem files;
     private final Path directory;
-    private final Executor helper;
+    private final Executor background;
     private @Nullable CompletableFuture<Void> running;
     private volatile boolean stopped;
 
-    SegmentPreallocator(FileSystem files, Path directory, Executor helper) {
+    SegmentPreallocator(FileSystem files, Path directory, Executor background) {
         this.files = files;
         this.directory = directory;
-        this.helper = helper;
+        this.background = background;
     }
 
     /** Starts preallocating a file, unless one exists or is in progress. */
     void start(int bytes) {
         if (running == null) {
-            running = CompletableFuture.runAsync(() -> write(bytes), helper);
+            running = CompletableFuture.runAsync(() -> write(bytes), background);
         }
     }
 
@@ -66,8 +66,8 @@ final class SegmentPreallocator implements AutoCloseable {
                 return;
             }
             long usable = files.usableBytes(directory);
-            // Leave at least as much to other writers. Zero may mean that the free space is unknown.
-            if (usable != 0 && usable < 2L * bytes) {
+            // Leave at least as much to other writers.
+            if (usable < 2L * bytes) {
                 throw new IOException("only " + usable + " bytes are free, the segment needs " + bytes);
             }
             // An arena frees the memory at once; an idle server may not run a GC for minutes.

@@ -17,7 +17,6 @@ import java.io.IOException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Collection;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -41,10 +40,10 @@ public final class SegmentedLog implements Closeable {
     private final SegmentPreallocator preallocator;
     private final GroupWriter writer;
     private final ReadAhead readAhead = new ReadAhead();
-    private final Executor helper;
+    private final Executor background;
 
     /** In log order and never empty. Copy-on-write. */
-    private volatile Segment[] segments;
+    private volatile List<Segment> segments;
 
     private volatile long firstIndex;
     private final long recoveredTerm;
@@ -64,8 +63,8 @@ public final class SegmentedLog implements Closeable {
         this.directory = directory;
         this.preallocator = preallocator;
         this.writer = new GroupWriter(files, options);
-        this.helper = options.helper();
-        this.segments = recovered.toArray(new Segment[0]);
+        this.background = options.background();
+        this.segments = List.copyOf(recovered);
         this.recoveredTerm = lastTerm;
         this.lastTerm = lastTerm;
         this.firstIndex = directory.firstIndex();
@@ -79,7 +78,7 @@ public final class SegmentedLog implements Closeable {
      */
     public static SegmentedLog open(FileSystem files, Path path, LogOptions options, Consumer<LogRecord> listener)
             throws IOException {
-        SegmentPreallocator preallocator = new SegmentPreallocator(files, path, options.helper());
+        SegmentPreallocator preallocator = new SegmentPreallocator(files, path, options.background());
         SegmentDirectory directory = new SegmentDirectory(files, path, options, preallocator);
         boolean opened = false;
         try {
@@ -137,7 +136,7 @@ public final class SegmentedLog implements Closeable {
     }
 
     public long lastIndex() {
-        return tail().lastIndex();
+        return segments.getLast().lastIndex();
     }
 
     /** Returns the term of the last entry when the log was opened, or 0 if there was none. */
@@ -152,12 +151,12 @@ public final class SegmentedLog implements Closeable {
 
     /** Returns an entry, or null if it is not in the log. */
     public @Nullable LogRecord read(long index) throws IOException {
-        Segment[] all = segments;
-        int i = all.length - 1;
-        while (i > 0 && all[i].firstIndex() > index) {
+        List<Segment> all = segments;
+        int i = all.size() - 1;
+        while (i > 0 && all.get(i).firstIndex() > index) {
             i--;
         }
-        Segment segment = all[i];
+        Segment segment = all.get(i);
         long offset = segment.offsetOf(index);
         if (offset < 0) {
             return null;
@@ -178,7 +177,7 @@ public final class SegmentedLog implements Closeable {
      */
     public void append(List<LogRecord> entries) throws IOException {
         mutate(() -> {
-            Segment tail = tail();
+            Segment tail = segments.getLast();
             long next = tail.lastIndex() + 1;
             directory.recordLast(tail);
             writer.begin(tail.endOffset());
@@ -207,10 +206,9 @@ public final class SegmentedLog implements Closeable {
 
     private Segment roll(Segment full) throws IOException {
         Segment next = directory.createNext(full.lastIndex() + 1, full.limitBytes());
-        Segment[] old = segments;
-        Segment[] all = Arrays.copyOf(old, old.length + 1);
-        all[old.length] = next;
-        segments = all;
+        List<Segment> all = new ArrayList<>(segments);
+        all.add(next);
+        segments = List.copyOf(all);
         return next;
     }
 
@@ -229,20 +227,20 @@ public final class SegmentedLog implements Closeable {
             if (index <= firstIndex) {
                 return;
             }
-            Segment tail = tail();
+            Segment tail = segments.getLast();
             boolean emptied = index > tail.lastIndex();
             if (emptied && tail.endOffset() > LogOptions.FIRST_SEGMENT_BYTES) {
                 // Otherwise the segment would hold its space until the next append, which a full disk may never allow.
                 roll(tail);
             }
             directory.setFirstIndex(index);
-            List<Segment> kept = new ArrayList<>(List.of(segments));
+            List<Segment> kept = new ArrayList<>(segments);
             List<Segment> obsolete = new ArrayList<>();
             while (kept.size() > 1 && kept.get(1).firstIndex() <= (emptied ? index : firstIndex)) {
                 obsolete.add(kept.removeFirst());
             }
             firstIndex = index;
-            segments = kept.toArray(new Segment[0]);
+            segments = List.copyOf(kept);
             deleteInBackground(obsolete);
         });
     }
@@ -253,11 +251,11 @@ public final class SegmentedLog implements Closeable {
             throw new IllegalArgumentException("cannot keep entry " + index + " of a log that starts at " + firstIndex);
         }
         mutate(() -> {
-            List<Segment> kept = new ArrayList<>(List.of(segments));
+            List<Segment> kept = new ArrayList<>(segments);
             while (kept.size() > 1 && kept.getLast().firstIndex() > index) {
                 Segment removed = kept.removeLast();
                 directory.recordLast(kept.getLast());
-                segments = kept.toArray(new Segment[0]);
+                segments = List.copyOf(kept);
                 readAhead.evict(removed);
                 directory.delete(removed);
             }
@@ -268,11 +266,10 @@ public final class SegmentedLog implements Closeable {
     /** Durably removes all entries. The next entry is {@code index}. */
     public void reset(long index) throws IOException {
         mutate(() -> {
-            Segment[] old = segments;
-            Segment fresh = directory.reset(index);
-            segments = new Segment[] {fresh};
+            List<Segment> obsolete = segments;
+            segments = List.of(directory.reset(index));
             firstIndex = index;
-            deleteInBackground(List.of(old));
+            deleteInBackground(obsolete);
         });
     }
 
@@ -291,12 +288,7 @@ public final class SegmentedLog implements Closeable {
                         LOG.warn("failed to delete an obsolete log segment: {}", e.toString());
                     }
                 },
-                helper);
-    }
-
-    private Segment tail() {
-        Segment[] all = segments;
-        return all[all.length - 1];
+                background);
     }
 
     private void mutate(Mutation mutation) throws IOException {

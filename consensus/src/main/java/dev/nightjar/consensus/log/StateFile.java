@@ -28,12 +28,12 @@ public final class StateFile {
 
     private final FileSystem files;
     private final Path path;
-    private final boolean sync;
+    private final boolean fsync;
 
-    public StateFile(FileSystem files, Path path, boolean sync) {
+    public StateFile(FileSystem files, Path path, boolean fsync) {
         this.files = files;
         this.path = path;
-        this.sync = sync;
+        this.fsync = fsync;
     }
 
     /** Returns the path, for error messages. */
@@ -72,7 +72,7 @@ public final class StateFile {
         return content;
     }
 
-    /** Replaces the content, durably if the file was created with {@code sync}. */
+    /** Replaces the content, durably if the file was created with {@code fsync}. */
     public void write(byte[] content) throws IOException {
         if (content.length > MAX_CONTENT_BYTES) {
             throw new IllegalArgumentException("content too large: " + content.length + " bytes");
@@ -83,12 +83,12 @@ public final class StateFile {
         Path temporary = path.resolveSibling(path.getFileName() + ".tmp");
         try (FileHandle file = files.open(temporary, OpenMode.OVERWRITE)) {
             files.writeWithRetry(file, bytes, 0);
-            if (sync) {
+            if (fsync) {
                 file.sync();
             }
         }
         files.rename(temporary, path);
-        if (sync) {
+        if (fsync) {
             files.syncDirectory(path.resolveSibling(""));
         }
     }

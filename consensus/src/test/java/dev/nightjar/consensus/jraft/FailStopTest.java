@@ -13,6 +13,7 @@ import dev.nightjar.consensus.ConsensusException;
 import dev.nightjar.consensus.ConsensusStatus;
 import dev.nightjar.consensus.LogCorruptException;
 import dev.nightjar.consensus.MemberId;
+import dev.nightjar.consensus.Proposal;
 import dev.nightjar.consensus.Proposal.ProposalFailure;
 import dev.nightjar.consensus.RecordingStateMachine;
 import dev.nightjar.consensus.Transport;
@@ -24,6 +25,7 @@ import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -54,7 +56,7 @@ class FailStopTest {
 
     private Consensus start(RecordingStateMachine machine, FaultyLogFileSystem log, FaultyLogFileSystem vote)
             throws IOException {
-        return JraftConsensus.start(config(), machine, Transport.none(), log, vote);
+        return JraftConsensus.start(MemberDisks.mount(config(), log, vote), machine, Transport.none());
     }
 
     private static ProposalFailure failureOf(CompletableFuture<?> future) throws Exception {
@@ -231,7 +233,8 @@ class FailStopTest {
             }
         };
         ConsensusConfig config = config().withLimits(new ConsensusConfig.Limits(1 << 20, 100, 4, 300, 1 << 20));
-        try (Consensus consensus = JraftConsensus.start(config, machine, Transport.none(), logFiles, voteFiles)) {
+        try (Consensus consensus =
+                JraftConsensus.start(MemberDisks.mount(config, logFiles, voteFiles), machine, Transport.none())) {
             machine.awaitLeading();
             List<CompletableFuture<Long>> accepted = new ArrayList<>();
             for (int i = 0; i < 4; i++) {
@@ -258,14 +261,14 @@ class FailStopTest {
     @Test
     void proposal_window_also_limits_bytes() throws Exception {
         ProposalWindow window = new ProposalWindow(10, 300);
-        assertThat(window.tryAcquire(100)).isTrue();
-        assertThat(window.tryAcquire(200)).isTrue();
-        assertThat(window.tryAcquire(1)).isFalse();
-        window.release(200);
-        assertThat(window.tryAcquire(1)).isTrue();
-        window.release(1);
+        Proposal proposal = _ -> {};
+        ProposalWindow.Permit first = Objects.requireNonNull(window.tryAcquire(proposal, 100));
+        ProposalWindow.Permit second = Objects.requireNonNull(window.tryAcquire(proposal, 200));
+        assertThat(window.tryAcquire(proposal, 1)).isNull();
+        second.deliver();
+        Objects.requireNonNull(window.tryAcquire(proposal, 1)).deliver();
         assertThat(window.awaitEmpty(Duration.ofMillis(20))).isFalse();
-        window.release(100);
+        first.deliver();
         assertThat(window.awaitEmpty(Duration.ofMillis(20))).isTrue();
     }
 

@@ -72,13 +72,13 @@ class LogLoaderTest {
     /** Simulates a torn write after the last entry, and returns its offset. */
     private int tear(Path segment) throws IOException {
         byte[] bytes = Files.readAllBytes(segment);
-        int loadLastIndex = bytes.length;
-        while (bytes[loadLastIndex - 1] == 0) {
-            loadLastIndex--;
+        int end = bytes.length;
+        while (bytes[end - 1] == 0) {
+            end--;
         }
-        bytes[loadLastIndex + 10] = 1;
+        bytes[end + 10] = 1;
         Files.write(segment, bytes);
-        return loadLastIndex + 10;
+        return end + 10;
     }
 
     @Test
@@ -120,7 +120,7 @@ class LogLoaderTest {
     /** Loads and discards the log, and returns the number of files left open. */
     private int openFilesAfterClose() throws IOException {
         CountingFileSystem files = new CountingFileSystem(FileSystem.real());
-        LogLoader.start(config(), files).close();
+        LogLoader.start(MemberDisks.mount(config(), files, files)).close();
         assertThat(files.opened()).isGreaterThan(1);
         return files.open();
     }
@@ -140,7 +140,7 @@ class LogLoaderTest {
         assertThat(openFilesAfterClose()).isZero();
 
         CountingFileSystem files = new CountingFileSystem(FileSystem.real());
-        try (LogLoader log = LogLoader.start(config(), files)) {
+        try (LogLoader log = LogLoader.start(MemberDisks.mount(config(), files, files))) {
             assertThatThrownBy(log::finish).isInstanceOf(LogCorruptException.class);
         }
         assertThat(files.opened()).isGreaterThan(1);
@@ -149,7 +149,7 @@ class LogLoaderTest {
 
     private long loadLastIndex() throws IOException {
         try (LogLoader log = LogLoader.start(config())) {
-            return log.end();
+            return log.lastIndex();
         }
     }
 

@@ -4,12 +4,17 @@
  */
 package dev.nightjar.consensus.jraft;
 
+import dev.nightjar.common.fs.FileHandle;
+import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.common.fs.FileSystem.OpenMode;
+import dev.nightjar.common.fs.ForwardingFileSystem;
 import dev.nightjar.consensus.Consensus;
 import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.StateMachine;
 import dev.nightjar.consensus.Transport;
 import dev.nightjar.consensus.log.FaultyLogFileSystem;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.Random;
 
 /** The fault-injecting file systems of one member: one for the log and one for the vote file. */
@@ -19,7 +24,48 @@ public final class MemberDisks {
 
     /** Starts a member on these file systems. */
     public Consensus start(ConsensusConfig config, StateMachine stateMachine, Transport transport) throws IOException {
-        return JraftConsensus.start(config, stateMachine, transport, log, vote);
+        return JraftConsensus.start(mount(config, log, vote), stateMachine, transport);
+    }
+
+    /** Returns a configuration whose log is on {@code log} and whose vote file is on {@code vote}. */
+    static ConsensusConfig mount(ConsensusConfig config, FileSystem log, FileSystem vote) {
+        FileSystem files = new ForwardingFileSystem(log) {
+            private FileSystem mountOf(Path path) {
+                return path.startsWith(config.snapshotDirectory()) ? vote : log;
+            }
+
+            @Override
+            public boolean exists(Path path) throws IOException {
+                return path.equals(config.logDirectory())
+                        || path.equals(config.snapshotDirectory())
+                        || mountOf(path).exists(path);
+            }
+
+            @Override
+            public FileHandle open(Path path, OpenMode mode) throws IOException {
+                return mountOf(path).open(path, mode);
+            }
+
+            @Override
+            public void rename(Path source, Path target) throws IOException {
+                mountOf(source).rename(source, target);
+            }
+
+            @Override
+            public void syncDirectory(Path directory) throws IOException {
+                mountOf(directory).syncDirectory(directory);
+            }
+        };
+        ConsensusConfig.Environment environment = config.environment();
+        return new ConsensusConfig(
+                config.self(),
+                config.initialVoters(),
+                config.logDirectory(),
+                config.snapshotDirectory(),
+                config.timing(),
+                config.limits(),
+                config.fsync(),
+                new ConsensusConfig.Environment(environment.nanoClock(), environment.logObserver(), files));
     }
 
     /** Simulates a power failure, after which all I/O fails. */

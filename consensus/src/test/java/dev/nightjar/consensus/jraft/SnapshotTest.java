@@ -40,7 +40,7 @@ class SnapshotTest {
         ConsensusConfig config = ConsensusConfig.of(
                         SELF, List.of(SELF), directory.resolve("wal"), directory.resolve("snap"), System::nanoTime)
                 .withLimits(new ConsensusConfig.Limits(4096, 4096, 100, 1 << 20, 1 << 20));
-        return JraftConsensus.start(config, machine, Transport.none(), logFiles, voteFiles);
+        return JraftConsensus.start(MemberDisks.mount(config, logFiles, voteFiles), machine, Transport.none());
     }
 
     private static void write(Consensus consensus, String prefix, int count) throws Exception {

@@ -9,16 +9,21 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.consensus.Consensus;
 import dev.nightjar.consensus.ConsensusConfig;
+import dev.nightjar.consensus.LostStateException;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.RecordingStateMachine;
 import dev.nightjar.consensus.Transport;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -187,5 +192,33 @@ class StartChecksTest {
     void member_without_files_starts() throws Exception {
         assertStarts();
         assertStarts();
+    }
+
+    @Test
+    void failed_check_closes_the_transport() throws Exception {
+        run(1);
+        Files.delete(vote());
+        AtomicBoolean closed = new AtomicBoolean();
+        Transport transport = new Transport() {
+            @Override
+            public void start(Receiver receiver) {}
+
+            @Override
+            public CompletableFuture<ByteBuffer> send(
+                    MemberId target, Channel channel, ByteBuffer request, Duration timeout) {
+                return new CompletableFuture<>();
+            }
+
+            @Override
+            public void close() {
+                closed.set(true);
+            }
+        };
+        ConsensusConfig config =
+                ConsensusConfig.of(SELF, List.of(SELF), directory.resolve("wal"), snapshots(), System::nanoTime);
+
+        assertThatThrownBy(() -> JraftConsensus.start(config, new RecordingStateMachine(), transport))
+                .isInstanceOf(LostStateException.class);
+        assertThat(closed).isTrue();
     }
 }

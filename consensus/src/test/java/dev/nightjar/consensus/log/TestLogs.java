@@ -21,7 +21,7 @@ final class TestLogs {
     static final int SEGMENT_BYTES = 4096;
 
     /** The log directory on a {@link FaultyLogFileSystem}, which ignores it. */
-    static final Path DIRECTORY = Path.of("hostile");
+    static final Path DIRECTORY = Path.of("wal");
 
     private TestLogs() {}
 

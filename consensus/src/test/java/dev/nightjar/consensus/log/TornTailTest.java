@@ -134,7 +134,7 @@ class TornTailTest {
             int damaged = lastCompleteBefore(hole) + 1;
             assertThatThrownBy(() -> TestLogs.open(with(content)))
                     .isInstanceOfSatisfying(LogCorruptException.class, e -> {
-                        assertThat(e.file()).isEqualTo("hostile/" + segment);
+                        assertThat(e.file()).isEqualTo("wal/" + segment);
                         assertThat(e.offset()).isEqualTo(start(damaged));
                     });
         }

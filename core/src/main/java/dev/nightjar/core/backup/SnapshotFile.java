@@ -6,6 +6,7 @@ package dev.nightjar.core.backup;
 
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
+import java.lang.foreign.ValueLayout;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.Arrays;
@@ -51,9 +52,7 @@ public final class SnapshotFile {
         for (long pos = 0; pos < end; pos += CHUNK_BYTES) {
             digest.update(file.asSlice(pos, Math.min(CHUNK_BYTES, end - pos)).asByteBuffer());
         }
-        byte[] expected = new byte[digest.getDigestLength()];
-        MemorySegment.ofArray(expected).copyFrom(file.asSlice(end));
-        if (!Arrays.equals(expected, digest.digest())) {
+        if (!Arrays.equals(file.asSlice(end).toArray(ValueLayout.JAVA_BYTE), digest.digest())) {
             throw new IOException("the file is damaged: its checksum does not match");
         }
         return file.asSlice(0, end);

@@ -75,7 +75,7 @@ public record SnapshotStatus(long hash, long revision, long keys, long sizeBytes
      * Counts distinct keys in 16 to 32 bytes each by storing only their 62-bit hashes; accidental collisions are
      * negligible.
      *
-     * <p>The lowest bit of a slot says whether the key is present. A removed key keeps its slot.
+     * <p>The lowest bit of a slot is set if the key is present. A removed key keeps its slot.
      */
     private static final class KeySet {
 

@@ -36,12 +36,12 @@ public final class Database {
     @FunctionalInterface
     public interface Visitor {
         /** @param value a view of the file */
-        void pair(byte[] key, MemorySegment value) throws IOException;
+        void visit(byte[] key, MemorySegment value) throws IOException;
     }
 
     @FunctionalInterface
     private interface LeafVisitor {
-        void element(Page leaf, int index, byte[] key) throws IOException;
+        void visit(Page leaf, int index, byte[] key) throws IOException;
     }
 
     private Database(MemorySegment file, Meta meta) {
@@ -102,7 +102,7 @@ public final class Database {
             if (leaf.isBucket(index)) {
                 throw MalformedDatabaseException.forPage(leaf.id(), "nested buckets are not supported");
             }
-            visitor.pair(key, leaf.value(index));
+            visitor.visit(key, leaf.value(index));
         });
         if (root.page != 0) {
             tree.read(root.page);
@@ -221,7 +221,7 @@ public final class Database {
                     throw MalformedDatabaseException.forPage(page.id(), "its keys are out of order");
                 }
                 previous = key;
-                visitor.element(page, i, key);
+                visitor.visit(page, i, key);
             }
         }
     }

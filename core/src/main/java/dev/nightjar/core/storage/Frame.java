@@ -15,8 +15,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Builds a frame: the records of one apply batch in their on-disk encoding. Not thread-safe.
  *
- * <p>A frame is written at the address given to {@link #reset}, so each record's {@linkplain Place address} is known as
- * soon as it is added.
+ * <p>A frame is written at the address given to {@link #reset}, so each record's {@linkplain RecordAddress address} is
+ * known as soon as it is added.
  */
 public final class Frame {
 

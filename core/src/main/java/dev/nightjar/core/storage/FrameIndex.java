@@ -54,7 +54,7 @@ public final class FrameIndex {
 
     /** Reverses {@link #encode}. Malformed input causes a runtime exception. */
     static FrameIndex decode(ByteBuffer source) {
-        FrameIndex table = new FrameIndex();
+        FrameIndex index = new FrameIndex();
         int entryCount = source.getInt();
         int bytes = Math.multiplyExact(entryCount, 2 * Long.BYTES);
         long[] read = new long[2 * Math.max(entryCount, INITIAL_ENTRIES)];
@@ -63,10 +63,10 @@ public final class FrameIndex {
                 .asLongBuffer()
                 .get(read, 0, 2 * entryCount);
         source.position(source.position() + bytes);
-        table.entries = read;
-        table.count = entryCount;
-        table.nextOffset = entryCount == 0 ? 0 : read[2 * entryCount - 1] + STRIDE_BYTES;
-        return table;
+        index.entries = read;
+        index.count = entryCount;
+        index.nextOffset = entryCount == 0 ? 0 : read[2 * entryCount - 1] + STRIDE_BYTES;
+        return index;
     }
 
     /** Returns the offset of the last indexed frame that only lower revisions precede, or 0 if there is none. */

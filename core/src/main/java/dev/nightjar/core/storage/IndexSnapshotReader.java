@@ -61,7 +61,7 @@ public final class IndexSnapshotReader implements AutoCloseable {
      * @throws CorruptStoreException if its header or footer is invalid
      */
     public static IndexSnapshotReader open(FileSystem files, Path path) throws IOException {
-        FileHandle file = files.open(path, OpenMode.READ_WRITE);
+        FileHandle file = files.open(path, OpenMode.READ);
         IndexSnapshotReader reader = null;
         try {
             reader = new IndexSnapshotReader(file, path);

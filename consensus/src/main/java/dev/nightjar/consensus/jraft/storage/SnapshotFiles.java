@@ -11,6 +11,7 @@ import com.alipay.sofa.jraft.storage.snapshot.Snapshot;
 import com.alipay.sofa.jraft.storage.snapshot.local.LocalSnapshotMetaTable;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnknownFieldSet;
+import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.consensus.LostStateException;
 import dev.nightjar.consensus.jraft.rpc.PeerMessages;
 import java.io.IOException;
@@ -22,7 +23,6 @@ import java.util.List;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
-import java.util.stream.Stream;
 import java.util.zip.CRC32C;
 
 /**
@@ -122,7 +122,7 @@ public final class SnapshotFiles {
 
     private static SortedSet<Long> indexes(Path directory) throws IOException {
         SortedSet<Long> indexes = new TreeSet<>();
-        for (String name : Files.isDirectory(directory) ? names(directory) : List.<String>of()) {
+        for (String name : Files.isDirectory(directory) ? FileSystem.real().list(directory) : List.<String>of()) {
             if (name.startsWith(Snapshot.JRAFT_SNAPSHOT_PREFIX)) {
                 try {
                     indexes.add(Long.parseLong(name.substring(Snapshot.JRAFT_SNAPSHOT_PREFIX.length())));
@@ -132,12 +132,6 @@ public final class SnapshotFiles {
             }
         }
         return indexes;
-    }
-
-    private static List<String> names(Path directory) throws IOException {
-        try (Stream<Path> entries = Files.list(directory)) {
-            return entries.map(path -> String.valueOf(path.getFileName())).toList();
-        }
     }
 
     private static LocalSnapshotMetaTable read(Path metaFile, long index) throws IOException {

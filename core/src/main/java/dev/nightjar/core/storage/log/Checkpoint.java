@@ -21,8 +21,8 @@ import java.util.Map;
 
 /**
  * A consistent copy of the log made of hard links, which serves as the Raft snapshot. This record is its manifest, the
- * file {@code checkpoint}. The manifest is written last and says where the log ends, so a missing or truncated segment
- * is detected.
+ * file {@code checkpoint}. The manifest is written last and records where the log ends, so a missing or truncated
+ * segment is detected.
  *
  * @param endPosition log position of the end of the last segment
  * @param last the state after the last frame

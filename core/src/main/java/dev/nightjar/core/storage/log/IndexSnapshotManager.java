@@ -177,7 +177,7 @@ final class IndexSnapshotManager {
 
     /** Starts an index snapshot of the log up to {@code tail}. The caller holds a reference to the table. */
     IndexSnapshotWriter begin(
-            SegmentTable table, Tail tail, long indexCompactedRevision, long liveRowsAddress, LogSyncer syncs)
+            SegmentTable table, Tail tail, long indexCompactedRevision, long liveRowsAddress, LogSyncer syncer)
             throws IOException {
         SnapshotHeader snapshotHeader = new SnapshotHeader(
                 tail.segment().header().storeId(),
@@ -192,7 +192,7 @@ final class IndexSnapshotManager {
         return new IndexSnapshotWriter(files, temporary, snapshotHeader, new IndexSnapshotWriter.Committer() {
             @Override
             public SnapshotFooter syncLog() throws IOException {
-                return syncs.syncForIndexSnapshot();
+                return syncer.syncForIndexSnapshot();
             }
 
             @Override

@@ -95,17 +95,17 @@ final class Recovery {
     /**
      * Loads a log, truncates a torn tail and deletes obsolete files.
      *
-     * @param helpers scans files in parallel with the caller
+     * @param background scans files in parallel with the caller
      */
     static Result recover(
-            FileSystem files, Path directory, @Nullable IndexSnapshotReader indexSnapshot, Executor helpers)
+            FileSystem files, Path directory, @Nullable IndexSnapshotReader indexSnapshot, Executor background)
             throws IOException {
         long durable = Math.max(
                 indexSnapshot == null ? 0 : indexSnapshot.footer().syncedPosition(),
                 markerSyncedPosition(files, directory));
         boolean marked = files.exists(directory.resolve(CORRUPTION_MARKER));
         Recovery recovery = new Recovery(files, directory, durable, true);
-        Result result = recovery.run(indexSnapshot == null || marked ? null : indexSnapshot.header(), helpers);
+        Result result = recovery.run(indexSnapshot == null || marked ? null : indexSnapshot.header(), background);
         boolean complete = false;
         try {
             requireActiveSegment(result);
@@ -181,10 +181,10 @@ final class Recovery {
      */
     private record Damage(long position, @Nullable Segment segment, Path file, long offset, String description) {}
 
-    private Result run(@Nullable SnapshotHeader indexSnapshot, Executor helpers) throws IOException {
+    private Result run(@Nullable SnapshotHeader indexSnapshot, Executor background) throws IOException {
         boolean complete = false;
         List<SegmentName> names = names(files, directory);
-        try (SegmentScanner scans = new SegmentScanner(files, directory, names, indexSnapshot, helpers)) {
+        try (SegmentScanner scans = new SegmentScanner(files, directory, names, indexSnapshot, background)) {
             int nextFileId = 1;
             for (SegmentName name : names) {
                 nextFileId = Math.max(nextFileId, name.fileId() + 1);
@@ -323,7 +323,7 @@ final class Recovery {
     /** Raises {@link #syncedPosition} to the highest one recorded in a file. Tries every offset for a frame header. */
     private void collectSyncedPositions(SegmentName name, long storeId, FileWindow window) throws IOException {
         Path path = name.in(directory);
-        try (FileHandle file = files.open(path, OpenMode.READ_WRITE)) {
+        try (FileHandle file = files.open(path, OpenMode.READ)) {
             window.open(file, path.toString());
             SegmentHeader header = SegmentHeader.decode(window.seek(0, SegmentHeader.BYTES), path);
             if (header != null) {
@@ -364,10 +364,10 @@ final class Recovery {
      *     write
      */
     static void writeCorruptionMarker(
-            FileSystem files, Path directory, CorruptStoreException finding, long syncedPosition) {
+            FileSystem files, Path directory, CorruptStoreException cause, long syncedPosition) {
         Map<String, String> values = new LinkedHashMap<>();
-        values.put("file", String.valueOf(Path.of(finding.file()).getFileName()));
-        values.put("offset", Long.toString(finding.offset()));
+        values.put("file", String.valueOf(Path.of(cause.file()).getFileName()));
+        values.put("offset", Long.toString(cause.offset()));
         values.put(MARKER_SYNCED, HexFormat.of().toHexDigits(syncedPosition));
         try {
             TextFile.write(files, directory.resolve(CORRUPTION_MARKER), CORRUPTION_MARKER, values);

@@ -46,7 +46,7 @@ public final class SegmentLog implements RecordStore {
     private final StoreDirectory directory;
     private final Frame frame = new Frame();
     private final SegmentSet segments;
-    private final LogSyncer syncs;
+    private final LogSyncer syncer;
     private volatile Tail tail;
     /** Start address of the last complete rewrite of the rows, or 0. Earlier rows are obsolete. */
     private final AtomicLong liveRowsAddress = new AtomicLong();
@@ -101,10 +101,10 @@ public final class SegmentLog implements RecordStore {
                 this::reportCorruption);
         Segment active = recovered.segments().getLast();
         this.tail = Tail.of(active, recovered.last());
-        this.syncs = new LogSyncer(segments, () -> tail, options.background);
+        this.syncer = new LogSyncer(segments, () -> tail, options.background);
         this.indexSnapshots = new IndexSnapshotManager(options.files, data);
         this.merger = new SegmentMerger(
-                options.segmentBytes, segments, indexSnapshots, syncs, liveRowsAddress, this::install);
+                options.segmentBytes, segments, indexSnapshots, syncer, liveRowsAddress, this::install);
         if (indexSnapshot != null) {
             this.indexSnapshot = indexSnapshot;
             indexSnapshots.onOpened(indexSnapshot);
@@ -155,7 +155,7 @@ public final class SegmentLog implements RecordStore {
                     recovered,
                     IndexSnapshotManager.keepIfMatching(indexSnapshot, recovered),
                     corruption);
-            log.syncs.syncRecovered();
+            log.syncer.syncRecovered();
             log.tail.segment().preallocateUpTo(options.segmentBytes);
             opened = true;
             return log;
@@ -185,12 +185,12 @@ public final class SegmentLog implements RecordStore {
     }
 
     private SegmentTable acquire() {
-        syncs.checkNotFailed();
+        syncer.checkNotFailed();
         return segments.acquire();
     }
 
     private SegmentTable table() {
-        syncs.checkNotFailed();
+        syncer.checkNotFailed();
         return segments.table();
     }
 
@@ -211,7 +211,7 @@ public final class SegmentLog implements RecordStore {
 
     @Override
     public long sync() throws IOException {
-        return syncs.sync();
+        return syncer.sync();
     }
 
     @Override
@@ -220,11 +220,11 @@ public final class SegmentLog implements RecordStore {
     }
 
     /** The marker is written first, as the process may end once the future completes. */
-    private void reportCorruption(CorruptStoreException finding) {
+    private void reportCorruption(CorruptStoreException cause) {
         synchronized (corruption) {
             if (!corruption.isDone()) {
-                Recovery.writeCorruptionMarker(options.files, segments.dataDirectory(), finding, syncs.position());
-                corruption.complete(finding);
+                Recovery.writeCorruptionMarker(options.files, segments.dataDirectory(), cause, syncer.position());
+                corruption.complete(cause);
             }
         }
     }
@@ -251,20 +251,20 @@ public final class SegmentLog implements RecordStore {
 
     @Override
     public boolean mergeStep(MergeIndex index) throws IOException {
-        syncs.checkNotFailed();
+        syncer.checkNotFailed();
         return merger.step(index);
     }
 
     /** Renames a complete merged segment and publishes it in place of its sources. */
     private void install(Segment merged, List<Segment> sources) throws IOException {
-        syncs.lock.lock();
+        syncer.lock.lock();
         try {
-            syncs.checkNotFailed();
+            syncer.checkNotFailed();
             synchronized (fileNamesLock) {
                 segments.install(merged, sources);
             }
         } finally {
-            syncs.lock.unlock();
+            syncer.lock.unlock();
         }
     }
 
@@ -280,7 +280,7 @@ public final class SegmentLog implements RecordStore {
 
     @Override
     public boolean isIndexSnapshotDue() {
-        return !syncs.hasFailed() && bytesSinceIndexSnapshot() >= indexSnapshots.dueAfterBytes(options.segmentBytes);
+        return !syncer.hasFailed() && bytesSinceIndexSnapshot() >= indexSnapshots.dueAfterBytes(options.segmentBytes);
     }
 
     @Override
@@ -292,7 +292,7 @@ public final class SegmentLog implements RecordStore {
     public IndexSnapshotWriter beginIndexSnapshot(long indexCompactedRevision) throws IOException {
         Tail currentTail = tail;
         try (SegmentTable table = acquire()) {
-            return indexSnapshots.begin(table, currentTail, indexCompactedRevision, liveRowsAddress.get(), syncs);
+            return indexSnapshots.begin(table, currentTail, indexCompactedRevision, liveRowsAddress.get(), syncer);
         }
     }
 
@@ -340,7 +340,7 @@ public final class SegmentLog implements RecordStore {
 
     @Override
     public Frame begin() {
-        syncs.checkNotFailed();
+        syncer.checkNotFailed();
         if (tail.end() >= options.segmentBytes) {
             rollAndSync();
         }
@@ -350,13 +350,13 @@ public final class SegmentLog implements RecordStore {
 
     @Override
     public void append(Frame written, FrameInfo info) {
-        syncs.checkNotFailed();
+        syncer.checkNotFailed();
         Tail before = tail;
         if (written.base() != before.address()) {
             throw new IllegalStateException("the frame does not start at the end of the log");
         }
         ByteBuffer sealed =
-                written.seal(info, syncs.position(), before.segment().header().storeId());
+                written.seal(info, syncer.position(), before.segment().header().storeId());
         // A failed append publishes nothing, so it can be retried from the start.
         runWithRetry("write", () -> before.segment().append(sealed.duplicate(), info, written.rowBytes()));
         appended = true;
@@ -370,7 +370,7 @@ public final class SegmentLog implements RecordStore {
         }
         int bytes = sealed.remaining();
         written.release();
-        syncs.onAppend(bytes);
+        syncer.onAppend(bytes);
     }
 
     /** Runs a step, retrying while disk space can be reclaimed. Any other failure fails the log. */
@@ -381,7 +381,7 @@ public final class SegmentLog implements RecordStore {
                 return;
             } catch (IOException e) {
                 if (!options.files.reclaimSpace(e)) {
-                    throw syncs.fail(operation, e);
+                    throw syncer.fail(operation, e);
                 }
             }
         }
@@ -394,13 +394,13 @@ public final class SegmentLog implements RecordStore {
 
     private void rollAndSync() {
         runWithRetry("segment creation", this::roll);
-        syncs.requestSync();
+        syncer.requestSync();
     }
 
     private void roll() throws IOException {
         Tail full = tail;
         SegmentHeader header =
-                SegmentHeader.after(full.segment(), segments.allocateFileId(), full.info(), syncs.position());
+                SegmentHeader.after(full.segment(), segments.allocateFileId(), full.info(), syncer.position());
         segments.remap(full.segment());
         Segment next = segments.add(header, options.segmentBytes);
         tail = Tail.of(next, full.info());
@@ -408,7 +408,7 @@ public final class SegmentLog implements RecordStore {
 
     @Override
     public void rollSegment() {
-        syncs.checkNotFailed();
+        syncer.checkNotFailed();
         if (tail.segment().isEmpty() && segments.table().count() == 1) {
             append(begin(), tail.info());
         }
@@ -419,7 +419,7 @@ public final class SegmentLog implements RecordStore {
 
     @Override
     public SegmentLog openReplacement(Path checkpoint) throws IOException {
-        syncs.checkNotFailed();
+        syncer.checkNotFailed();
         Path data = Checkpoint.linkInto(options.files, checkpoint, directory);
         SegmentLog replacement = null;
         try {
@@ -436,18 +436,18 @@ public final class SegmentLog implements RecordStore {
     @Override
     public void replaceWith(RecordStore replacement) {
         SegmentLog next = (SegmentLog) replacement;
-        syncs.lock.lock();
+        syncer.lock.lock();
         try {
-            syncs.checkNotFailed();
+            syncer.checkNotFailed();
             merger.abort();
             directory.switchTo(next.segments.dataDirectory());
             next.isPendingReplacement = false;
-            syncs.markReplaced();
+            syncer.markReplaced();
             segments.closeFiles();
         } catch (IOException e) {
-            throw syncs.fail("snapshot install", e);
+            throw syncer.fail("snapshot install", e);
         } finally {
-            syncs.lock.unlock();
+            syncer.lock.unlock();
         }
     }
 
@@ -458,14 +458,14 @@ public final class SegmentLog implements RecordStore {
             directory.deleteStale(segments.dataDirectory());
             return;
         }
-        syncs.lock.lock();
+        syncer.lock.lock();
         try (directory) {
-            if (!syncs.hasFailed()) {
+            if (!syncer.hasFailed()) {
                 closeCleanly();
             }
         } finally {
-            syncs.markFailed(new IOException("the store is closed"));
-            syncs.lock.unlock();
+            syncer.markFailed(new IOException("the store is closed"));
+            syncer.lock.unlock();
             try {
                 merger.abort();
             } finally {
@@ -483,11 +483,11 @@ public final class SegmentLog implements RecordStore {
 
     private void closeCleanly() throws IOException {
         if (appended) {
-            syncs.syncUpTo(tail);
+            syncer.syncUpTo(tail);
             // This empty frame records that the earlier ones are durable.
             append(begin(), tail.info());
         }
-        syncs.syncUpTo(tail);
+        syncer.syncUpTo(tail);
         tail.segment().seal();
     }
 }

@@ -77,7 +77,7 @@ final class SegmentMerger {
     }
 
     private final long segmentBytes;
-    private final LogSyncer syncs;
+    private final LogSyncer syncer;
     private final AtomicLong logLiveRowsAddress;
     private final Installer installer;
     private final SegmentSet segments;
@@ -111,13 +111,13 @@ final class SegmentMerger {
             long segmentBytes,
             SegmentSet segments,
             IndexSnapshotManager indexSnapshots,
-            LogSyncer syncs,
+            LogSyncer syncer,
             AtomicLong logLiveRowsAddress,
             Installer installer) {
         this.segmentBytes = segmentBytes;
         this.segments = segments;
         this.indexSnapshots = indexSnapshots;
-        this.syncs = syncs;
+        this.syncer = syncer;
         this.logLiveRowsAddress = logLiveRowsAddress;
         this.installer = installer;
     }
@@ -181,7 +181,7 @@ final class SegmentMerger {
         // Rows before the last rewrite are obsolete. It may start after this run or within it.
         rowsAreObsolete = liveRowsSequence(table) >= first.firstSequence();
         if (rowsAreObsolete) {
-            syncs.sync(); // their replacements must be durable before they are dropped
+            syncer.sync(); // their replacements must be durable before they are dropped
         }
         cleanBefore = Math.min(indexCompactedRevision, indexSnapshots.cleanRevision());
         for (int i = 0; table.get(i) != sources.getFirst(); i++) {

@@ -46,20 +46,20 @@ final class SegmentScanner implements AutoCloseable {
 
     private int next;
 
-    /** @param helpers runs scans ahead of the caller; may run them late, or on the calling thread */
+    /** @param background runs scans ahead of the caller; may run them late, or on the calling thread */
     SegmentScanner(
             FileSystem files,
             Path directory,
             List<SegmentName> names,
             @Nullable SnapshotHeader indexSnapshot,
-            Executor helpers) {
+            Executor background) {
         this.files = files;
         this.directory = directory;
         this.names = names;
         this.indexSnapshot = indexSnapshot;
         names.forEach(name -> scans.add(new CompletableFuture<>()));
         for (int i = 1; i < Math.min(files.readParallelism(), names.size()); i++) {
-            helpers.execute(() -> {
+            background.execute(() -> {
                 FileWindow window = new FileWindow(ByteOrder.LITTLE_ENDIAN);
                 while (scanAhead(window)) {}
             });

@@ -114,7 +114,7 @@ final class StoreDirectory implements AutoCloseable {
     }
 
     private static void requireNoData(FileSystem files, Path root, Path directory) throws IOException {
-        if (holdsData(files, directory, files.list(directory))) {
+        if (holdsData(files, directory)) {
             throw new CorruptStoreException(
                     root.resolve(FORMAT), 0, "the file is missing, though " + directory + " holds data");
         }
@@ -132,12 +132,13 @@ final class StoreDirectory implements AutoCloseable {
     }
 
     /** An interrupted creation leaves at most one segment, without frames. */
-    private static boolean holdsData(FileSystem files, Path directory, List<String> names) throws IOException {
+    private static boolean holdsData(FileSystem files, Path directory) throws IOException {
+        List<String> names = files.list(directory);
         if (names.size() > 1) {
             return true;
         }
         for (String name : names) {
-            try (FileHandle file = files.open(directory.resolve(name), OpenMode.READ_WRITE)) {
+            try (FileHandle file = files.open(directory.resolve(name), OpenMode.READ)) {
                 if (file.size() > SegmentHeader.BYTES) {
                     return true;
                 }

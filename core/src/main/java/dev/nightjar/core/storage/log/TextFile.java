@@ -77,7 +77,7 @@ final class TextFile {
     }
 
     private static String text(FileSystem files, Path path) throws IOException {
-        try (FileHandle file = files.open(path, OpenMode.READ_WRITE)) {
+        try (FileHandle file = files.open(path, OpenMode.READ)) {
             long size = file.size();
             if (size == 0 || size > MAX_BYTES) {
                 throw new CorruptStoreException(path, 0, "has " + size + " bytes");

@@ -14,6 +14,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Predicate;
+import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -30,6 +31,7 @@ public final class SegmentTable implements RecordStore.Snapshot {
     /** Open-addressed by file id, at most half full. */
     private final @Nullable Segment[] byFile;
 
+    private final List<Segment> retired;
     private final RefCount references = new RefCount();
     private final Runnable onRelease;
     private volatile boolean hasDeletedFiles;
@@ -42,6 +44,7 @@ public final class SegmentTable implements RecordStore.Snapshot {
     /** @param onRelease runs when the last reference to this table, or to one derived from it, is released */
     SegmentTable(List<Segment> order, List<Segment> retired, Runnable onRelease) {
         this.onRelease = onRelease;
+        this.retired = List.copyOf(retired);
         this.order = order.toArray(Segment[]::new);
         this.byFile = new Segment[Integer.highestOneBit(4 * (order.size() + retired.size()))];
         order.forEach(this::addToIndex);
@@ -59,7 +62,7 @@ public final class SegmentTable implements RecordStore.Snapshot {
     SegmentTable with(Segment added) {
         List<Segment> extended = new ArrayList<>(Arrays.asList(order));
         extended.add(added);
-        return new SegmentTable(extended, retired(), onRelease);
+        return new SegmentTable(extended, retired, onRelease);
     }
 
     /** Returns a table in which a merged segment replaces its sources, which become retired. */
@@ -77,7 +80,7 @@ public final class SegmentTable implements RecordStore.Snapshot {
 
     /** Returns the same segments with a new reference count. */
     SegmentTable copy() {
-        return new SegmentTable(Arrays.asList(order), retired(), onRelease);
+        return new SegmentTable(Arrays.asList(order), retired, onRelease);
     }
 
     /** Returns all segments, including retired ones, in no particular order. */
@@ -116,17 +119,6 @@ public final class SegmentTable implements RecordStore.Snapshot {
         if (references.release()) {
             onRelease.run();
         }
-    }
-
-    private List<Segment> retired() {
-        List<Segment> ordered = Arrays.asList(order);
-        List<Segment> retired = new ArrayList<>();
-        for (Segment segment : byFile) {
-            if (segment != null && !ordered.contains(segment)) {
-                retired.add(segment);
-            }
-        }
-        return retired;
     }
 
     public int count() {
@@ -172,26 +164,16 @@ public final class SegmentTable implements RecordStore.Snapshot {
 
     /** Returns the index of the segment that contains a sequence number. */
     public int indexOfSequence(int sequence) {
-        int low = 1;
-        int high = order.length;
-        while (low < high) {
-            int middle = (low + high) >>> 1;
-            if (order[middle].header().firstSequence() <= sequence) {
-                low = middle + 1;
-            } else {
-                high = middle;
-            }
-        }
-        return low - 1;
+        return floorIndex(SegmentHeader::firstSequence, sequence);
     }
 
-    /** Returns the index of the last segment that starts at or below a revision, or 0 if there is none. */
-    private int indexOfRevision(long revision) {
+    /** Returns the index of the last segment whose key is at most {@code value}, or 0 if there is none. */
+    private int floorIndex(ToLongFunction<SegmentHeader> key, long value) {
         int low = 1;
         int high = order.length;
         while (low < high) {
             int middle = (low + high) >>> 1;
-            if (order[middle].header().firstRevision() <= revision) {
+            if (key.applyAsLong(order[middle].header()) <= value) {
                 low = middle + 1;
             } else {
                 high = middle;
@@ -218,7 +200,7 @@ public final class SegmentTable implements RecordStore.Snapshot {
 
     @Override
     public RecordStore.Cursor cursor(long from, long to) {
-        return new SegmentCursor(order, indexOfRevision(from), from, to);
+        return new SegmentCursor(order, floorIndex(SegmentHeader::firstRevision, from), from, to);
     }
 
     @Override

@@ -180,7 +180,7 @@ public final class NodeFiles implements AutoCloseable {
 
     private boolean hasEntries() throws IOException {
         return Ownership.hasLog(directory.wal())
-                && (store.appliedIndex() > RaftFiles.BOOTSTRAP_INDEX || log.end() > RaftFiles.BOOTSTRAP_INDEX);
+                && (store.appliedIndex() > RaftFiles.BOOTSTRAP_INDEX || log.lastIndex() > RaftFiles.BOOTSTRAP_INDEX);
     }
 
     /** Returns the {@code peers} file, which {@link #startLog} opens before it applies any entry. */
@@ -204,7 +204,7 @@ public final class NodeFiles implements AutoCloseable {
      */
     private void requireLogUpToStore() throws IOException {
         long applied = store.appliedIndex();
-        long end = applied == 0 ? 0 : log.end();
+        long end = applied == 0 ? 0 : log.lastIndex();
         if (end < applied) {
             throw new LostStateException("the log in " + directory.wal() + " ends at entry " + end
                     + ", but the store in " + directory.store() + " has applied entry " + applied);
