@@ -248,12 +248,12 @@ final class ServerStartup {
     }
 
     private static CompactionSettings compaction(ServerConfig.Compaction settings, Duration maxThrottleDelay) {
-        CompactionSettings.Mode mode = switch (settings.mode()) {
-            case PERIODIC -> CompactionSettings.Mode.PERIODIC;
-            case REVISION -> CompactionSettings.Mode.REVISION;
-        };
         return new CompactionSettings(
-                mode, settings.retention(), settings.batchLimit(), settings.sleepInterval(), maxThrottleDelay);
+                settings.mode(),
+                settings.retention(),
+                settings.batchLimit(),
+                settings.sleepInterval(),
+                maxThrottleDelay);
     }
 
     /** Opens the peer listener and starts the version and corruption checks, which query the other members. */

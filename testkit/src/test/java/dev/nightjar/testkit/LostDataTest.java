@@ -115,6 +115,15 @@ final class LostDataTest {
         b.stop();
     }
 
+    /** Ensures that A and the peer have completed a handshake: a read needs both while the third member is down. */
+    private void connectA(LocalMember peer, LocalMember third) throws StartupException {
+        third.stop();
+        int _ = cluster.leader();
+        assertThat(get(a)).isEqualTo("first");
+        assertThat(get(peer)).isEqualTo("first");
+        third.start();
+    }
+
     private static void assertStartRejected(Future<?> start) {
         assertThatThrownBy(() -> start.get(TIMEOUT.toSeconds(), TimeUnit.SECONDS))
                 .hasCauseInstanceOf(StartupException.class)
@@ -244,6 +253,9 @@ final class LostDataTest {
 
     @Test
     void a_wiped_majority_that_bootstrapped_again_exits_when_the_survivor_returns() throws Exception {
+        // Two followers of a new cluster may not have connected yet, and A must have recorded both peers.
+        connectA(b, c);
+        connectA(c, b);
         a.stop();
         b.wipe();
         c.wipe();

@@ -13,7 +13,7 @@ import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.rows.Row;
 import dev.nightjar.core.mvcc.rows.RowTypes;
 import java.util.Collection;
-import java.util.LinkedHashSet;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 
@@ -34,7 +34,7 @@ public final class AlarmRegistry {
 
     /** Reloads the state after a snapshot has replaced the store. */
     public void reload() {
-        Set<AlarmMember> raised = new LinkedHashSet<>();
+        Set<AlarmMember> raised = new HashSet<>();
         for (Row row : store.rows(RowTypes.ALARM)) {
             raised.add(parse(row.id()));
         }
@@ -76,7 +76,7 @@ public final class AlarmRegistry {
             return List.of();
         }
         store.putRow(RowTypes.ALARM, alarm.toByteArray(), NO_BODY);
-        Set<AlarmMember> raised = new LinkedHashSet<>(alarms);
+        Set<AlarmMember> raised = new HashSet<>(alarms);
         raised.add(alarm);
         alarms = Set.copyOf(raised);
         return List.of(alarm);
@@ -87,7 +87,7 @@ public final class AlarmRegistry {
             return List.of();
         }
         store.removeRow(RowTypes.ALARM, alarm.toByteArray());
-        Set<AlarmMember> raised = new LinkedHashSet<>(alarms);
+        Set<AlarmMember> raised = new HashSet<>(alarms);
         raised.remove(alarm);
         alarms = Set.copyOf(raised);
         return List.of(alarm);

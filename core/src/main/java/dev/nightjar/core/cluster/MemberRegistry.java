@@ -13,7 +13,6 @@ import dev.nightjar.core.mvcc.rows.Row;
 import dev.nightjar.core.mvcc.rows.RowTypes;
 import java.nio.ByteBuffer;
 import java.util.Collection;
-import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -28,10 +27,9 @@ import org.jspecify.annotations.Nullable;
  * the same order as etcd. Queries are thread-safe.
  */
 public final class MemberRegistry {
-    private static final Comparator<Long> UNSIGNED = Long::compareUnsigned;
 
     private final MvccStore store;
-    private final TreeMap<Long, Member> members = new TreeMap<>(UNSIGNED);
+    private final TreeMap<Long, Member> members = new TreeMap<>(Long::compareUnsigned);
     private volatile List<Member> memberList = List.of();
     private volatile Map<Long, Member> removed = Map.of();
 

@@ -125,19 +125,9 @@ public final class LeaseTable implements RowTable {
 
     @Override
     public Iterator<Row> rows() {
-        Iterator<Lease> all = leases.values().iterator();
-        return new Iterator<>() {
-            @Override
-            public boolean hasNext() {
-                return all.hasNext();
-            }
-
-            @Override
-            public Row next() {
-                Lease lease = all.next();
-                return new Row(
-                        RowTypes.LEASE, encodeId(lease.id()), encodeBody(lease.ttlSeconds(), lease.recordedMillis()));
-            }
-        };
+        return leases.values().stream()
+                .map(lease -> new Row(
+                        RowTypes.LEASE, encodeId(lease.id()), encodeBody(lease.ttlSeconds(), lease.recordedMillis())))
+                .iterator();
     }
 }

@@ -4,11 +4,12 @@
  */
 package dev.nightjar.launcher.log;
 
-import java.text.MessageFormat;
+import java.util.Objects;
 import java.util.logging.Handler;
 import java.util.logging.Level;
 import java.util.logging.LogManager;
 import java.util.logging.LogRecord;
+import java.util.logging.SimpleFormatter;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -19,6 +20,7 @@ import org.slf4j.spi.LoggingEventBuilder;
  * {@link Logging} registers it as the JUL configuration class, so it is loaded only when a library first uses JUL.
  */
 public final class JulBridge extends Handler {
+    private final SimpleFormatter formatter = new SimpleFormatter();
 
     /** Called by {@link LogManager} instead of reading a configuration file. */
     public JulBridge() {
@@ -36,12 +38,10 @@ public final class JulBridge extends Handler {
         }
         String name = record.getLoggerName();
         Logger logger = LoggerFactory.getLogger(name == null || name.isEmpty() ? "java.util.logging" : name);
-        LoggingEventBuilder event = builder(logger, record.getLevel().intValue());
-        Throwable thrown = record.getThrown();
-        if (thrown != null) {
-            event = event.setCause(thrown);
-        }
-        event.log(text(record));
+        String message = Objects.requireNonNullElse(formatter.formatMessage(record), "");
+        builder(logger, record.getLevel().intValue())
+                .setCause(record.getThrown())
+                .log(message);
     }
 
     private static LoggingEventBuilder builder(Logger logger, int level) {
@@ -52,22 +52,6 @@ public final class JulBridge extends Handler {
             return logger.atWarn();
         }
         return level >= Level.INFO.intValue() ? logger.atInfo() : logger.atDebug();
-    }
-
-    private static String text(LogRecord record) {
-        String message = record.getMessage();
-        if (message == null) {
-            return "";
-        }
-        Object[] parameters = record.getParameters();
-        if (parameters == null || parameters.length == 0) {
-            return message;
-        }
-        try {
-            return MessageFormat.format(message, parameters);
-        } catch (IllegalArgumentException e) {
-            return message; // not a valid MessageFormat pattern
-        }
     }
 
     @Override

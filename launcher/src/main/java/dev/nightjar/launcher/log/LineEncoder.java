@@ -47,7 +47,7 @@ final class LineEncoder extends EncoderBase<ILoggingEvent> {
 
     private final boolean priorities;
 
-    /** With {@code priorities}, each line starts with its syslog priority in angle brackets, for the journal. */
+    /** With {@code syslogPrefix}, each line starts with its syslog priority in angle brackets, for the journal. */
     LineEncoder(LogFormat format, TimeZone zone, boolean priorities) {
         this.priorities = priorities;
         this.format = format;

@@ -38,7 +38,7 @@ import org.slf4j.LoggerFactory;
  * has reached {@code maxsize} or the date has changed. Logback implements {@code maxsize}, {@code maxage},
  * {@code localtime} and {@code compress}; {@code maxbackups} and owner-only file modes are added here.
  *
- * <p>The appender receives encoded lines rather than events, so that it can run behind a {@link AsyncOutput}.
+ * <p>The appender receives encoded lines rather than events, so that it can run behind an {@link AsyncOutput}.
  */
 final class RollingLogFile extends OutputStream {
     private static final Logger LOG = LoggerFactory.getLogger(RollingLogFile.class);

@@ -208,7 +208,7 @@ final class DiscoveryClient implements AutoCloseable {
         return kvStub.withInterceptors(MetadataUtils.newAttachHeadersInterceptor(headers));
     }
 
-    /** Sleeps for the retry interval. */
+    /** Waits for the retry interval, or until the client is closed. */
     private void sleep() throws BootstrapException {
         try {
             var _ = channels.getFirst().awaitTermination(RETRY_INTERVAL_MILLIS, TimeUnit.MILLISECONDS);

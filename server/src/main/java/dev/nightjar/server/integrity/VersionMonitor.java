@@ -15,6 +15,7 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.slf4j.Logger;
@@ -115,6 +116,7 @@ public final class VersionMonitor {
     private CompletableFuture<Void> queryPeers() {
         long term = node.status().term();
         List<CompletableFuture<MinorVersion>> responses = new ArrayList<>();
+        responses.add(CompletableFuture.completedFuture(localVersion));
         for (Member member : node.members().all()) {
             if (member.getID() != node.identity().memberId().value()) {
                 responses.add(node.queries()
@@ -136,15 +138,11 @@ public final class VersionMonitor {
                 });
     }
 
-    private void decide(long term, List<MinorVersion> others) {
+    private void decide(long term, List<MinorVersion> versions) {
         ClusterVersion cluster = node.registries().version();
         MinorVersion current = cluster.minor();
-        MinorVersion oldest = localVersion;
-        MinorVersion newest = localVersion;
-        for (MinorVersion other : others) {
-            oldest = other.compareTo(oldest) < 0 ? other : oldest;
-            newest = other.compareTo(newest) > 0 ? other : newest;
-        }
+        MinorVersion oldest = Collections.min(versions);
+        MinorVersion newest = Collections.max(versions);
         if (cluster.isDowngrading()) {
             if (oldest.compareTo(current) == 0 && newest.compareTo(current) == 0) {
                 LOG.atInfo().addKeyValue("cluster-version", cluster.withPatch()).log("the cluster has been downgraded");

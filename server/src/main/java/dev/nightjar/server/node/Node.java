@@ -133,10 +133,7 @@ public final class Node implements AutoCloseable {
             WatchObserver watch,
             MaintenanceObserver maintenance,
             ApplyObserver apply,
-            LoginListener logins) {
-        public static final Observers NONE = new Observers(
-                LogObserver.NONE, WatchObserver.NONE, MaintenanceObserver.NONE, ApplyObserver.NONE, LoginListener.NONE);
-    }
+            LoginListener logins) {}
 
     /**
      * Opens the data directory and joins the Raft group.
@@ -163,7 +160,7 @@ public final class Node implements AutoCloseable {
                     directory,
                     disk,
                     logFiles -> consensusConfig(settings, directory, logFiles, observers),
-                    threads.maintenance());
+                    threads.maintenance);
             node = new Node(settings, files, threads, network, observers);
             node.startBackgroundTasks();
             eventLoops.forEach(node.watchShards::open);
@@ -203,8 +200,8 @@ public final class Node implements AutoCloseable {
         this.observer = observers.maintenance();
         MemberId self = files.identity().memberId();
         MvccStore store = files.store();
-        TaskRunner tasks = threads.tasks();
-        ScheduledExecutorService ticker = threads.ticker();
+        TaskRunner tasks = threads.tasks;
+        ScheduledExecutorService ticker = threads.ticker;
         Duration election = settings.timing().election();
         Proposer.Timeouts timeouts = new Proposer.Timeouts(election, settings.requestTimeout());
 
@@ -214,7 +211,7 @@ public final class Node implements AutoCloseable {
         MemberRegistry members = registries.members();
         maintenance = new StoreMaintenance(
                 store,
-                threads.maintenance(),
+                threads.maintenance,
                 settings.compaction(),
                 stopped::complete,
                 files.reserve()::lend,
@@ -223,13 +220,14 @@ public final class Node implements AutoCloseable {
         events = new NodeEvents(
                 self, lessor, maintenance, start -> files.peerIdentities().onTermStarted(start), stopped);
         watches = new WatchableStore(store.changes(), settings.watchLimits(), observers.watch());
-        watchShards = new WatchShards(watches, threads.history(), events::onError);
+        watchShards = new WatchShards(watches, threads.history, events::onError);
         Applier applier = new Applier(store, watches, registries, responseBudget, observers.apply());
         counts = applier.counts();
         var pending = new PendingProposals(self, ThreadLocalRandom.current().nextLong(), responseBudget);
-        var stateMachine = new NodeStateMachine(store, applier, pending, events, threads.maintenance(), observer);
+        var stateMachine = new NodeStateMachine(store, applier, pending, events, threads.maintenance, observer);
 
-        // Raft. Entries are applied from here on.
+        // Raft. Entries are applied from here on, so the state machine must not depend on anything that is created
+        // below.
         consensus = files.startLog(members, stateMachine, new RaftTransport(network));
         identityCheck = new IdentityCheck(self, files.peerIdentities(), members, events::leader, events::onError);
         queries = new PeerQueries(network);
@@ -253,7 +251,7 @@ public final class Node implements AutoCloseable {
 
     private void startBackgroundTasks() {
         MvccStore store = store();
-        ScheduledExecutorService ticker = threads.ticker();
+        ScheduledExecutorService ticker = threads.ticker;
         var _ = stopped.thenRun(proposer::close); // a failed member rejects writes even before it is closed
         var _ = store.corruption().thenAccept(this::onCorruption);
 
@@ -269,7 +267,7 @@ public final class Node implements AutoCloseable {
                         store::sizeBytes,
                         defragmenter::forceSnapshot,
                         consensus::snapshot)
-                .start(threads.maintenance());
+                .start(threads.maintenance);
         new AutoCompaction(
                         settings.compaction(),
                         ticker,
@@ -280,7 +278,7 @@ public final class Node implements AutoCloseable {
                 .start();
 
         long watchdogMillis = watchdog.interval().toMillis();
-        repeat(threads.watchdog(), watchdogMillis, watchdog::tick);
+        repeat(threads.watchdog, watchdogMillis, watchdog::tick);
         repeat(
                 ticker,
                 watchdogMillis,
@@ -301,8 +299,8 @@ public final class Node implements AutoCloseable {
                 .addKeyValue("error", cause.description())
                 .addKeyValue("remedy", Corruption.REMEDY)
                 .log("found corrupt data; stopping this member");
-        var _ = threads.ticker()
-                .schedule(() -> events.onError(cause), CORRUPTION_STOP_DELAY_MILLIS, TimeUnit.MILLISECONDS);
+        var _ = threads.ticker.schedule(
+                () -> events.onError(cause), CORRUPTION_STOP_DELAY_MILLIS, TimeUnit.MILLISECONDS);
     }
 
     // ---- Life cycle
@@ -317,7 +315,7 @@ public final class Node implements AutoCloseable {
         CompletableFuture<Void> published = new CompletableFuture<>();
         var _ = events.firstLeader()
                 .thenCompose(_ -> identityCheck.markJoined())
-                .thenRunAsync(() -> lifecycle.publish(attributes, published), threads.ticker());
+                .thenRunAsync(() -> lifecycle.publish(attributes, published), threads.ticker);
         return published;
     }
 
@@ -364,12 +362,12 @@ public final class Node implements AutoCloseable {
 
     /** Proposes a command of this member; calls back on the ticker. */
     public void submit(CommandType type, byte[] body, Consumer<Result> callback) {
-        submit(PendingWrite.of(type, body, threads.ticker(), callback));
+        submit(PendingWrite.of(type, body, threads.ticker, callback));
     }
 
     /** Proposes a command that is appended in the given term or not at all; calls back on the ticker. */
     public void submitAsLeader(long term, CommandType type, byte[] body, Consumer<Result> callback) {
-        proposer.submitAsLeader(term, List.of(PendingWrite.of(type, body, threads.ticker(), callback)));
+        proposer.submitAsLeader(term, List.of(PendingWrite.of(type, body, threads.ticker, callback)));
     }
 
     /** See {@link StoreQuota#rejectIfNoSpace}. */
@@ -517,7 +515,7 @@ public final class Node implements AutoCloseable {
 
     /** See {@link WatchableStore#collectStats}. */
     public CompletableFuture<WatchStats> watchStats(int maxWatchers) {
-        return threads.tasks().orTimeout(watches.collectStats(maxWatchers), WATCH_STATS_TIMEOUT);
+        return threads.tasks.orTimeout(watches.collectStats(maxWatchers), WATCH_STATS_TIMEOUT);
     }
 
     public MaintenanceObserver observer() {
@@ -552,31 +550,31 @@ public final class Node implements AutoCloseable {
     // ---- Executors. See NodeThreads for their limits; a full queue throws RejectedExecutionException.
 
     public ExecutorService readExecutor() {
-        return threads.readers();
+        return threads.readers;
     }
 
     public Executor hashExecutor() {
-        return threads.hashes();
+        return threads.hashes;
     }
 
     public Executor passwordExecutor() {
-        return threads.passwords();
+        return threads.passwords;
     }
 
     public Executor jsonExecutor() {
-        return threads.json();
+        return threads.json;
     }
 
     public Executor metricsExecutor() {
-        return threads.scrapes();
+        return threads.scrapes;
     }
 
     public ScheduledExecutorService maintenanceExecutor() {
-        return threads.maintenance();
+        return threads.maintenance;
     }
 
     /** Runs a task periodically on the maintenance thread, where it may read files. */
     public void schedulePeriodic(Duration delay, Runnable task) {
-        repeat(threads.maintenance(), Math.max(1, delay.toMillis()), task);
+        repeat(threads.maintenance, Math.max(1, delay.toMillis()), task);
     }
 }

@@ -44,66 +44,36 @@ final class NodeThreads implements AutoCloseable {
     private static final long SHUTDOWN_TIMEOUT_SECONDS = 10;
 
     private final ThreadTracker tracker = new ThreadTracker();
-    private final TaskRunner tasks = new TaskRunner(tracker, "nightjar-node");
-    private final ExecutorService readers = bounded(READER_THREADS, MAX_QUEUED_READS, "nightjar-reader");
-    private final ExecutorService scrapes = bounded(1, MAX_QUEUED_SCRAPES, "nightjar-scrape");
-    private final ExecutorService hashes = bounded(1, MAX_QUEUED_HASHES, "nightjar-hash");
-    private final ExecutorService passwords = bounded(CPU_BOUND_THREADS, MAX_QUEUED_PASSWORDS, "nightjar-password");
-    private final ExecutorService history = Executors.newFixedThreadPool(HISTORY_THREADS, named("nightjar-history"));
-    private final ExecutorService json = Executors.newFixedThreadPool(CPU_BOUND_THREADS, named("nightjar-json"));
-    private final ScheduledExecutorService maintenance = scheduled("nightjar-maintenance");
-    private final ScheduledExecutorService ticker = scheduled("nightjar-ticker");
-    private final ScheduledExecutorService watchdog = scheduled("nightjar-watchdog");
-
-    /** Runs the long reads of clients. */
-    ExecutorService readers() {
-        return readers;
-    }
-
-    /** Runs the history scans of unsynced watchers. The watch shards bound how many are queued. */
-    ExecutorService history() {
-        return history;
-    }
-
-    /** Collects metrics. */
-    ExecutorService scrapes() {
-        return scrapes;
-    }
-
-    /** Hashes the store, one request at a time. */
-    ExecutorService hashes() {
-        return hashes;
-    }
-
-    /** Hashes and verifies passwords. */
-    ExecutorService passwords() {
-        return passwords;
-    }
-
-    /** Converts large messages to and from JSON. The queue needs no bound, as a call has at most two tasks in it. */
-    ExecutorService json() {
-        return json;
-    }
-
-    /** Runs compaction, syncs and other background file I/O. */
-    ScheduledExecutorService maintenance() {
-        return maintenance;
-    }
-
-    /** Runs short periodic tasks. A hung disk can block this thread on one of JRaft's locks. */
-    ScheduledExecutorService ticker() {
-        return ticker;
-    }
-
-    /** Runs only the {@link Watchdog}, which must continue while the ticker is blocked. */
-    ScheduledExecutorService watchdog() {
-        return watchdog;
-    }
 
     /** Runs blocking tasks, and timeouts that must fire while the ticker is blocked. */
-    TaskRunner tasks() {
-        return tasks;
-    }
+    final TaskRunner tasks = new TaskRunner(tracker, "nightjar-node");
+
+    /** Runs the long reads of clients. */
+    final ExecutorService readers = bounded(READER_THREADS, MAX_QUEUED_READS, "nightjar-reader");
+
+    /** Collects metrics. */
+    final ExecutorService scrapes = bounded(1, MAX_QUEUED_SCRAPES, "nightjar-scrape");
+
+    /** Hashes the store, one request at a time. */
+    final ExecutorService hashes = bounded(1, MAX_QUEUED_HASHES, "nightjar-hash");
+
+    /** Hashes and verifies passwords. */
+    final ExecutorService passwords = bounded(CPU_BOUND_THREADS, MAX_QUEUED_PASSWORDS, "nightjar-password");
+
+    /** Runs the history scans of unsynced watchers. The watch shards bound how many are queued. */
+    final ExecutorService history = Executors.newFixedThreadPool(HISTORY_THREADS, named("nightjar-history"));
+
+    /** Converts large messages to and from JSON. The queue needs no bound, as a call has at most two tasks in it. */
+    final ExecutorService json = Executors.newFixedThreadPool(CPU_BOUND_THREADS, named("nightjar-json"));
+
+    /** Runs compaction, syncs and other background file I/O. */
+    final ScheduledExecutorService maintenance = scheduled("nightjar-maintenance");
+
+    /** Runs short periodic tasks. A hung disk can block this thread on one of JRaft's locks. */
+    final ScheduledExecutorService ticker = scheduled("nightjar-ticker");
+
+    /** Runs only the {@link Watchdog}, which must continue while the ticker is blocked. */
+    final ScheduledExecutorService watchdog = scheduled("nightjar-watchdog");
 
     /** Returns a factory of threads that {@link #close} waits for. */
     ThreadFactory named(String name) {

@@ -16,7 +16,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -80,8 +79,7 @@ public final class Watchdog {
                 return new Health((flags & SLOW) != 0, (flags & FULL) != 0);
             }
             // An older version rejects the query, which shows that it is running.
-            Throwable cause = failure instanceof CompletionException ? failure.getCause() : failure;
-            boolean running = cause instanceof PeerException e && e.reason() == PeerException.Reason.REFUSED;
+            boolean running = PeerException.reasonOf(failure) == PeerException.Reason.REFUSED;
             return new Health(!running, false);
         }
     }

@@ -35,7 +35,6 @@ public interface AddressBook {
     boolean isRemoved(MemberId member);
 
     /** Returns the handshake for new connections, or null while this member is starting and must not have any. */
-    default @Nullable Handshake handshake() {
-        return Handshake.NONE;
-    }
+    @Nullable
+    Handshake handshake();
 }

@@ -14,19 +14,6 @@ import java.util.concurrent.CompletableFuture;
  */
 public interface Handshake {
 
-    /** Accepts every peer, and appears to it as a version without a handshake. */
-    Handshake NONE = new Handshake() {
-        @Override
-        public ByteBuffer hello() {
-            return ByteBuffer.allocate(0);
-        }
-
-        @Override
-        public CompletableFuture<Void> verify(MemberId peer, ByteBuffer hello, boolean confirmed) {
-            return CompletableFuture.completedFuture(null);
-        }
-    };
-
     /** Returns the payload to send to the peer; a few kilobytes at most. */
     ByteBuffer hello();
 

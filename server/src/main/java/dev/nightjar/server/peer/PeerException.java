@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.peer;
 
+import java.util.concurrent.CompletionException;
 import org.jspecify.annotations.Nullable;
 
 /** A request to a peer failed. */
@@ -29,5 +30,14 @@ public final class PeerException extends Exception {
 
     public Reason reason() {
         return reason;
+    }
+
+    /**
+     * Returns the reason of a request's failure as passed to a completion stage, or null if it is no
+     * {@code PeerException}.
+     */
+    public static @Nullable Reason reasonOf(@Nullable Throwable failure) {
+        Throwable cause = failure instanceof CompletionException ? failure.getCause() : failure;
+        return cause instanceof PeerException e ? e.reason : null;
     }
 }

@@ -13,29 +13,6 @@ import java.util.function.Consumer;
 /** Request-response messaging between cluster members. Thread-safe; only {@link #close} blocks. */
 public interface PeerNetwork extends AutoCloseable {
 
-    /** Returns a network on which every request fails, for a member without peers. */
-    static PeerNetwork none() {
-        return new PeerNetwork() {
-            @Override
-            public CompletableFuture<ByteBuffer> send(
-                    MemberId target, PeerChannel channel, ByteBuffer request, Duration timeout) {
-                return CompletableFuture.failedFuture(new PeerException(
-                        PeerException.Reason.UNREACHABLE, "no network: cannot reach " + target, null));
-            }
-
-            @Override
-            public void serve(PeerChannel channel, PeerHandler handler) {}
-
-            @Override
-            public long connectedSinceNanos(MemberId member) {
-                return 0;
-            }
-
-            @Override
-            public void close() {}
-        };
-    }
-
     /**
      * Sends a request. Requests to one member on one channel are delivered in order, but may be lost.
      *

@@ -9,8 +9,6 @@ import dev.nightjar.consensus.MemberId;
 /** Observes peer traffic for metrics. Called on event loops; must not block. */
 @FunctionalInterface
 public interface PeerObserver {
-    /** Ignores all events. */
-    PeerObserver NONE = member -> new Traffic() {};
 
     /** Returns the observer for one peer. Callers may cache it. */
     Traffic forPeer(MemberId member);

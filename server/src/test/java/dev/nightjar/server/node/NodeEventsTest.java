@@ -12,7 +12,6 @@ import dev.nightjar.core.lease.LeaseTable;
 import dev.nightjar.core.lease.Lessor;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.server.TestStore;
-import dev.nightjar.server.node.maintenance.CompactionSettings;
 import dev.nightjar.server.node.maintenance.MaintenanceObserver;
 import dev.nightjar.server.node.maintenance.StoreMaintenance;
 import dev.nightjar.server.node.proposal.ManualScheduler;
@@ -41,7 +40,7 @@ final class NodeEventsTest {
         StoreMaintenance maintenance = new StoreMaintenance(
                 store,
                 new ManualScheduler(),
-                CompactionSettings.DEFAULT,
+                TestNodes.DEFAULT_COMPACTION,
                 failure -> {},
                 e -> false,
                 () -> 0,

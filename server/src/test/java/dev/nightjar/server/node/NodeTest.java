@@ -13,12 +13,9 @@ import dev.nightjar.consensus.MemberId;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.watch.model.WatchLimits;
 import dev.nightjar.server.ServerThreads;
-import dev.nightjar.server.node.Node.Observers;
 import dev.nightjar.server.node.datadir.Identity;
 import dev.nightjar.server.node.datadir.MemberDisk;
 import dev.nightjar.server.node.datadir.UnusableFilesException;
-import dev.nightjar.server.node.maintenance.CompactionSettings;
-import dev.nightjar.server.peer.PeerNetwork;
 import dev.nightjar.wire.EventLoops;
 import io.netty.channel.EventLoop;
 import java.io.IOException;
@@ -83,11 +80,11 @@ final class NodeTest {
                         snapshotCount,
                         WatchLimits.DEFAULT,
                         false,
-                        CompactionSettings.DEFAULT),
+                        TestNodes.DEFAULT_COMPACTION),
                 eventLoops,
-                PeerNetwork.none(),
+                TestNodes.noNetwork(),
                 MemberDisk.REAL,
-                Observers.NONE);
+                TestNodes.NO_OBSERVERS);
         node.publish(List.of()).get();
         return node;
     }

@@ -23,7 +23,7 @@ final class NodeThreadsTest {
     @Timeout(8) // shorter than the shutdown timeout, which a pending delayed task would exhaust
     void close_cancels_delayed_tasks() {
         NodeThreads threads = new NodeThreads();
-        Future<?> later = threads.ticker().schedule(() -> {}, 1, TimeUnit.HOURS);
+        Future<?> later = threads.ticker.schedule(() -> {}, 1, TimeUnit.HOURS);
         threads.close();
         assertThat(later.isCancelled()).isTrue();
     }
@@ -32,11 +32,11 @@ final class NodeThreadsTest {
     void read_queue_is_bounded_and_does_not_block_history_scans() throws Exception {
         try (NodeThreads threads = new NodeThreads()) {
             CountDownLatch release = new CountDownLatch(1);
-            int accepted = fill(threads.readers(), release);
+            int accepted = fill(threads.readers, release);
             assertThat(accepted).isEqualTo(NodeThreads.READER_THREADS + NodeThreads.MAX_QUEUED_READS);
             CompletableFuture<String> scanned = new CompletableFuture<>();
-            threads.history()
-                    .execute(() -> scanned.complete(Thread.currentThread().getName()));
+            threads.history.execute(
+                    () -> scanned.complete(Thread.currentThread().getName()));
             assertThat(scanned.get()).startsWith("nightjar-history");
             release.countDown();
         }
@@ -46,12 +46,12 @@ final class NodeThreadsTest {
     void scrape_queue_is_bounded_and_independent_of_reads() throws Exception {
         try (NodeThreads threads = new NodeThreads()) {
             CountDownLatch release = new CountDownLatch(1);
-            fill(threads.readers(), release);
+            fill(threads.readers, release);
             CompletableFuture<String> scraped = new CompletableFuture<>();
-            threads.scrapes()
-                    .execute(() -> scraped.complete(Thread.currentThread().getName()));
+            threads.scrapes.execute(
+                    () -> scraped.complete(Thread.currentThread().getName()));
             assertThat(scraped.get()).startsWith("nightjar-scrape");
-            assertThat(fill(threads.scrapes(), release))
+            assertThat(fill(threads.scrapes, release))
                     .isBetween(NodeThreads.MAX_QUEUED_SCRAPES, NodeThreads.MAX_QUEUED_SCRAPES + 1);
             release.countDown();
         }
@@ -61,10 +61,10 @@ final class NodeThreadsTest {
     void hash_queue_is_bounded_and_does_not_block_reads() throws Exception {
         try (NodeThreads threads = new NodeThreads()) {
             CountDownLatch release = new CountDownLatch(1);
-            assertThat(fill(threads.hashes(), release))
+            assertThat(fill(threads.hashes, release))
                     .isBetween(NodeThreads.MAX_QUEUED_HASHES, NodeThreads.MAX_QUEUED_HASHES + 1);
             CompletableFuture<String> read = new CompletableFuture<>();
-            threads.readers().execute(() -> read.complete(Thread.currentThread().getName()));
+            threads.readers.execute(() -> read.complete(Thread.currentThread().getName()));
             assertThat(read.get()).startsWith("nightjar-reader");
             release.countDown();
         }
@@ -74,7 +74,7 @@ final class NodeThreadsTest {
     void periodic_task_continues_after_a_failure() throws Exception {
         try (NodeThreads threads = new NodeThreads()) {
             CountDownLatch runs = new CountDownLatch(2);
-            NodeThreads.repeat(threads.ticker(), 1, () -> {
+            NodeThreads.repeat(threads.ticker, 1, () -> {
                 runs.countDown();
                 throw new IllegalStateException("injected");
             });
@@ -104,8 +104,8 @@ final class NodeThreadsTest {
     void tasks_are_rejected_after_close() {
         NodeThreads threads = new NodeThreads();
         threads.close();
-        assertThatThrownBy(() -> threads.readers().execute(() -> {})).isInstanceOf(RejectedExecutionException.class);
-        assertThat(threads.readers().isTerminated()).isTrue();
-        assertThat(threads.history().isTerminated()).isTrue();
+        assertThatThrownBy(() -> threads.readers.execute(() -> {})).isInstanceOf(RejectedExecutionException.class);
+        assertThat(threads.readers.isTerminated()).isTrue();
+        assertThat(threads.history.isTerminated()).isTrue();
     }
 }

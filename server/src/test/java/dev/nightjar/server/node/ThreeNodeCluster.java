@@ -11,11 +11,9 @@ import dev.nightjar.core.ApiError;
 import dev.nightjar.core.mvcc.KvView;
 import dev.nightjar.core.mvcc.RangeQuery;
 import dev.nightjar.core.watch.model.WatchLimits;
-import dev.nightjar.server.node.Node.Observers;
 import dev.nightjar.server.node.datadir.Identity;
 import dev.nightjar.server.node.datadir.MemberDisk;
 import dev.nightjar.server.node.datadir.UnusableFilesException;
-import dev.nightjar.server.node.maintenance.CompactionSettings;
 import dev.nightjar.wire.EventLoops;
 import io.netty.channel.EventLoop;
 import java.nio.charset.StandardCharsets;
@@ -65,11 +63,11 @@ public final class ThreeNodeCluster implements AutoCloseable {
                         1_000_000,
                         WatchLimits.DEFAULT,
                         false,
-                        CompactionSettings.DEFAULT),
+                        TestNodes.DEFAULT_COMPACTION),
                 List.of(loop(member)),
                 network.connect(member),
                 MemberDisk.REAL,
-                Observers.NONE);
+                TestNodes.NO_OBSERVERS);
         running.put(member, node);
     }
 

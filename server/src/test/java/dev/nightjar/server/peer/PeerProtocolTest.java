@@ -10,6 +10,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.nightjar.consensus.MemberId;
 import io.netty.handler.codec.http2.DefaultHttp2Headers;
 import io.netty.handler.codec.http2.Http2Headers;
+import java.nio.ByteBuffer;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
@@ -19,7 +20,7 @@ class PeerProtocolTest {
         MemberId self = MemberId.parse("2");
         var sender = new PeerProtocol.Sender(7, MemberId.parse("1"));
         Http2Headers headers = new DefaultHttp2Headers();
-        PeerProtocol.headers(sender, self, List.of(), Handshake.NONE.hello()).forEach(headers::set);
+        PeerProtocol.headers(sender, self, List.of(), ByteBuffer.allocate(0)).forEach(headers::set);
         assertThat(PeerProtocol.readSender(headers, self)).isEqualTo(sender);
 
         headers.set("grpc-encoding", "gzip");

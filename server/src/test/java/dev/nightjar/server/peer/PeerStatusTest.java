@@ -17,7 +17,7 @@ class PeerStatusTest {
     @RegisterExtension
     final LogCapture log = LogCapture.of(PeerStatus.class);
 
-    private final PeerStatus status = new PeerStatus(PEER, PeerChannel.CONTROL, PeerObserver.NONE.forPeer(PEER));
+    private final PeerStatus status = new PeerStatus(PEER, PeerChannel.CONTROL, new PeerObserver.Traffic() {});
 
     @Test
     void flapping_connection_does_not_flood_the_log() {

@@ -13,11 +13,13 @@ import dev.nightjar.wire.server.WireServer.Encryption;
 import io.netty.handler.ssl.SslContext;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -35,7 +37,7 @@ public final class TestPeers implements AddressBook, AutoCloseable {
     private final PeerObserver observer;
 
     public TestPeers() {
-        this(Duration.ofMinutes(1), PeerObserver.NONE);
+        this(Duration.ofMinutes(1), _ -> new PeerObserver.Traffic() {});
     }
 
     /**
@@ -117,5 +119,21 @@ public final class TestPeers implements AddressBook, AutoCloseable {
     public void close() {
         peers.forEach(Peer::close);
         loops.close();
+    }
+
+    /** Accepts every peer, like a version without a handshake. */
+    @Override
+    public Handshake handshake() {
+        return new Handshake() {
+            @Override
+            public ByteBuffer hello() {
+                return ByteBuffer.allocate(0);
+            }
+
+            @Override
+            public CompletableFuture<Void> verify(MemberId peer, ByteBuffer hello, boolean confirmed) {
+                return CompletableFuture.completedFuture(null);
+            }
+        };
     }
 }

@@ -18,6 +18,7 @@ import dev.nightjar.server.node.datadir.MemberDisk;
 import dev.nightjar.server.node.datadir.MemberRemovedException;
 import dev.nightjar.server.node.datadir.UnusableFilesException;
 import dev.nightjar.server.peer.PeerChannel;
+import dev.nightjar.server.peer.PeerException;
 import dev.nightjar.server.peer.PeerNetwork;
 import dev.nightjar.verify.driver.FreshServer;
 import dev.nightjar.wire.EventLoops;
@@ -212,7 +213,8 @@ final class FuzzedServer {
         public CompletableFuture<ByteBuffer> send(
                 MemberId target, PeerChannel channel, ByteBuffer request, Duration timeout) {
             hasPeers.set(true);
-            return PeerNetwork.none().send(target, channel, request, timeout);
+            return CompletableFuture.failedFuture(
+                    new PeerException(PeerException.Reason.UNREACHABLE, "cannot reach " + target, null));
         }
 
         @Override

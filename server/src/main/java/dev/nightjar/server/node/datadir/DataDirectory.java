@@ -4,17 +4,15 @@
  */
 package dev.nightjar.server.node.datadir;
 
+import dev.nightjar.common.fs.FileHandle;
+import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.common.fs.OwnerOnlyFiles;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.server.node.datadir.Ownership.OwnerFile;
 import java.io.IOException;
-import java.nio.ByteBuffer;
-import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
-import java.nio.file.StandardOpenOption;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.regex.Matcher;
@@ -217,23 +215,14 @@ public final class DataDirectory implements AutoCloseable {
     static void writeFormat(Path root, Identity identity) throws IOException {
         String text = "nightjar 1\ncluster " + Long.toHexString(identity.clusterId()) + "\nmember "
                 + identity.memberId() + "\n";
+        FileSystem files = FileSystem.real();
         Path temporary = root.resolve(FORMAT_TEMP_FILE);
-        try (FileChannel channel = OwnerOnlyFiles.open(
-                temporary, StandardOpenOption.CREATE, StandardOpenOption.WRITE, StandardOpenOption.TRUNCATE_EXISTING)) {
-            ByteBuffer bytes = StandardCharsets.US_ASCII.encode(text);
-            while (bytes.hasRemaining()) {
-                channel.write(bytes);
-            }
-            channel.force(true);
+        try (FileHandle file = files.open(temporary, FileSystem.OpenMode.OVERWRITE)) {
+            file.writeFully(StandardCharsets.US_ASCII.encode(text), 0);
+            file.sync();
         }
-        Files.move(temporary, root.resolve(FORMAT_FILE), StandardCopyOption.ATOMIC_MOVE);
-        sync(root);
-    }
-
-    static void sync(Path directory) throws IOException {
-        try (FileChannel channel = FileChannel.open(directory, StandardOpenOption.READ)) {
-            channel.force(true);
-        }
+        files.rename(temporary, root.resolve(FORMAT_FILE));
+        files.syncDirectory(root);
     }
 
     static Identity readFormat(Path root) throws IOException, UnusableFilesException {

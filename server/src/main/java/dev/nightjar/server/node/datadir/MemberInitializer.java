@@ -99,7 +99,7 @@ public final class MemberInitializer {
         if (!names.contains(DataDirectory.BOOTSTRAP_MARKER)) {
             DataDirectory.rejectForeignFiles(root, names);
             OwnerOnlyFiles.createFile(root.resolve(DataDirectory.BOOTSTRAP_MARKER));
-            DataDirectory.sync(root);
+            FileSystem.real().syncDirectory(root);
             return;
         }
         OwnerFile owner = OwnerFile.read(root);

@@ -52,18 +52,7 @@ public final class OfflineDataDirectory implements AutoCloseable {
             if (logDirectory != null) {
                 requireSameOwner(root, logDirectory);
             }
-            FileChannel lockFile = lock(root);
-            boolean opened = false;
-            try {
-                OfflineDataDirectory member =
-                        new OfflineDataDirectory(root, logDirectory, DataDirectory.readFormat(root), lockFile);
-                opened = true;
-                return member;
-            } finally {
-                if (!opened && lockFile != null) {
-                    lockFile.close();
-                }
-            }
+            return new OfflineDataDirectory(root, logDirectory, DataDirectory.readFormat(root), lock(root));
         } catch (IOException e) {
             throw new UnusableFilesException("cannot read the data directory " + root + ": " + e, e);
         }

@@ -11,7 +11,6 @@ import dev.nightjar.core.apply.Result;
 import dev.nightjar.server.node.proposal.PendingWrite;
 import java.time.Duration;
 import java.util.ArrayDeque;
-import java.util.Locale;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
@@ -35,7 +34,6 @@ public final class AutoCompaction {
     private final LongSupplier currentRevision;
     private final BooleanSupplier isLeader;
     private final Consumer<PendingWrite> proposer;
-    private final String modeName;
     private final Policy policy;
     private long lastCompactedRevision;
     private long lastCompactedNanos;
@@ -53,7 +51,6 @@ public final class AutoCompaction {
         this.currentRevision = currentRevision;
         this.isLeader = isLeader;
         this.proposer = proposer;
-        this.modeName = settings.mode().name().toLowerCase(Locale.ROOT);
         this.policy = switch (settings.mode()) {
             case PERIODIC -> new PeriodicPolicy(settings.retention());
             case REVISION -> new RevisionPolicy();
@@ -84,7 +81,8 @@ public final class AutoCompaction {
             return;
         }
         long startNanos = nanoTime.getAsLong();
-        withFields(LOG.atInfo(), revision).log("starting auto {} compaction", modeName);
+        withFields(LOG.atInfo(), revision)
+                .log("starting auto {} compaction", settings.mode().text());
         byte[] request =
                 CompactionRequest.newBuilder().setRevision(revision).build().toByteArray();
         proposer.accept(PendingWrite.of(CommandType.COMPACTION, request, ticker, result -> {
@@ -98,14 +96,14 @@ public final class AutoCompaction {
             withFields(LOG.atWarn(), revision)
                     .addKeyValue("retry-interval", Duration.ofNanos(policy.checkIntervalNanos()))
                     .addKeyValue("error", error.text())
-                    .log("failed auto {} compaction", modeName);
+                    .log("failed auto {} compaction", settings.mode().text());
             return;
         }
         lastCompactedRevision = revision;
         lastCompactedNanos = nanoTime.getAsLong();
         withFields(LOG.atInfo(), revision)
                 .addKeyValue("took", Duration.ofNanos(lastCompactedNanos - startNanos))
-                .log("completed auto {} compaction", modeName);
+                .log("completed auto {} compaction", settings.mode().text());
     }
 
     private LoggingEventBuilder withFields(LoggingEventBuilder event, long revision) {

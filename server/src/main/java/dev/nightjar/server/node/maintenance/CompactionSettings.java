@@ -5,6 +5,7 @@
 package dev.nightjar.server.node.maintenance;
 
 import dev.nightjar.common.Throttle;
+import dev.nightjar.server.config.ServerConfig.CompactionMode;
 import java.time.Duration;
 
 /**
@@ -18,17 +19,9 @@ import java.time.Duration;
  * @param maxThrottleDelay the longest delay that the {@link Throttle} imposes while clients write
  */
 public record CompactionSettings(
-        Mode mode, long retention, long batchLimit, Duration sleepInterval, Duration maxThrottleDelay) {
+        CompactionMode mode, long retention, long batchLimit, Duration sleepInterval, Duration maxThrottleDelay) {
     private static final long DEFAULT_BATCH_LIMIT = 1000;
     private static final Duration MIN_SLEEP_INTERVAL = Duration.ofMillis(1);
-
-    public static final CompactionSettings DEFAULT =
-            new CompactionSettings(Mode.PERIODIC, 0, 0, Duration.ZERO, Throttle.DEFAULT_MAX_DELAY);
-
-    public enum Mode {
-        PERIODIC,
-        REVISION
-    }
 
     public CompactionSettings {
         batchLimit = batchLimit <= 0 ? DEFAULT_BATCH_LIMIT : batchLimit;

@@ -67,19 +67,19 @@ public final class StoreQuota implements Proposer.SpaceGuard {
     /**
      * Rejects a write of the given size if the store or the disks are full. Must be called on the event loop.
      *
-     * @param onRejected receives the error there, which is {@link ApiError#NO_SPACE} only once the alarm is committed
+     * @param callback receives the error there, which is {@link ApiError#NO_SPACE} only once the alarm is committed
      * @return whether the write is rejected
      */
-    public boolean rejectIfNoSpace(long costBytes, Executor eventLoop, Consumer<ApiError> onRejected) {
+    public boolean rejectIfNoSpace(long costBytes, Executor eventLoop, Consumer<ApiError> callback) {
         if (costBytes == 0) {
             return false;
         }
         if (files.store().sizeBytes() + costBytes >= quotaBytes) {
-            ensureAlarm("exceeded backend quota", eventLoop, onRejected);
+            ensureAlarm("exceeded backend quota", eventLoop, callback);
             return true;
         }
         if (files.reserve().isInUse() && isClusterPossiblyOutOfSpace()) {
-            onRejected(eventLoop, onRejected);
+            onRejected(eventLoop, callback);
             return true;
         }
         return false;

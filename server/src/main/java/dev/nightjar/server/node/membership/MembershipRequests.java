@@ -25,7 +25,6 @@ import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
@@ -128,9 +127,8 @@ public final class MembershipRequests {
             } else if (!result.equals(RETRY)) {
                 return result;
             }
-            if (network
-                    .isLocalMemberRemoved()) { // peers expel a member only after its removal, which may cut off the
-                                               // response
+            // Peers disconnect a removed member, which may cut off the response to its own removal.
+            if (network.isLocalMemberRemoved()) {
                 return !change.promote() && change.member().equals(self)
                         ? new Result.MembersChanged(registry.all().stream()
                                 .filter(other -> other.getID() != self.value())
@@ -154,7 +152,7 @@ public final class MembershipRequests {
                 : queries.send(leader, PeerQueries.Topic.VOTER_CHANGE, change.encode(), timeout)
                         .handle((bytes, failure) ->
                                 bytes == null ? failureResult(failure) : VoterChange.decodeResult(bytes));
-        while (!response.isDone() && !closed && System.nanoTime() - deadlineNanos < 0 && !isReplaced(leader)) {
+        while (!response.isDone() && !closed && System.nanoTime() - deadlineNanos < 0 && !hasLeaderChanged(leader)) {
             var _ = tasks.orTimeout(response.copy(), Duration.ofMillis(RETRY_MILLIS))
                     .exceptionally(_ -> UNKNOWN_OUTCOME)
                     .join();
@@ -162,18 +160,13 @@ public final class MembershipRequests {
         return response.getNow(UNKNOWN_OUTCOME);
     }
 
-    private boolean isReplaced(MemberId leader) {
+    private boolean hasLeaderChanged(MemberId leader) {
         MemberId current = consensus.status().leader();
         return current != null && !current.equals(leader);
     }
 
     private static Result failureResult(@Nullable Throwable failure) {
-        return reasonOf(failure) == PeerException.Reason.UNREACHABLE ? RETRY : UNKNOWN_OUTCOME;
-    }
-
-    private static PeerException.@Nullable Reason reasonOf(@Nullable Throwable failure) {
-        Throwable cause = failure instanceof CompletionException ? failure.getCause() : failure;
-        return cause instanceof PeerException e ? e.reason() : null;
+        return PeerException.reasonOf(failure) == PeerException.Reason.UNREACHABLE ? RETRY : UNKNOWN_OUTCOME;
     }
 
     /**
@@ -199,7 +192,7 @@ public final class MembershipRequests {
                 ? consensus.readBarrier(timeout).handle((_, failure) -> failure == null)
                 : queries.send(member, PeerQueries.Topic.READ_BARRIER, ByteBuffer.allocate(0), timeout)
                         .handle((response, failure) -> response == null
-                                ? reasonOf(failure) == PeerException.Reason.REFUSED
+                                ? PeerException.reasonOf(failure) == PeerException.Reason.REFUSED
                                 : response.get() == 1);
     }
 

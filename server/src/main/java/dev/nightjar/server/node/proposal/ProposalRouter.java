@@ -19,9 +19,7 @@ import dev.nightjar.server.peer.PeerNetwork;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.function.LongSupplier;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Sends this member's entries to the leader, and resends those that were lost in a change of leader. On the leader it
@@ -153,13 +151,10 @@ final class ProposalRouter {
     private void forward(ProposalBatch batch, State sent, MemberId leader, PeerChannel channel) {
         var _ = network.send(leader, channel, encodeRequest(sent.term(), batch.encode()), timeout)
                 .whenComplete((response, failure) -> {
-                    boolean neverSent = response == null && isUnreachable(failure);
+                    boolean neverSent = PeerException.reasonOf(failure) == PeerException.Reason.UNREACHABLE;
                     if (neverSent && channel == PeerChannel.URGENT) {
-                        forward(
-                                batch,
-                                sent,
-                                leader,
-                                PeerChannel.WRITES); // an older leader does not serve the urgent channel
+                        // An older leader does not serve the urgent channel.
+                        forward(batch, sent, leader, PeerChannel.WRITES);
                     } else if (neverSent || (response != null && response.get(response.position()) == NOT_APPENDED)) {
                         markUnsent(batch, sent);
                     } else {
@@ -173,11 +168,6 @@ final class ProposalRouter {
                 .putLong(term)
                 .put(entry)
                 .flip();
-    }
-
-    private static boolean isUnreachable(@Nullable Throwable failure) {
-        Throwable cause = failure instanceof CompletionException ? failure.getCause() : failure;
-        return cause instanceof PeerException e && e.reason() == PeerException.Reason.UNREACHABLE;
     }
 
     /** The batch stays in the congestion window until it is retried, which exerts backpressure on the queue. */

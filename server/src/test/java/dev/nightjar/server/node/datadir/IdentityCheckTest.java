@@ -13,7 +13,6 @@ import dev.nightjar.consensus.MemberId;
 import dev.nightjar.core.cluster.MemberRegistry;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.server.TestStore;
-import dev.nightjar.server.peer.Handshake;
 import dev.nightjar.server.peer.PeerException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -129,7 +128,7 @@ final class IdentityCheckTest {
 
         assertStops(wiped, "has already been bootstrapped");
         dial(start(B, "b", true), upgraded);
-        assertThat(upgraded.check.verify(A, Handshake.NONE.hello(), true)).isCompleted();
+        assertThat(upgraded.check.verify(A, ByteBuffer.allocate(0), true)).isCompleted();
     }
 
     @Test

@@ -12,10 +12,8 @@ import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.core.watch.model.WatchLimits;
 import dev.nightjar.server.node.Node;
-import dev.nightjar.server.node.Node.Observers;
 import dev.nightjar.server.node.NodeSettings;
-import dev.nightjar.server.node.maintenance.CompactionSettings;
-import dev.nightjar.server.peer.PeerNetwork;
+import dev.nightjar.server.node.TestNodes;
 import dev.nightjar.wire.EventLoops;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -57,11 +55,11 @@ final class MemberInitializerTest {
                                 10_000,
                                 WatchLimits.DEFAULT,
                                 false,
-                                CompactionSettings.DEFAULT),
+                                TestNodes.DEFAULT_COMPACTION),
                         loops.all(),
-                        PeerNetwork.none(),
+                        TestNodes.noNetwork(),
                         MemberDisk.REAL,
-                        Observers.NONE)) {
+                        TestNodes.NO_OBSERVERS)) {
             assertThat(node.identity()).isEqualTo(SELF);
             assertThat(node.members().all()).containsAll(MEMBERS);
             node.publish(List.of()).get();

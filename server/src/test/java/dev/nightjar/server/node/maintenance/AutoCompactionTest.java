@@ -10,7 +10,7 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import dev.nightjar.api.etcdserverpb.CompactionRequest;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.Result;
-import dev.nightjar.server.node.maintenance.CompactionSettings.Mode;
+import dev.nightjar.server.config.ServerConfig.CompactionMode;
 import dev.nightjar.server.node.proposal.ManualProposer;
 import dev.nightjar.server.node.proposal.ManualScheduler;
 import dev.nightjar.server.node.proposal.PendingWrite;
@@ -29,7 +29,7 @@ class AutoCompactionTest {
     private boolean isLeader = true;
     private @Nullable ApiError outcome;
 
-    private void start(Mode mode, long retention) {
+    private void start(CompactionMode mode, long retention) {
         new AutoCompaction(
                         new CompactionSettings(mode, retention, 0, Duration.ZERO, Duration.ZERO),
                         scheduler,
@@ -52,7 +52,7 @@ class AutoCompactionTest {
     }
 
     private void startPeriodic(Duration retention) {
-        start(Mode.PERIODIC, retention.toNanos());
+        start(CompactionMode.PERIODIC, retention.toNanos());
     }
 
     /**
@@ -69,7 +69,7 @@ class AutoCompactionTest {
 
     @Test
     void zero_retention_disables_compaction() {
-        start(Mode.PERIODIC, 0);
+        start(CompactionMode.PERIODIC, 0);
         assertThat(scheduler.nextMillis()).isEqualTo(-1);
     }
 
@@ -128,7 +128,7 @@ class AutoCompactionTest {
 
     @Test
     void revision_mode_compacts_every_five_minutes() {
-        start(Mode.REVISION, 100);
+        start(CompactionMode.REVISION, 100);
         advance(Duration.ofMinutes(10));
         // After ten minutes the revision is 101, which exceeds the retention by one.
         assertThat(compactions).containsExactly("10m: 1");

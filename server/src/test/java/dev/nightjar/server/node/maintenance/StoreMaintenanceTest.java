@@ -12,6 +12,8 @@ import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.WriteTxn;
 import dev.nightjar.core.storage.log.SegmentLog;
 import dev.nightjar.server.TestStore;
+import dev.nightjar.server.config.ServerConfig.CompactionMode;
+import dev.nightjar.server.node.TestNodes;
 import dev.nightjar.server.node.maintenance.StoreMaintenance.CompactionWaiter;
 import dev.nightjar.server.node.proposal.ManualScheduler;
 import java.io.IOException;
@@ -48,7 +50,7 @@ final class StoreMaintenanceTest {
     @BeforeEach
     void open() throws IOException {
         store = TestStore.open(directory);
-        maintenance = maintenance(CompactionSettings.DEFAULT, () -> nanos);
+        maintenance = maintenance(TestNodes.DEFAULT_COMPACTION, () -> nanos);
         maintenance.start();
         scheduler.advance(0);
     }
@@ -59,7 +61,7 @@ final class StoreMaintenanceTest {
     }
 
     private static CompactionSettings settings(Duration sleepInterval, Duration maxThrottleDelay) {
-        return new CompactionSettings(CompactionSettings.Mode.PERIODIC, 0, 10, sleepInterval, maxThrottleDelay);
+        return new CompactionSettings(CompactionMode.PERIODIC, 0, 10, sleepInterval, maxThrottleDelay);
     }
 
     @AfterEach
@@ -75,7 +77,7 @@ final class StoreMaintenanceTest {
         store = MvccStore.open(SegmentLog.open(
                 new SegmentLog.Options(FileSystem.real(), directory, SMALL_SEGMENT_BYTES, 1, Runnable::run)));
         closed = false;
-        maintenance = maintenance(CompactionSettings.DEFAULT, () -> nanos);
+        maintenance = maintenance(TestNodes.DEFAULT_COMPACTION, () -> nanos);
     }
 
     private void put(String key) {

@@ -12,8 +12,8 @@ import dev.nightjar.core.apply.CommandCodec;
 import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.mvcc.ResponseBudget;
+import dev.nightjar.server.node.TestNodes;
 import dev.nightjar.server.node.proposal.ProposalBatch.ProposalClass;
-import dev.nightjar.server.peer.PeerNetwork;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -172,7 +172,7 @@ final class ProposalBatcherTest {
                 proposals,
                 new LogModel(Runnable::run).member(0),
                 _ -> 0,
-                PeerNetwork.none(),
+                TestNodes.noNetwork(),
                 Runnable::run,
                 timer,
                 new Proposer.Timeouts(Duration.ofSeconds(1), Duration.ofSeconds(7)),

@@ -17,12 +17,10 @@ import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.core.watch.model.WatchLimits;
 import dev.nightjar.server.node.Node;
-import dev.nightjar.server.node.Node.Observers;
 import dev.nightjar.server.node.NodeSettings;
+import dev.nightjar.server.node.TestNodes;
 import dev.nightjar.server.node.datadir.Identity;
 import dev.nightjar.server.node.datadir.MemberDisk;
-import dev.nightjar.server.node.maintenance.CompactionSettings;
-import dev.nightjar.server.peer.PeerNetwork;
 import dev.nightjar.server.rpc.HeaderWriter;
 import dev.nightjar.server.rpc.NoAuth;
 import dev.nightjar.server.rpc.NoopRequestObserver;
@@ -87,11 +85,11 @@ final class WatcherQuotaTest {
                         10_000,
                         limits,
                         false,
-                        CompactionSettings.DEFAULT),
+                        TestNodes.DEFAULT_COMPACTION),
                 loops.all(),
-                PeerNetwork.none(),
+                TestNodes.noNetwork(),
                 MemberDisk.REAL,
-                Observers.NONE);
+                TestNodes.NO_OBSERVERS);
         HeaderWriter headers = new HeaderWriter(3, 5, node::term);
         WatchServer watches = new WatchServer(node, headers, new NoopRequestObserver());
         port = WireServer.builder(loops)

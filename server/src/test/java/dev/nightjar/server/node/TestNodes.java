@@ -1,0 +1,56 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.node;
+
+import dev.nightjar.common.Throttle;
+import dev.nightjar.consensus.LogObserver;
+import dev.nightjar.consensus.MemberId;
+import dev.nightjar.core.apply.Applier.ApplyObserver;
+import dev.nightjar.core.auth.LoginListener;
+import dev.nightjar.core.watch.WatchObserver;
+import dev.nightjar.server.config.ServerConfig.CompactionMode;
+import dev.nightjar.server.http.PeerHandler;
+import dev.nightjar.server.node.maintenance.CompactionSettings;
+import dev.nightjar.server.node.maintenance.MaintenanceObserver;
+import dev.nightjar.server.peer.PeerChannel;
+import dev.nightjar.server.peer.PeerException;
+import dev.nightjar.server.peer.PeerNetwork;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+
+/** Default collaborators for tests that start a {@link Node} or one of its components. */
+public final class TestNodes {
+    public static final Node.Observers NO_OBSERVERS = new Node.Observers(
+            LogObserver.NONE, WatchObserver.NONE, MaintenanceObserver.NONE, ApplyObserver.NONE, LoginListener.NONE);
+
+    public static final CompactionSettings DEFAULT_COMPACTION =
+            new CompactionSettings(CompactionMode.PERIODIC, 0, 0, Duration.ZERO, Throttle.DEFAULT_MAX_DELAY);
+
+    private TestNodes() {}
+
+    /** Returns a network on which every request fails, for a member without peers. */
+    public static PeerNetwork noNetwork() {
+        return new PeerNetwork() {
+            @Override
+            public CompletableFuture<ByteBuffer> send(
+                    MemberId target, PeerChannel channel, ByteBuffer request, Duration timeout) {
+                return CompletableFuture.failedFuture(new PeerException(
+                        PeerException.Reason.UNREACHABLE, "no network: cannot reach " + target, null));
+            }
+
+            @Override
+            public void serve(PeerChannel channel, PeerHandler handler) {}
+
+            @Override
+            public long connectedSinceNanos(MemberId member) {
+                return 0;
+            }
+
+            @Override
+            public void close() {}
+        };
+    }
+}
