@@ -107,8 +107,8 @@ public final class Main {
                 err.print(Usage.summary());
                 yield EXIT_USAGE;
             }
-            case StartRequest.Invalid unusable -> {
-                logEarly(unusable.notices());
+            case StartRequest.Invalid invalid -> {
+                logEarly(invalid.notices());
                 yield EXIT_FAILURE;
             }
             case StartRequest.Panic panic -> {

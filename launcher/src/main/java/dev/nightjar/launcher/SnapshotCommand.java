@@ -152,11 +152,12 @@ final class SnapshotCommand {
     }
 
     private static Path snapshotFile(CommandArguments args) throws ConfigException {
-        List<String> words = args.positional();
-        if (words.size() != 2) {
-            throw new ConfigException(words.getFirst() + " requires exactly one file, got " + (words.size() - 1));
+        List<String> positional = args.positional();
+        if (positional.size() != 2) {
+            throw new ConfigException(
+                    positional.getFirst() + " requires exactly one file, got " + (positional.size() - 1));
         }
-        return Path.of(words.getLast());
+        return Path.of(positional.getLast());
     }
 
     private static Path dataDirectory(CommandArguments args) {

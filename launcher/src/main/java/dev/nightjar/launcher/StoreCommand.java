@@ -108,14 +108,14 @@ final class StoreCommand {
     }
 
     private int verify(Path dataDir, @Nullable Path wal) throws IOException, UnusableFilesException {
-        try (OfflineDataDirectory member = OfflineDataDirectory.open(dataDir, wal)) {
-            return new StoreVerifier(member, out).run() ? Main.EXIT_OK : Main.EXIT_FAILURE;
+        try (OfflineDataDirectory dataDirectory = OfflineDataDirectory.open(dataDir, wal)) {
+            return new StoreVerifier(dataDirectory, out).run() ? Main.EXIT_OK : Main.EXIT_FAILURE;
         }
     }
 
     private int stat(Path dataDir, @Nullable Path wal, boolean json) throws IOException, UnusableFilesException {
-        try (OfflineDataDirectory member = OfflineDataDirectory.open(dataDir, wal)) {
-            List<Stat> stats = collectStats(member, StoreStats.read(FileSystem.real(), member.store()));
+        try (OfflineDataDirectory dataDirectory = OfflineDataDirectory.open(dataDir, wal)) {
+            List<Stat> stats = collectStats(dataDirectory, StoreStats.read(FileSystem.real(), dataDirectory.store()));
             out.print(json ? formatJson(stats) : formatText(stats));
             return Main.EXIT_OK;
         }
@@ -133,7 +133,8 @@ final class StoreCommand {
         }
     }
 
-    private static List<Stat> collectStats(OfflineDataDirectory member, StoreStats storeStats) throws IOException {
+    private static List<Stat> collectStats(OfflineDataDirectory dataDirectory, StoreStats storeStats)
+            throws IOException {
         boolean hasIndexSnapshot = storeStats.indexSnapshotRevision() >= 0;
         long revision = storeStats.last().revision();
         long compactedRevision = storeStats.last().compactedRevision();
@@ -151,11 +152,11 @@ final class StoreCommand {
                 Stat.of("image revision", "imageRevision", storeStats.indexSnapshotRevision(), hasIndexSnapshot),
                 Stat.of("image age", "imageAge", revision - storeStats.indexSnapshotRevision(), hasIndexSnapshot),
                 Stat.of("image bytes", "imageBytes", storeStats.indexSnapshotBytes(), hasIndexSnapshot),
-                Stat.of("log bytes", "logBytes", member.walBytes()),
+                Stat.of("log bytes", "logBytes", dataDirectory.walBytes()),
                 Stat.of(
                         "snapshots",
                         "snapshots",
-                        RaftFiles.listSnapshots(member.snapshots()).size()));
+                        RaftFiles.listSnapshots(dataDirectory.snapshots()).size()));
     }
 
     private static Stat liveShare(StoreStats storeStats) {

@@ -25,12 +25,12 @@ final class StoreVerifier {
 
     private static final String CONSISTENCY_CHECK = "store and Raft log";
 
-    private final OfflineDataDirectory member;
+    private final OfflineDataDirectory dataDirectory;
     private final PrintStream out;
     private int errorCount;
 
-    StoreVerifier(OfflineDataDirectory member, PrintStream out) {
-        this.member = member;
+    StoreVerifier(OfflineDataDirectory dataDirectory, PrintStream out) {
+        this.dataDirectory = dataDirectory;
         this.out = out;
     }
 
@@ -40,9 +40,10 @@ final class StoreVerifier {
                 "format",
                 "member %s of cluster %x"
                         .formatted(
-                                member.identity().memberId(), member.identity().clusterId()),
+                                dataDirectory.identity().memberId(),
+                                dataDirectory.identity().clusterId()),
                 List.of()));
-        long appliedIndex = StoreCheck.check(FileSystem.real(), member.store(), this::report);
+        long appliedIndex = StoreCheck.check(FileSystem.real(), dataDirectory.store(), this::report);
         LogCheck log = checkLog();
         long snapshotIndex = checkSnapshots(log == null ? 1 : log.firstIndex());
         if (errorCount == 0) {
@@ -55,12 +56,12 @@ final class StoreVerifier {
     /** Checks the Raft log; returns null if it is missing or corrupt. */
     private @Nullable LogCheck checkLog() throws IOException {
         String subject = "Raft log";
-        if (!Files.isDirectory(member.wal())) {
+        if (!Files.isDirectory(dataDirectory.wal())) {
             report(new CheckResult(subject, "none", List.of()));
             return null;
         }
         try {
-            LogCheck log = RaftFiles.checkLog(member.wal(), member.snapshots());
+            LogCheck log = RaftFiles.checkLog(dataDirectory.wal(), dataDirectory.snapshots());
             List<Finding> findings = log.repairs().stream()
                     .map(repair ->
                             new Finding(Finding.Kind.REPAIRABLE, repair.file(), repair.offset(), repair.description()))
@@ -72,7 +73,8 @@ final class StoreVerifier {
         } catch (IOException e) {
             reportDamage(
                     subject,
-                    new Finding(Finding.Kind.DAMAGE, member.wal().toString(), 0, String.valueOf(e.getMessage())));
+                    new Finding(
+                            Finding.Kind.DAMAGE, dataDirectory.wal().toString(), 0, String.valueOf(e.getMessage())));
         }
         return null;
     }
@@ -84,22 +86,22 @@ final class StoreVerifier {
     /** Cross-checks the store, the Raft log and the snapshots, to detect an incomplete or inconsistent copy. */
     private void checkConsistency(long appliedIndex, @Nullable LogCheck log, long snapshotIndex) throws IOException {
         if (appliedIndex > 0 && log == null) {
-            reportMissing(member.wal(), "missing, but the store has applied entry " + appliedIndex);
+            reportMissing(dataDirectory.wal(), "missing, but the store has applied entry " + appliedIndex);
         } else if (appliedIndex < snapshotIndex) {
             report(new CheckResult(
                     CONSISTENCY_CHECK,
                     "the store is behind the snapshot",
                     List.of(new Finding(
                             Finding.Kind.REPAIRABLE,
-                            member.store().toString(),
+                            dataDirectory.store().toString(),
                             0,
                             "the store ends at entry " + appliedIndex
                                     + " and will be replaced by the snapshot at entry " + snapshotIndex))));
         } else if (log != null && appliedIndex > log.lastIndex() && appliedIndex > snapshotIndex) {
             reportMissing(
-                    member.wal(),
+                    dataDirectory.wal(),
                     "entries are missing: the log ends at entry " + log.lastIndex() + ", the newest snapshot at "
-                            + snapshotIndex + ", but the store in " + member.store() + " at " + appliedIndex);
+                            + snapshotIndex + ", but the store in " + dataDirectory.store() + " at " + appliedIndex);
         }
     }
 
@@ -112,7 +114,7 @@ final class StoreVerifier {
      * the newest one, or 0.
      */
     private long checkSnapshots(long firstLogIndex) throws IOException {
-        Path directory = member.snapshots();
+        Path directory = dataDirectory.snapshots();
         List<Path> snapshots = RaftFiles.listSnapshots(directory);
         List<Finding> findings = new ArrayList<>(checkSnapshotMetadata(directory, firstLogIndex));
         // Only the newest snapshot is used. An older one remains if the server crashed while deleting it.

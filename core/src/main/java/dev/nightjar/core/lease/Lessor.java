@@ -52,7 +52,7 @@ public final class Lessor {
      * The interval of timestamps in the log while leases exist. It bounds the time that a lease gains by a change of
      * leader.
      */
-    static final long CLOCK_MILLIS = 500;
+    static final long TIMESTAMP_INTERVAL_MILLIS = 500;
 
     /**
      * The timestamp of a command that the leader has not stamped yet. Older leaders left it in the log, where it counts
@@ -240,7 +240,7 @@ public final class Lessor {
         }
         long logged = loggedMillis;
         long now = millis();
-        return now - logged > CLOCK_MILLIS || wheel.hasLeasesBetween(logged, now);
+        return now - logged > TIMESTAMP_INTERVAL_MILLIS || wheel.hasLeasesBetween(logged, now);
     }
 
     // ---- Apply thread
@@ -330,9 +330,9 @@ public final class Lessor {
         if (before == after) {
             return;
         }
-        Lease old = before == 0 ? null : leases.find(before);
-        if (old != null) {
-            leases.detach(old, key);
+        Lease previous = before == 0 ? null : leases.find(before);
+        if (previous != null) {
+            leases.detach(previous, key);
         }
         Lease now = after == 0 ? null : leases.find(after);
         if (now != null) {

@@ -45,11 +45,11 @@ final class LineEncoder extends EncoderBase<ILoggingEvent> {
     /** A {@link TimeZone}, because loading a {@link java.time.ZoneId} searches the class path for providers. */
     private final TimeZone zone;
 
-    private final boolean priorities;
+    private final boolean syslogPrefix;
 
     /** With {@code syslogPrefix}, each line starts with its syslog priority in angle brackets, for the journal. */
-    LineEncoder(LogFormat format, TimeZone zone, boolean priorities) {
-        this.priorities = priorities;
+    LineEncoder(LogFormat format, TimeZone zone, boolean syslogPrefix) {
+        this.syslogPrefix = syslogPrefix;
         this.format = format;
         this.zone = zone;
     }
@@ -57,7 +57,7 @@ final class LineEncoder extends EncoderBase<ILoggingEvent> {
     @Override
     public byte[] encode(ILoggingEvent event) {
         StringBuilder line = new StringBuilder(256);
-        if (priorities) {
+        if (syslogPrefix) {
             line.append('<').append(priority(level(event))).append('>');
         }
         switch (format) {

@@ -33,7 +33,7 @@ final class LogOutput extends OutputStream {
     /** Opens the destination, initially and after each failure. */
     @FunctionalInterface
     interface Opener {
-        OutputStream current() throws IOException;
+        OutputStream open() throws IOException;
     }
 
     static final Path JOURNAL_SOCKET = Path.of("/run/systemd/journal/stdout");
@@ -49,7 +49,7 @@ final class LogOutput extends OutputStream {
     /** Opens the destination; throws if this first attempt fails. */
     LogOutput(Opener opener) throws IOException {
         this.opener = opener;
-        this.stream = opener.current();
+        this.stream = opener.open();
     }
 
     /** Writes to standard output or error. They are never closed, because they could not be reopened. */
@@ -120,7 +120,7 @@ final class LogOutput extends OutputStream {
         try {
             OutputStream current = stream;
             if (current == null) {
-                current = opener.current();
+                current = opener.open();
                 stream = current;
             }
             current.write(bytes, offset, length);

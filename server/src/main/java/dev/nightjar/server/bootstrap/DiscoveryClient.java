@@ -69,15 +69,16 @@ final class DiscoveryClient implements AutoCloseable {
     }
 
     private ChannelCredentials credentials(String endpoint) throws BootstrapException {
-        Discovery.Security access = discovery.security();
-        boolean tlsConfigured = !access.insecureTransport()
-                || !access.cert().isEmpty()
-                || !access.cacert().isEmpty();
+        Discovery.Security security = discovery.security();
+        boolean tlsConfigured = !security.insecureTransport()
+                || !security.cert().isEmpty()
+                || !security.cacert().isEmpty();
         if (endpoint.startsWith("http://") || (!endpoint.startsWith("https://") && !tlsConfigured)) {
             return InsecureChannelCredentials.create();
         }
         try {
-            return DiscoveryTls.open(access.cert(), access.key(), access.cacert(), access.insecureSkipTlsVerify())
+            return DiscoveryTls.open(
+                            security.cert(), security.key(), security.cacert(), security.insecureSkipTlsVerify())
                     .credentials();
         } catch (TlsFilesException e) {
             throw new BootstrapException(String.valueOf(e.getMessage()), e);

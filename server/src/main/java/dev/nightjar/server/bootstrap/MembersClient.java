@@ -74,9 +74,9 @@ record MembersClient(ServerConfig.Peer peer) {
             return null;
         }
         SslContext tls = ServerUrl.firstSecure(urls) == null ? null : tls();
-        EventLoops loops = EventLoops.create(1);
+        EventLoops eventLoops = EventLoops.create(1);
         try {
-            SimpleHttpClient client = new SimpleHttpClient(loops, loops::runBlocking, MAX_RESPONSE_BYTES);
+            SimpleHttpClient client = new SimpleHttpClient(eventLoops, eventLoops::runBlocking, MAX_RESPONSE_BYTES);
             for (ServerUrl url : urls) {
                 Cluster cluster = fetch(client, url, url.scheme().isSecure() ? tls : null, timeout);
                 if (cluster != null) {
@@ -85,7 +85,7 @@ record MembersClient(ServerConfig.Peer peer) {
             }
             return null;
         } finally {
-            loops.close();
+            eventLoops.close();
         }
     }
 

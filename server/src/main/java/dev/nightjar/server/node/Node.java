@@ -228,7 +228,7 @@ public final class Node implements AutoCloseable {
 
         // Raft. Entries are applied from here on, so the state machine must not depend on anything that is created
         // below.
-        consensus = files.startLog(members, stateMachine, new RaftTransport(network));
+        consensus = files.startConsensus(members, stateMachine, new RaftTransport(network));
         identityCheck = new IdentityCheck(self, files.peerIdentities(), members, events::leader, events::onError);
         queries = new PeerQueries(network);
         watchdog = new Watchdog(self, consensus, queries, files.reserve()::isFull, election);

@@ -45,7 +45,7 @@ public final class PeerConnections implements PeerNetwork {
 
     private final MemberId self;
     private final AddressBook addressBook;
-    private final EventLoops loops;
+    private final EventLoops eventLoops;
     private final Duration pingInterval;
     private final PeerDialer dialer;
     private final PeerObserver observer;
@@ -82,19 +82,19 @@ public final class PeerConnections implements PeerNetwork {
             long clusterId,
             MemberId self,
             AddressBook addressBook,
-            EventLoops loops,
+            EventLoops eventLoops,
             Duration deadPeerTimeout,
             Executor lookupExecutor,
             Supplier<SslContext> tls,
             PeerObserver observer) {
         this.self = self;
         this.addressBook = addressBook;
-        this.loops = loops;
+        this.eventLoops = eventLoops;
         this.observer = observer;
         // Duration.dividedBy initializes BigDecimal, which would add 30 ms to startup.
         this.pingInterval = Duration.ofMillis(deadPeerTimeout.toMillis() / 2);
         var client = new StreamClient(
-                loops,
+                eventLoops,
                 lookupExecutor,
                 new StreamClient.Limits(PeerProtocol.MAX_MESSAGE_BYTES, deadPeerTimeout, pingInterval));
         for (PeerChannel channel : PeerChannel.values()) {
@@ -106,7 +106,8 @@ public final class PeerConnections implements PeerNetwork {
                 client,
                 tls,
                 service(PeerChannel.CONTROL)::addressOf);
-        reconcileTask = loops.all()
+        reconcileTask = eventLoops
+                .all()
                 .getFirst()
                 .scheduleAtFixedRate(this::reconcile, 0, RECONCILE_INTERVAL_MILLIS, TimeUnit.MILLISECONDS);
     }
@@ -149,13 +150,13 @@ public final class PeerConnections implements PeerNetwork {
     private PeerLink link(MemberId member, PeerChannel channel) {
         return links.computeIfAbsent(new LinkKey(member, channel), key -> {
             // Keep snapshot traffic off the event loop that serves the member's latency-sensitive channels.
-            List<EventLoop> eventLoops = loops.all();
+            List<EventLoop> all = eventLoops.all();
             int index = member.hashCode() + (channel == PeerChannel.FILES ? 1 : 0);
             return new PeerLink(
                     dialer,
                     member,
                     channel,
-                    eventLoops.get(Math.floorMod(index, eventLoops.size())),
+                    all.get(Math.floorMod(index, all.size())),
                     observer.forPeer(member),
                     linkListener);
         });
@@ -200,7 +201,7 @@ public final class PeerConnections implements PeerNetwork {
         reconcileTask.cancel(false);
         services.values().forEach(ChannelService::close);
         links.values().forEach(PeerLink::close);
-        for (EventLoop eventLoop : loops.all()) {
+        for (EventLoop eventLoop : eventLoops.all()) {
             // Wait for handlers that are still running on the event loop.
             if (!eventLoop.inEventLoop() && !eventLoop.isShuttingDown()) {
                 eventLoop.submit(() -> {}).awaitUninterruptibly();

@@ -39,7 +39,8 @@ record PeerDialer(
      * @param attempt the number of consecutive failures, which rotates through the member's addresses
      * @throws NoRouteToHostException if the member has no known address
      */
-    ClientStream dial(MemberId target, PeerChannel channel, int attempt, EventLoop loop, ClientStream.Listener listener)
+    ClientStream dial(
+            MemberId target, PeerChannel channel, int attempt, EventLoop eventLoop, ClientStream.Listener listener)
             throws NoRouteToHostException {
         List<ServerUrl> urls = addressBook.urls(target);
         if (urls.isEmpty()) {
@@ -60,7 +61,7 @@ record PeerDialer(
                 round / 2,
                 fallback);
         return client.open(
-                loop,
+                eventLoop,
                 endpoint,
                 PeerProtocol.headers(
                         self, target, addressBook.localUrls(), handshake().hello()),

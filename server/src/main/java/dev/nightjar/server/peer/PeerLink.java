@@ -89,7 +89,7 @@ final class PeerLink implements ClientStream.Listener {
     private final PeerDialer dialer;
     private final MemberId target;
     private final PeerChannel channel;
-    private final EventLoop loop;
+    private final EventLoop eventLoop;
     private final PeerObserver.Traffic traffic;
     private final PeerStatus status;
     private final Listener listener;
@@ -114,13 +114,13 @@ final class PeerLink implements ClientStream.Listener {
             PeerDialer dialer,
             MemberId target,
             PeerChannel channel,
-            EventLoop loop,
+            EventLoop eventLoop,
             PeerObserver.Traffic traffic,
             Listener listener) {
         this.dialer = dialer;
         this.target = target;
         this.channel = channel;
-        this.loop = loop;
+        this.eventLoop = eventLoop;
         this.traffic = traffic;
         this.listener = listener;
         status = new PeerStatus(target, channel, traffic);
@@ -145,7 +145,7 @@ final class PeerLink implements ClientStream.Listener {
         var request = new Request(body);
         unsentBytes.addAndGet(request.bytes);
         try {
-            loop.execute(() -> enqueue(request, timeout));
+            eventLoop.execute(() -> enqueue(request, timeout));
         } catch (RejectedExecutionException e) {
             return unreachable("the network is closed");
         }
@@ -158,7 +158,7 @@ final class PeerLink implements ClientStream.Listener {
 
     /** Connects asynchronously, unless the link is already connected or is backing off. */
     void open() {
-        loop.execute(() -> {
+        eventLoop.execute(() -> {
             status.logState();
             dialIfClosed();
         });
@@ -166,10 +166,10 @@ final class PeerLink implements ClientStream.Listener {
 
     /** Closes the link permanently. */
     void close() {
-        if (loop.isShuttingDown()) {
+        if (eventLoop.isShuttingDown()) {
             return;
         }
-        loop.execute(() -> {
+        eventLoop.execute(() -> {
             closedPermanently = true;
             ClientStream current = stream;
             if (current != null) {
@@ -183,7 +183,7 @@ final class PeerLink implements ClientStream.Listener {
     private void enqueue(Request request, Duration timeout) {
         long id = ++lastRequestId;
         requests.put(id, request);
-        request.deadline = loop.schedule(() -> expire(id), timeout.toNanos(), TimeUnit.NANOSECONDS);
+        request.deadline = eventLoop.schedule(() -> expire(id), timeout.toNanos(), TimeUnit.NANOSECONDS);
         switch (state) {
             case OPEN -> write(id, request);
             case OPENING -> {} // written by activate()
@@ -210,7 +210,7 @@ final class PeerLink implements ClientStream.Listener {
     private void dial() {
         state = State.OPENING;
         try {
-            stream = dialer.dial(target, channel, consecutiveFailures, loop, this);
+            stream = dialer.dial(target, channel, consecutiveFailures, eventLoop, this);
         } catch (NoRouteToHostException | RuntimeException e) { // e.g. a secure URL without a TLS configuration
             onClosed(Status.UNAVAILABLE.withDescription(e.getMessage()));
         }
@@ -270,7 +270,7 @@ final class PeerLink implements ClientStream.Listener {
         try {
             CompletableFuture<Void> verified = dialer.handshake().verify(target, hello, accepted);
             if (accepted) { // otherwise the peer closes the stream with the reason
-                var _ = verified.thenRunAsync(() -> activate(current), loop);
+                var _ = verified.thenRunAsync(() -> activate(current), eventLoop);
             }
         } catch (PeerException e) {
             current.close(); // the handshake has logged the reason
@@ -319,7 +319,7 @@ final class PeerLink implements ClientStream.Listener {
             detectingExit = false;
             listener.onPeerExit(target);
         } else if (detectingExit && consecutiveFailures < MAX_EXIT_PROBES && !closedPermanently) {
-            var _ = loop.schedule(this::dialIfClosed, backoffNanos, TimeUnit.NANOSECONDS);
+            var _ = eventLoop.schedule(this::dialIfClosed, backoffNanos, TimeUnit.NANOSECONDS);
         }
     }
 

@@ -227,13 +227,13 @@ public final class MemberInitializer {
                     .log("forcing restart member");
             RaftFiles.forceNewCluster(
                     ConsensusConfig.of(self, List.of(self), directory.wal(), directory.snapshots(), System::nanoTime),
-                    List.of(keepOnly(self)));
+                    List.of(keepOnlyEntry(self)));
         } catch (IOException e) {
             throw new UnusableFilesException("cannot open the log: " + e.getMessage(), e);
         }
     }
 
-    private static ByteBuffer keepOnly(MemberId self) {
+    private static ByteBuffer keepOnlyEntry(MemberId self) {
         Member member = Member.newBuilder().setID(self.value()).build();
         byte[] change = new MemberChange(MemberChange.Kind.KEEP_ONLY, member, 0).encode();
         ByteBuffer entry = ByteBuffer.allocate(

@@ -150,7 +150,7 @@ public final class NodeFiles implements AutoCloseable {
      *
      * @throws UnusableFilesException if the log is unusable or does not belong to the store; it is then left unchanged
      */
-    public Consensus startLog(MemberRegistry registry, StateMachine stateMachine, Transport transport)
+    public Consensus startConsensus(MemberRegistry registry, StateMachine stateMachine, Transport transport)
             throws UnusableFilesException {
         try {
             requireLogUpToStore();
@@ -183,7 +183,7 @@ public final class NodeFiles implements AutoCloseable {
                 && (store.appliedIndex() > RaftFiles.BOOTSTRAP_INDEX || log.lastIndex() > RaftFiles.BOOTSTRAP_INDEX);
     }
 
-    /** Returns the {@code peers} file, which {@link #startLog} opens before it applies any entry. */
+    /** Returns the {@code peers} file, which {@link #startConsensus} opens before it applies any entry. */
     public PeerIdentities peerIdentities() {
         return Objects.requireNonNull(peerIdentities);
     }
