@@ -329,7 +329,10 @@ final class ServerStartup {
         ServerConfig.Http http = config.http();
         WatchersHandler watchers =
                 http.debugEndpoints() ? new WatchersHandler(node::watchStats, node.metricsExecutor()) : null;
-        DebugHandler debug = new DebugHandler(() -> DebugHandler.variables(node), watchers, node.metricsExecutor());
+        DebugHandler debug = new DebugHandler(
+                () -> DebugHandler.variables(node.identity().memberId().toString(), node.status()),
+                watchers,
+                node.metricsExecutor());
         HttpHandler routes = new ClientHandler(node.registries().version()::withPatch, monitoring, debug, gateway);
         return new AccessController(http.corsOrigins(), http.hostWhitelist(), routes);
     }

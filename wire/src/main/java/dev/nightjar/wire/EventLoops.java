@@ -47,7 +47,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 /** A fixed group of single-threaded event loops, on native epoll if available and on NIO otherwise. Thread-safe. */
 public final class EventLoops implements AutoCloseable {
 
-    /** Never reached in practice, because tasks on an event loop do not block. */
+    /** An upper bound that is not reached in practice, because tasks on an event loop do not block. */
     private static final long CLOSE_TIMEOUT_SECONDS = 5;
 
     /** Short, because a DNS lookup cannot be interrupted and is not worth waiting for. */

@@ -18,6 +18,14 @@ import org.jspecify.annotations.Nullable;
  * that send a buffer take ownership of it; after the call has ended they only release it.
  */
 public interface RawCall extends CallConnection {
+    /** The status of a call that the client has cancelled or abandoned. The description matches etcd's. */
+    Status CANCELLED = Status.CANCELLED.withDescription("context canceled");
+
+    /** The status of a call whose deadline has passed. The description matches etcd's. */
+    Status DEADLINE_EXCEEDED = Status.DEADLINE_EXCEEDED.withDescription("context deadline exceeded");
+
+    /** The default status of a call whose handler has thrown. */
+    Status HANDLER_FAILED = Status.INTERNAL.withDescription("the server failed on this call");
 
     /**
      * Queues the given number of framed messages. They are flushed at the end of the current event loop iteration, or
@@ -60,13 +68,17 @@ public interface RawCall extends CallConnection {
     }
 
     /** Returns whether {@link #send} compresses messages, which takes time proportional to their size. */
-    boolean isCompressionEnabled();
+    default boolean isCompressionEnabled() {
+        return false;
+    }
 
     /**
      * Compresses framed messages ahead of {@link #send}, so that large ones can be compressed off the event loop.
      * Releases the argument and returns the buffer to send. Thread-safe.
      */
-    ByteBuf compress(ByteBuf framedMessages);
+    default ByteBuf compress(ByteBuf framedMessages) {
+        return framedMessages;
+    }
 
     /** Ends the call with a status and trailers. Has no effect on the client if the call has already ended. */
     void finish(Status status, Metadata trailers);

@@ -350,7 +350,7 @@ public final class RequestBudget {
         private final Set<Reservation> reservations = ConcurrentHashMap.newKeySet();
         private final AtomicLong usedBytes = new AtomicLong();
 
-        /** Held by victims whose event loop has yet to evict them. */
+        /** The bytes held by victims whose event loop has yet to evict them. */
         private final AtomicLong evictingBytes = new AtomicLong();
 
         private final AtomicBoolean scanning = new AtomicBoolean();

@@ -5,7 +5,6 @@
 package dev.nightjar.wire;
 
 import io.netty.buffer.ByteBufAllocator;
-import io.netty.handler.codec.http2.Http2SecurityUtil;
 import io.netty.handler.ssl.ApplicationProtocolConfig;
 import io.netty.handler.ssl.ApplicationProtocolConfig.Protocol;
 import io.netty.handler.ssl.ApplicationProtocolConfig.SelectedListenerFailureBehavior;
@@ -14,7 +13,6 @@ import io.netty.handler.ssl.ApplicationProtocolNames;
 import io.netty.handler.ssl.SslContext;
 import io.netty.handler.ssl.SslHandler;
 import java.net.SocketAddress;
-import java.util.List;
 
 /** The TLS configuration of a port. Called on the event loops, so implementations must not block for long. */
 @FunctionalInterface
@@ -46,10 +44,5 @@ public interface WireTls {
                 SelectedListenerFailureBehavior.ACCEPT,
                 ApplicationProtocolNames.HTTP_2,
                 ApplicationProtocolNames.HTTP_1_1);
-    }
-
-    /** Returns the default cipher suites, which are those that HTTP/2 permits. */
-    static List<String> ciphers() {
-        return Http2SecurityUtil.CIPHERS;
     }
 }

@@ -376,15 +376,15 @@ public final class AuthStore {
     }
 
     private void load() {
-        users = loadTable(RowTypes.USER, body -> new AuthUser(ProtoParser.parse(User.parser(), body)));
-        roles = loadTable(RowTypes.ROLE, body -> ProtoParser.parse(Role.parser(), body));
-        List<Row> settings = store.rows(RowTypes.AUTH_SETTINGS);
         NameTable<Long> revoked = loadTable(
                 RowTypes.MIN_TOKEN_REVISION, body -> ByteBuffer.wrap(body).getLong());
-        users = users.map(user -> {
-            Long revision = revoked.get(user.stored().getName().toStringUtf8());
-            return revision == null ? user : new AuthUser(user.stored(), revision);
+        users = loadTable(RowTypes.USER, body -> {
+            User user = ProtoParser.parse(User.parser(), body);
+            Long revokedBefore = revoked.get(user.getName().toStringUtf8());
+            return new AuthUser(user, revokedBefore == null ? 0 : revokedBefore);
         });
+        roles = loadTable(RowTypes.ROLE, body -> ProtoParser.parse(Role.parser(), body));
+        List<Row> settings = store.rows(RowTypes.AUTH_SETTINGS);
         if (settings.isEmpty()) {
             minTokenRevision = 0;
             view = AuthView.INITIAL;
@@ -413,6 +413,6 @@ public final class AuthStore {
         } catch (InvalidProtocolBufferException e) {
             throw new IllegalStateException("corrupt user or role row", e);
         }
-        return NameTable.ofSorted(names, values);
+        return new NameTable<>(names, values);
     }
 }

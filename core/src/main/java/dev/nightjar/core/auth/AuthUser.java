@@ -28,10 +28,6 @@ final class AuthUser {
     /** The ranges computed for one version of the role table. */
     private record Grants(NameTable<Role> roles, KeyRanges read, KeyRanges write) {}
 
-    AuthUser(User stored) {
-        this(stored, 0);
-    }
-
     AuthUser(User stored, long minTokenRevision) {
         this.stored = stored;
         this.minTokenRevision = minTokenRevision;

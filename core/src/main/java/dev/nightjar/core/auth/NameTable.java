@@ -4,87 +4,80 @@
  */
 package dev.nightjar.core.auth;
 
-import java.util.Arrays;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An immutable map from names to users or roles, sorted in UTF-8 byte order. An update copies two arrays of references,
+ * An immutable map from names to users or roles, sorted in UTF-8 byte order. An update copies two lists of references,
  * which takes a few microseconds for ten thousand names.
  */
 final class NameTable<T> {
-    private static final NameTable<?> EMPTY = new NameTable<>(new String[0], new Object[0]);
+    private final List<String> names;
+    private final List<T> values;
 
-    private final String[] names;
-    private final Object[] values;
-
-    private NameTable(String[] names, Object[] values) {
+    /** Takes ownership of both lists. The names must be sorted by {@link #compare}. */
+    NameTable(List<String> names, List<T> values) {
         this.names = names;
         this.values = values;
     }
 
-    @SuppressWarnings("unchecked") // the empty table has no values
     static <T> NameTable<T> empty() {
-        return (NameTable<T>) EMPTY;
-    }
-
-    /** Creates a table from names that are already sorted. */
-    static <T> NameTable<T> ofSorted(List<String> names, List<T> values) {
-        return new NameTable<>(names.toArray(String[]::new), values.toArray());
+        return new NameTable<>(List.of(), List.of());
     }
 
     List<String> names() {
-        return List.of(names);
+        return List.copyOf(names);
     }
 
     /** Returns the values in name order. */
-    @SuppressWarnings("unchecked") // the array only holds values of type T
     List<T> values() {
-        return (List<T>) List.of(values);
+        return List.copyOf(values);
     }
 
-    @SuppressWarnings("unchecked") // the array only holds values of type T
     @Nullable
     T get(String name) {
-        int index = Arrays.binarySearch(names, name, NameTable::compare);
-        return index < 0 ? null : (T) values[index];
+        int index = search(name);
+        return index < 0 ? null : values.get(index);
     }
 
     /** Returns a copy with the entry added or replaced. */
     NameTable<T> with(String name, T value) {
-        int index = Arrays.binarySearch(names, name, NameTable::compare);
+        int index = search(name);
+        NameTable<T> copy = copy();
         if (index >= 0) {
-            Object[] changed = values.clone();
-            changed[index] = value;
-            return new NameTable<>(names, changed);
+            copy.values.set(index, value);
+        } else {
+            copy.names.add(-index - 1, name);
+            copy.values.add(-index - 1, value);
         }
-        int position = -index - 1;
-        String[] newNames = Arrays.copyOf(names, names.length + 1);
-        Object[] newValues = Arrays.copyOf(values, names.length + 1);
-        System.arraycopy(names, position, newNames, position + 1, names.length - position);
-        System.arraycopy(values, position, newValues, position + 1, names.length - position);
-        newNames[position] = name;
-        newValues[position] = value;
-        return new NameTable<>(newNames, newValues);
+        return copy;
     }
 
     /** Returns a copy without the entry, which must exist. */
     NameTable<T> without(String name) {
-        int position = Arrays.binarySearch(names, name, NameTable::compare);
-        String[] newNames = Arrays.copyOf(names, names.length - 1);
-        Object[] newValues = Arrays.copyOf(values, names.length - 1);
-        System.arraycopy(names, position + 1, newNames, position, names.length - position - 1);
-        System.arraycopy(values, position + 1, newValues, position, names.length - position - 1);
-        return new NameTable<>(newNames, newValues);
+        int index = search(name);
+        NameTable<T> copy = copy();
+        copy.names.remove(index);
+        copy.values.remove(index);
+        return copy;
     }
 
     /** Returns a copy with the function applied to each value. */
-    @SuppressWarnings("unchecked") // the array only holds values of type T
     NameTable<T> map(UnaryOperator<T> function) {
-        Object[] changed = new Object[values.length];
-        Arrays.setAll(changed, i -> function.apply((T) values[i]));
-        return new NameTable<>(names, changed);
+        NameTable<T> copy = copy();
+        copy.values.replaceAll(function);
+        return copy;
+    }
+
+    private NameTable<T> copy() {
+        return new NameTable<>(new ArrayList<>(names), new ArrayList<>(values));
+    }
+
+    private int search(String name) {
+        return Collections.binarySearch(names, name, NameTable::compare);
     }
 
     /** Compares in UTF-8 byte order, in which surrogate pairs sort after all other characters. */

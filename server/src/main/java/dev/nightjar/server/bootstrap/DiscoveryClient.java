@@ -77,9 +77,8 @@ final class DiscoveryClient implements AutoCloseable {
             return InsecureChannelCredentials.create();
         }
         try {
-            return DiscoveryTls.open(
-                            security.cert(), security.key(), security.cacert(), security.insecureSkipTlsVerify())
-                    .credentials();
+            return DiscoveryTls.credentials(
+                    security.cert(), security.key(), security.cacert(), security.insecureSkipTlsVerify());
         } catch (TlsFilesException e) {
             throw new BootstrapException(String.valueOf(e.getMessage()), e);
         }

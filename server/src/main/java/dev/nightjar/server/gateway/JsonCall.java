@@ -4,7 +4,7 @@
  */
 package dev.nightjar.server.gateway;
 
-import static dev.nightjar.server.gateway.JsonResponseEncoder.PREFIX_BYTES;
+import static dev.nightjar.wire.grpc.MessageDeframer.PREFIX_BYTES;
 
 import dev.nightjar.wire.HttpCall;
 import dev.nightjar.wire.RawCall;
@@ -40,11 +40,6 @@ import org.slf4j.LoggerFactory;
 final class JsonCall implements RawCall, HttpCall.Listener, JsonRequestReader.Sink {
 
     private static final Logger LOG = LoggerFactory.getLogger(JsonCall.class);
-
-    private static final Status CANCELLED = Status.CANCELLED.withDescription("context canceled");
-    private static final Status DEADLINE_EXCEEDED =
-            Status.DEADLINE_EXCEEDED.withDescription("context deadline exceeded");
-    private static final Status INTERNAL_ERROR = Status.INTERNAL.withDescription("the server failed on this call");
 
     /** Returns offloaded conversions to the event loop; holds at most one request and one response chunk per call. */
     private static final TimeSlicedQueue COMPLETIONS = new TimeSlicedQueue();
@@ -173,12 +168,10 @@ final class JsonCall implements RawCall, HttpCall.Listener, JsonRequestReader.Si
      * Runs a conversion on the conversion executor, and then the continuation that it returns on the event loop. An
      * exception in either aborts the call.
      */
-    @SuppressWarnings("ThreadPriorityCheck") // a scheduling hint that does not affect correctness
     private void offload(Supplier<Runnable> work) {
         route.conversionExecutor().execute(() -> {
             Runnable continuation = runConversion(work);
             COMPLETIONS.submit(http.eventLoop(), () -> runContinuation(continuation));
-            Thread.yield(); // with few cores, a thread on the write path may be waiting for the CPU
         });
     }
 
@@ -203,7 +196,7 @@ final class JsonCall implements RawCall, HttpCall.Listener, JsonRequestReader.Si
         reader.endParsing();
         writer.close();
         http.abort();
-        fail(INTERNAL_ERROR);
+        fail(HANDLER_FAILED);
     }
 
     private void notifyListener(Consumer<Listener> event) {
@@ -216,7 +209,7 @@ final class JsonCall implements RawCall, HttpCall.Listener, JsonRequestReader.Si
             task.run();
         } catch (RuntimeException | Error e) {
             LOG.error("{} failed", route.name(), e);
-            fail(listener.statusOf(e, INTERNAL_ERROR));
+            fail(listener.statusOf(e, HANDLER_FAILED));
         }
     }
 
@@ -229,7 +222,7 @@ final class JsonCall implements RawCall, HttpCall.Listener, JsonRequestReader.Si
 
     @Override
     public void setAutoRead(boolean enabled) {
-        reader.read(enabled);
+        reader.setAutoRead(enabled);
     }
 
     @Override
@@ -265,7 +258,7 @@ final class JsonCall implements RawCall, HttpCall.Listener, JsonRequestReader.Si
         if (state == State.OPEN) {
             int bytes = framedMessage.readableBytes() - PREFIX_BYTES;
             route.observer().messagesSent(route.name(), 1, bytes);
-            writer.reply(framedMessage);
+            writer.sendAndFinish(framedMessage);
             end(Status.OK);
         } else {
             framedMessage.release();
@@ -345,8 +338,8 @@ final class JsonCall implements RawCall, HttpCall.Listener, JsonRequestReader.Si
     }
 
     @Override
-    public <T> T connectionAttribute(AttributeKey<T> key, Supplier<T> first) {
-        return http.connectionAttribute(key, first);
+    public <T> T connectionAttribute(AttributeKey<T> key, Supplier<T> factory) {
+        return http.connectionAttribute(key, factory);
     }
 
     @Override
@@ -367,15 +360,5 @@ final class JsonCall implements RawCall, HttpCall.Listener, JsonRequestReader.Si
     @Override
     public long queuedBytes() {
         return http.queuedBytes() + writer.backlogBytes();
-    }
-
-    @Override
-    public boolean isCompressionEnabled() {
-        return false;
-    }
-
-    @Override
-    public ByteBuf compress(ByteBuf framedMessages) {
-        return framedMessages;
     }
 }

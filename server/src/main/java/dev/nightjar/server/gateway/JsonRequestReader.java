@@ -44,7 +44,7 @@ final class JsonRequestReader {
     /** The estimated heap size of one value in the parse tree and the resulting message. */
     private static final int VALUE_BYTES = 128;
 
-    /** Parser errors can quote the input. */
+    /** Truncates parser errors, which can quote the input. */
     private static final int MAX_REASON_LENGTH = 200;
 
     /** Receives the parsed requests, on the event loop. */
@@ -72,7 +72,7 @@ final class JsonRequestReader {
     /** The result of offloaded parsing, which is delivered next. */
     private @Nullable ByteBuf parsed;
 
-    private boolean reading = true;
+    private boolean autoRead = true;
     private boolean delivering;
 
     private boolean bodyEnded;
@@ -101,8 +101,8 @@ final class JsonRequestReader {
         deliver();
     }
 
-    void read(boolean enabled) {
-        reading = enabled;
+    void setAutoRead(boolean enabled) {
+        autoRead = enabled;
         if (enabled) {
             deliver();
         }
@@ -143,20 +143,20 @@ final class JsonRequestReader {
         } finally {
             delivering = false;
         }
-        if (!bodyEnded && parsingBytes == 0 && (reading || done)) {
+        if (!bodyEnded && parsingBytes == 0 && (autoRead || done)) {
             http.read();
         }
     }
 
     private boolean canDeliver() {
-        return reading && !done && parsingBytes == 0;
+        return autoRead && !done && parsingBytes == 0;
     }
 
     private boolean deliverNext() throws StatusException {
-        ByteBuf ready = parsed;
-        if (ready != null) {
+        ByteBuf message = parsed;
+        if (message != null) {
             parsed = null;
-            deliver(ready);
+            deliver(message);
             return true;
         }
         ByteBuf json = splitter.next();

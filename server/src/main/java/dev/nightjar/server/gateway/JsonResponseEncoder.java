@@ -4,6 +4,8 @@
  */
 package dev.nightjar.server.gateway;
 
+import static dev.nightjar.wire.grpc.MessageDeframer.PREFIX_BYTES;
+
 import com.google.protobuf.Descriptors.Descriptor;
 import com.google.protobuf.Descriptors.EnumValueDescriptor;
 import com.google.protobuf.Descriptors.FieldDescriptor;
@@ -32,8 +34,6 @@ import org.jspecify.annotations.Nullable;
  */
 final class JsonResponseEncoder {
 
-    static final int PREFIX_BYTES = 5;
-
     private static final Base64.Encoder BASE64 = Base64.getEncoder();
 
     /** Base64 encodes groups of three bytes without padding. */
@@ -56,7 +56,7 @@ final class JsonResponseEncoder {
     private static final class MessageState {
         private final Descriptor type;
 
-        /** Excludes the rest of the current field. */
+        /** The bytes of the message that are still to be read, excluding the rest of the current field. */
         private long remainingBytes;
 
         private boolean hasFields;
@@ -245,8 +245,8 @@ final class JsonResponseEncoder {
     }
 
     /** Works on bytes: all escaped characters are ASCII, which never occurs inside a multi-byte UTF-8 sequence. */
-    private static void escape(byte[] currentField, ByteBuf out) {
-        for (byte next : currentField) {
+    private static void escape(byte[] utf8, ByteBuf out) {
+        for (byte next : utf8) {
             if (next >= 0 && next < ' ') {
                 writeAscii(out, "\\u%04x".formatted(next));
             } else {
@@ -279,8 +279,8 @@ final class JsonResponseEncoder {
         return number;
     }
 
-    private static void writeAscii(ByteBuf out, String currentField) {
-        var _ = ByteBufUtil.writeAscii(out, currentField);
+    private static void writeAscii(ByteBuf out, String text) {
+        var _ = ByteBufUtil.writeAscii(out, text);
     }
 
     /**

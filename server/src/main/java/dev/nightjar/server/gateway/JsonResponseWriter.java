@@ -115,7 +115,7 @@ final class JsonResponseWriter {
      * Sends the only message and ends the response, with a {@code Content-Length} if it is small. Takes ownership of
      * the buffer.
      */
-    void reply(ByteBuf framed) {
+    void sendAndFinish(ByteBuf framed) {
         if (headersSent || framed.readableBytes() > BATCH_BYTES || !route.hasUnaryResponse()) {
             send(framed);
             finish(Status.OK);

@@ -4,6 +4,8 @@
  */
 package dev.nightjar.server.gateway;
 
+import static dev.nightjar.wire.grpc.MessageDeframer.PREFIX_BYTES;
+
 import dev.nightjar.server.gateway.JsonResponseEncoder.Meter;
 import io.netty.buffer.ByteBuf;
 import java.util.function.Supplier;
@@ -13,12 +15,13 @@ import org.jspecify.annotations.Nullable;
  * Converts the messages of a stream to lines of JSON in bounded steps, determining the size of each line before its
  * first byte is sent. A line of any size can thus be one HTTP/1.1 chunk without being held in memory. Not thread-safe.
  *
- * <pre>
- *   if the message                  the size of its line
- *   ends within the step            is visible in the output
- *   is complete, but ends later     is measured first, in as many steps as needed
- *   is still being sent in parts    was measured by the sender
- * </pre>
+ * <p>The size of a line is determined in one of three ways:
+ *
+ * <ul>
+ *   <li>If the message ends within the step, the whole line is in the output.
+ *   <li>If the message is complete but ends later, it is measured first, in as many steps as needed.
+ *   <li>If the message is still being sent in parts, the sender has measured it.
+ * </ul>
  */
 final class SizedLineEncoder {
     private final JsonResponseEncoder encoder;
@@ -63,18 +66,18 @@ final class SizedLineEncoder {
 
     /** Determines the size of the next line if necessary, and returns whether the line can start. */
     private boolean sizeNextLine(ByteBuf in, int leftInStep, long lastLineBytes) {
-        if (leftInStep < JsonResponseEncoder.PREFIX_BYTES) {
+        if (leftInStep < PREFIX_BYTES) {
             return false;
         }
         int messageBytes = in.getInt(in.readerIndex() + 1);
-        if (messageBytes > in.readableBytes() - JsonResponseEncoder.PREFIX_BYTES) {
+        if (messageBytes > in.readableBytes() - PREFIX_BYTES) {
             remainingLineBytes = lastLineBytes;
             return true;
         }
-        if (messageBytes <= leftInStep - JsonResponseEncoder.PREFIX_BYTES) {
+        if (messageBytes <= leftInStep - PREFIX_BYTES) {
             return true;
         }
-        return measure(in.slice(in.readerIndex() + JsonResponseEncoder.PREFIX_BYTES, messageBytes));
+        return measure(in.slice(in.readerIndex() + PREFIX_BYTES, messageBytes));
     }
 
     private boolean measure(ByteBuf message) {

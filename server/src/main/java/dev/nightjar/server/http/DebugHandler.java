@@ -8,7 +8,6 @@ import dev.nightjar.consensus.ConsensusStatus;
 import dev.nightjar.server.config.CommandLine;
 import dev.nightjar.server.logging.JsonValues;
 import dev.nightjar.server.metrics.RuntimeMetrics;
-import dev.nightjar.server.node.Node;
 import dev.nightjar.wire.HttpExchange;
 import dev.nightjar.wire.HttpHandler;
 import java.util.LinkedHashMap;
@@ -53,10 +52,9 @@ public final class DebugHandler implements HttpHandler {
     }
 
     /** Returns the variables that etcd publishes through Go's {@code expvar}. */
-    public static Map<String, Object> variables(Node node) {
-        ConsensusStatus status = node.status();
+    public static Map<String, Object> variables(String memberId, ConsensusStatus status) {
         Map<String, Object> raft = new LinkedHashMap<>();
-        raft.put("id", node.identity().memberId().toString());
+        raft.put("id", memberId);
         raft.put("term", status.term());
         raft.put("commit", status.committedIndex());
         raft.put("lead", status.leader() == null ? "0" : status.leader().toString());

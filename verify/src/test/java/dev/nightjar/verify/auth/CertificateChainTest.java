@@ -131,9 +131,8 @@ class CertificateChainTest {
 
     @Test
     void discovery_client_verifies_server_chains() throws Exception {
-        ChannelCredentials credentials = DiscoveryTls.open(
-                        "", "", trustFile(SERVER_CHAINS).toString(), false)
-                .credentials();
+        ChannelCredentials credentials =
+                DiscoveryTls.credentials("", "", trustFile(SERVER_CHAINS).toString(), false);
         assertClientVerdicts(SERVER_CHAINS, port -> connect("127.0.0.1", port, credentials));
     }
 
@@ -149,7 +148,7 @@ class CertificateChainTest {
                 new Row("listed", true, List.of(root), List.of(listed)),
                 new Row("common name only", false, List.of(), List.of(commonNameOnly)));
         ChannelCredentials credentials =
-                DiscoveryTls.open("", "", trustFile(rows).toString(), false).credentials();
+                DiscoveryTls.credentials("", "", trustFile(rows).toString(), false);
         assertClientVerdicts(rows, port -> connect("localhost", port, credentials));
     }
 

@@ -60,7 +60,16 @@ final class Connector {
      * @param fallback tried after the resolved addresses
      */
     record Destination(
-            SocketAddress address, int rotation, @Nullable InetAddress fallback) {}
+            SocketAddress address, int rotation, @Nullable InetAddress fallback) {
+        /** Returns the name that the server's certificate must match. */
+        String host() {
+            return address instanceof InetSocketAddress inet ? inet.getHostString() : "localhost";
+        }
+
+        int port() {
+            return address instanceof InetSocketAddress inet ? inet.getPort() : 0;
+        }
+    }
 
     private Connector(EventLoops loops, EventLoop eventLoop, Resolver resolver, Destination destination) {
         this.loops = loops;

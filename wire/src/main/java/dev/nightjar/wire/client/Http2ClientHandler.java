@@ -259,16 +259,6 @@ final class Http2ClientHandler extends Http2ConnectionHandler implements ClientS
 
         @Override
         public void onHeadersRead(
-                ChannelHandlerContext ctx, int stream, Http2Headers headers, int padding, boolean endOfStream) {
-            if (endOfStream || headers.contains(GrpcHeaders.STATUS) || !"200".contentEquals(headers.status())) {
-                closeWith(statusOf(headers));
-            } else {
-                headersReceived = true;
-            }
-        }
-
-        @Override
-        public void onHeadersRead(
                 ChannelHandlerContext ctx,
                 int stream,
                 Http2Headers headers,
@@ -277,7 +267,11 @@ final class Http2ClientHandler extends Http2ConnectionHandler implements ClientS
                 boolean exclusive,
                 int padding,
                 boolean endOfStream) {
-            onHeadersRead(ctx, stream, headers, padding, endOfStream);
+            if (endOfStream || headers.contains(GrpcHeaders.STATUS) || !"200".contentEquals(headers.status())) {
+                closeWith(statusOf(headers));
+            } else {
+                headersReceived = true;
+            }
         }
 
         @Override

@@ -23,7 +23,6 @@ import io.netty.handler.codec.http.HttpVersion;
 import io.netty.handler.ssl.SslContext;
 import io.netty.util.concurrent.Future;
 import java.io.IOException;
-import java.net.InetSocketAddress;
 import java.net.SocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.util.concurrent.CompletableFuture;
@@ -58,15 +57,15 @@ public final class SimpleHttpClient {
      * @param path starts with a slash
      */
     public CompletableFuture<Response> get(SocketAddress address, @Nullable SslContext tls, String path) {
-        String host = address instanceof InetSocketAddress inet ? inet.getHostString() : "localhost";
-        int port = address instanceof InetSocketAddress inet ? inet.getPort() : 0;
+        var destination = new Connector.Destination(address, 0, null);
+        String host = destination.host();
+        int port = destination.port();
         var request = new DefaultFullHttpRequest(HttpVersion.HTTP_1_1, HttpMethod.GET, path, Unpooled.EMPTY_BUFFER);
         request.headers()
                 .set(HttpHeaderNames.HOST, (host.indexOf(':') < 0 ? host : "[" + host + "]") + ":" + port)
                 .set(HttpHeaderNames.CONNECTION, HttpHeaderValues.CLOSE);
         var result = new CompletableFuture<Response>();
-        Future<Channel> connectFuture =
-                Connector.connect(loops, loops.all().getFirst(), resolver, new Connector.Destination(address, 0, null));
+        Future<Channel> connectFuture = Connector.connect(loops, loops.all().getFirst(), resolver, destination);
         connectFuture.addListener(connected -> {
             if (!connected.isSuccess()) {
                 result.completeExceptionally(connected.cause());

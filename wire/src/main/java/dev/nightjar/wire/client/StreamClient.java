@@ -20,7 +20,6 @@ import io.netty.handler.ssl.SslContext;
 import io.netty.handler.ssl.SslHandler;
 import io.netty.util.concurrent.Future;
 import java.net.InetAddress;
-import java.net.InetSocketAddress;
 import java.net.SocketAddress;
 import java.time.Duration;
 import java.util.Map;
@@ -70,13 +69,8 @@ public final class StreamClient {
             this(address, fullMethod, tls, 0, null);
         }
 
-        /** Returns the name that the server's certificate must match. */
-        private String host() {
-            return address instanceof InetSocketAddress inet ? inet.getHostString() : "localhost";
-        }
-
-        private int port() {
-            return address instanceof InetSocketAddress inet ? inet.getPort() : 0;
+        private Connector.Destination destination() {
+            return new Connector.Destination(address, attempt, fallback);
         }
     }
 
@@ -95,11 +89,7 @@ public final class StreamClient {
     public ClientStream open(
             EventLoop eventLoop, Target target, Map<String, String> headers, ClientStream.Listener listener) {
         Http2ClientHandler connection = Http2ClientHandler.create(limits, requestHeaders(target, headers), listener);
-        Future<Channel> connectFuture = Connector.connect(
-                loops,
-                eventLoop,
-                resolver,
-                new Connector.Destination(target.address(), target.attempt(), target.fallback()));
+        Future<Channel> connectFuture = Connector.connect(loops, eventLoop, resolver, target.destination());
         connection.setConnectFuture(connectFuture);
         connectFuture.addListener(connected -> {
             if (connected.isSuccess()) {
@@ -116,7 +106,8 @@ public final class StreamClient {
         Http2Headers requestHeaders = new DefaultHttp2Headers()
                 .method(GrpcHeaders.POST)
                 .scheme(target.tls() == null ? "http" : "https")
-                .authority(target.host() + ":" + target.port())
+                .authority(
+                        target.destination().host() + ":" + target.destination().port())
                 .path("/" + target.fullMethod())
                 .set(GrpcHeaders.CONTENT_TYPE, GrpcHeaders.GRPC)
                 .set("te", "trailers");
@@ -131,7 +122,10 @@ public final class StreamClient {
             channel.pipeline().addLast(connection);
             return;
         }
-        SslHandler handler = tls.newHandler(channel.alloc(), target.host(), target.port());
+        SslHandler handler = tls.newHandler(
+                channel.alloc(),
+                target.destination().host(),
+                target.destination().port());
         handler.setHandshakeTimeoutMillis(0); // the open timeout applies instead
         // Adding the TLS handler starts the handshake, so the ALPN handler must be added first.
         channel.pipeline().addLast(new AlpnHandler(connection)).addFirst(handler);

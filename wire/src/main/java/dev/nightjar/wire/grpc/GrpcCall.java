@@ -40,11 +40,6 @@ final class GrpcCall extends AbstractCall implements RawCall, ServerStream.Liste
     static final int MAX_QUEUED_PART_BYTES = 256 * 1024;
 
     private static final Logger LOG = LoggerFactory.getLogger(GrpcCall.class);
-
-    private static final Status CANCELLED = Status.CANCELLED.withDescription("context canceled");
-    private static final Status DEADLINE_EXCEEDED =
-            Status.DEADLINE_EXCEEDED.withDescription("context deadline exceeded");
-    private static final Status HANDLER_FAILED = Status.INTERNAL.withDescription("the server failed on this call");
     private static final Status UNEXPECTED_EOF = Status.INTERNAL.withDescription("unexpected EOF");
 
     /**
@@ -79,7 +74,7 @@ final class GrpcCall extends AbstractCall implements RawCall, ServerStream.Liste
     private boolean halfClosed;
     private boolean halfCloseDelivered;
 
-    /** Received, but not yet returned to the receive window. */
+    /** Bytes that were received but not yet returned to the receive window. */
     private int withheldBytes;
 
     /** A compressed message that waits for its time slice. Later messages queue behind it. */
@@ -95,8 +90,8 @@ final class GrpcCall extends AbstractCall implements RawCall, ServerStream.Liste
         alloc = connection().channel().alloc();
         deframer = new MessageDeframer(alloc, this);
         Runnable evict = () -> fail(RequestBudget.TOO_MANY_BYTES);
-        buffered = connection().account().reserve(evict);
-        delivered = connection().account().reserve(evict);
+        buffered = reserve(evict);
+        delivered = reserve(evict);
     }
 
     // ---- Lifecycle ----

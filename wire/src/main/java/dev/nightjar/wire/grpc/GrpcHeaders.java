@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 
 /** Encodes and decodes gRPC's HTTP/2 headers: content type, timeout, status and custom metadata. */
@@ -155,21 +156,13 @@ public final class GrpcHeaders {
             }
             value = value * 10 + (c - '0');
         }
-        long unit = unitNanos(text.charAt(digits));
-        if (unit == MALFORMED_TIMEOUT) {
-            return MALFORMED_TIMEOUT;
-        }
-        return value > Long.MAX_VALUE / unit ? Long.MAX_VALUE : value * unit;
-    }
-
-    private static long unitNanos(char unit) {
-        return switch (unit) {
-            case 'n' -> 1L;
-            case 'u' -> 1_000L;
-            case 'm' -> 1_000_000L;
-            case 'S' -> 1_000_000_000L;
-            case 'M' -> 60_000_000_000L;
-            case 'H' -> 3_600_000_000_000L;
+        return switch (text.charAt(digits)) {
+            case 'n' -> value;
+            case 'u' -> TimeUnit.MICROSECONDS.toNanos(value);
+            case 'm' -> TimeUnit.MILLISECONDS.toNanos(value);
+            case 'S' -> TimeUnit.SECONDS.toNanos(value);
+            case 'M' -> TimeUnit.MINUTES.toNanos(value);
+            case 'H' -> TimeUnit.HOURS.toNanos(value);
             default -> MALFORMED_TIMEOUT;
         };
     }

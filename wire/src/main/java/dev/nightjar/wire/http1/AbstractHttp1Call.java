@@ -5,7 +5,6 @@
 package dev.nightjar.wire.http1;
 
 import dev.nightjar.wire.HttpCall;
-import dev.nightjar.wire.RequestBudget;
 import dev.nightjar.wire.transport.AbstractCall;
 import dev.nightjar.wire.transport.Connection;
 import dev.nightjar.wire.transport.ResponseLimiter;
@@ -56,11 +55,6 @@ abstract class AbstractHttp1Call extends AbstractCall implements HttpCall {
         reader.readLater();
     }
 
-    @Override
-    public final RequestBudget.Reservation reserve(Runnable onEvicted) {
-        return connection().account().reserve(onEvicted);
-    }
-
     /** Writes and flushes a message, and counts its {@code bytes} as queued until the write completes. */
     final ChannelFuture write(ChannelOutboundInvoker out, Object message, int bytes) {
         queuedBytes += bytes;
@@ -93,11 +87,6 @@ abstract class AbstractHttp1Call extends AbstractCall implements HttpCall {
         boolean writable = hasCapacity();
         blocked |= !writable;
         return writable;
-    }
-
-    @Override
-    public final void addBufferedBytes(int bytes) {
-        backlog.add(bytes);
     }
 
     /** Runs the task immediately, because the previous response on this connection has already been written. */

@@ -220,7 +220,7 @@ final class Http1Exchange extends AbstractHttpExchange {
 
         private static final String CRLF = "\r\n";
 
-        /** What the current chunk of {@link #sendLines} is still missing, or 0 between chunks. */
+        /** The bytes still to be sent in the current chunk of {@link #sendLines}, or 0 between chunks. */
         private long chunkRemainingBytes;
 
         Call(Function<HttpCall, Listener> handler) {

@@ -61,7 +61,10 @@ public final class Http1ServerHandler extends SimpleChannelInboundHandler<Object
     /** A request that arrived before the current response was complete. */
     private @Nullable HttpRequest pipelined;
 
-    /** Stays charged, because the decoder keeps the buffer that it has grown for the longest header. */
+    /**
+     * The size of the largest call so far. It stays charged, because the decoder keeps the buffer that it has grown for
+     * the longest header.
+     */
     private long largestCallBytes;
 
     private long currentCallBytes;

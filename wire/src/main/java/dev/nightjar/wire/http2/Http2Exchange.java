@@ -221,11 +221,6 @@ public final class Http2Exchange extends AbstractHttpExchange implements ServerS
             return data;
         }
 
-        @Override
-        public RequestBudget.Reservation reserve(Runnable onEvicted) {
-            return connection().account().reserve(onEvicted);
-        }
-
         /** Frees the buffered content. Resets the stream unless the listener ends the response itself. */
         private void evict() {
             listener.onInputFailed(RequestBudget.TOO_MANY_BYTES);
@@ -268,11 +263,6 @@ public final class Http2Exchange extends AbstractHttpExchange implements ServerS
             } else {
                 data.release();
             }
-        }
-
-        @Override
-        public void addBufferedBytes(int bytes) {
-            connection().config().backlog().add(bytes);
         }
 
         @Override

@@ -105,7 +105,7 @@ public final class Http2ServerHandler extends Http2ConnectionHandler {
     private State state = State.SERVING;
     private int admittedStreams;
 
-    /** What is currently charged for the codec and its buffers, excluding streams. */
+    /** The bytes currently charged for the codec and its buffers, excluding streams. */
     private long chargedBytes;
 
     private Http2ServerHandler(
@@ -353,7 +353,14 @@ public final class Http2ServerHandler extends Http2ConnectionHandler {
 
         @Override
         public void onHeadersRead(
-                ChannelHandlerContext ctx, int streamId, Http2Headers headers, int padding, boolean endOfStream) {
+                ChannelHandlerContext ctx,
+                int streamId,
+                Http2Headers headers,
+                int streamDependency,
+                short weight,
+                boolean exclusive,
+                int padding,
+                boolean endOfStream) {
             Http2Stream http2Stream = connection().stream(streamId);
             ServerStream stream = http2Stream.getProperty(streamKey);
             if (stream != null) {
@@ -363,19 +370,6 @@ public final class Http2ServerHandler extends Http2ConnectionHandler {
             } else if (!http2Stream.isHeadersSent()) { // otherwise these are trailers of a request that Netty rejected
                 onNewStream(http2Stream, headers, endOfStream);
             }
-        }
-
-        @Override
-        public void onHeadersRead(
-                ChannelHandlerContext ctx,
-                int streamId,
-                Http2Headers headers,
-                int streamDependency,
-                short weight,
-                boolean exclusive,
-                int padding,
-                boolean endOfStream) {
-            onHeadersRead(ctx, streamId, headers, padding, endOfStream);
         }
 
         @Override

@@ -61,17 +61,10 @@ final class QuotaByteDistributor implements StreamByteDistributor {
 
     @Override
     public boolean distribute(int maxBytes, Writer writer) throws Http2Exception {
-        if (remainingBytes <= 0) {
-            exhausted = true;
-            return false;
-        }
         target = writer;
-        boolean more = delegate.distribute(Math.min(maxBytes, remainingBytes), countingWriter);
-        if (remainingBytes <= 0) {
-            exhausted = true;
-            return false;
-        }
-        return more;
+        boolean more = remainingBytes > 0 && delegate.distribute(Math.min(maxBytes, remainingBytes), countingWriter);
+        exhausted = remainingBytes <= 0;
+        return more && !exhausted;
     }
 
     private void writeCounted(Http2Stream stream, int bytes) {

@@ -25,7 +25,6 @@ import org.slf4j.LoggerFactory;
 /** The server side of an in-process call. Not thread-safe; confined to the event loop of its connection. */
 final class InProcessCall implements RawCall {
     private static final Logger LOG = LoggerFactory.getLogger(InProcessCall.class);
-    private static final Status FAILED = Status.INTERNAL.withDescription("the server failed on this call");
 
     /** The caller holds a response about three times on the heap: serialized, parsed and converted. */
     private static final long MAX_RESPONSE_BYTES = Runtime.getRuntime().maxMemory() / 6;
@@ -38,9 +37,9 @@ final class InProcessCall implements RawCall {
 
     private Listener listener = Listener.NOOP;
     private boolean open;
-    private boolean reading = true;
+    private boolean autoRead = true;
 
-    /** Null after delivery. */
+    /** The request message; null after delivery. */
     private byte @Nullable [] request;
 
     /** The response that is being assembled from parts. */
@@ -74,7 +73,7 @@ final class InProcessCall implements RawCall {
 
     private void deliver() {
         byte[] message = request;
-        if (!open || !reading || message == null) {
+        if (!open || !autoRead || message == null) {
             return;
         }
         request = null;
@@ -105,7 +104,7 @@ final class InProcessCall implements RawCall {
             task.run();
         } catch (RuntimeException | Error e) {
             LOG.error("{} failed", method, e);
-            fail(listener.statusOf(e, FAILED));
+            fail(listener.statusOf(e, HANDLER_FAILED));
         }
     }
 
@@ -185,7 +184,7 @@ final class InProcessCall implements RawCall {
 
     @Override
     public void setAutoRead(boolean enabled) {
-        reading = enabled;
+        autoRead = enabled;
         if (enabled && request != null) {
             runLater(this::deliver);
         }
@@ -217,16 +216,6 @@ final class InProcessCall implements RawCall {
     @Override
     public ByteBuf buffer(int initialCapacity) {
         return Unpooled.buffer(initialCapacity);
-    }
-
-    @Override
-    public boolean isCompressionEnabled() {
-        return false;
-    }
-
-    @Override
-    public ByteBuf compress(ByteBuf framedMessages) {
-        return framedMessages;
     }
 
     @Override

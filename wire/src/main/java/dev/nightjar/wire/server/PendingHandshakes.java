@@ -5,10 +5,9 @@
 package dev.nightjar.wire.server;
 
 import io.netty.channel.Channel;
-import io.netty.channel.EventLoop;
 import java.time.Duration;
 import java.util.LinkedHashMap;
-import java.util.Map;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -23,71 +22,46 @@ import org.slf4j.LoggerFactory;
  */
 @SuppressWarnings("FutureReturnValueIgnored") // close cannot fail
 final class PendingHandshakes {
-
     private static final Logger LOG = LoggerFactory.getLogger(PendingHandshakes.class);
-
     private static final long LOG_INTERVAL_NANOS = TimeUnit.MINUTES.toNanos(1);
 
-    private final EventLoop eventLoop;
     private final int maxPending;
     private final long timeoutNanos;
+    /** The timeout task of each connection, in arrival order. */
+    private final LinkedHashMap<Channel, Future<?>> timeouts = new LinkedHashMap<>();
 
-    /** In arrival order, which is also deadline order. */
-    private final LinkedHashMap<Channel, Long> deadlines = new LinkedHashMap<>();
+    private long lastLogNanos = System.nanoTime() - LOG_INTERVAL_NANOS;
 
-    private boolean sweepScheduled;
-    private long lastLogNanos;
-
-    PendingHandshakes(EventLoop eventLoop, int maxPending, Duration timeout) {
-        this.eventLoop = eventLoop;
+    PendingHandshakes(int maxPending, Duration timeout) {
         this.maxPending = maxPending;
         timeoutNanos = timeout.toNanos();
-        lastLogNanos = System.nanoTime() - LOG_INTERVAL_NANOS;
     }
 
     /** Starts tracking a new connection. */
     void add(Channel channel) {
-        long now = System.nanoTime();
-        if (deadlines.size() >= maxPending) {
-            closeOldest();
-            logOverflow(now);
+        if (timeouts.size() >= maxPending) {
+            close(timeouts.firstEntry().getKey());
+            logOverflow();
         }
-        deadlines.put(channel, now + timeoutNanos);
-        channel.closeFuture().addListener(closed -> deadlines.remove(channel));
-        if (!sweepScheduled) {
-            sweepScheduled = true;
-            eventLoop.schedule(this::sweep, timeoutNanos, TimeUnit.NANOSECONDS);
-        }
+        timeouts.put(channel, channel.eventLoop().schedule(() -> close(channel), timeoutNanos, TimeUnit.NANOSECONDS));
+        channel.closeFuture().addListener(_ -> remove(channel));
     }
 
-    /** Stops tracking a connection whose protocol is now known. */
+    /** Stops tracking a connection, if it is still tracked. */
     void remove(Channel channel) {
-        deadlines.remove(channel);
-    }
-
-    /** Closes expired connections and reschedules itself for the next deadline. */
-    private void sweep() {
-        Map.Entry<Channel, Long> oldest = deadlines.firstEntry();
-        while (oldest != null) {
-            long remainingNanos = oldest.getValue() - System.nanoTime();
-            if (remainingNanos > 0) {
-                eventLoop.schedule(this::sweep, remainingNanos, TimeUnit.NANOSECONDS);
-                return;
-            }
-            closeOldest();
-            oldest = deadlines.firstEntry();
-        }
-        sweepScheduled = false;
-    }
-
-    private void closeOldest() {
-        Map.Entry<Channel, Long> oldest = deadlines.pollFirstEntry();
-        if (oldest != null) {
-            oldest.getKey().close();
+        Future<?> timeout = timeouts.remove(channel);
+        if (timeout != null) {
+            timeout.cancel(false);
         }
     }
 
-    private void logOverflow(long now) {
+    private void close(Channel channel) {
+        remove(channel); // closing a TLS connection may complete later
+        channel.close();
+    }
+
+    private void logOverflow() {
+        long now = System.nanoTime();
         if (now - lastLogNanos >= LOG_INTERVAL_NANOS) {
             lastLogNanos = now;
             LOG.warn("more than {} pending handshakes on one event loop; closing the oldest connections", maxPending);

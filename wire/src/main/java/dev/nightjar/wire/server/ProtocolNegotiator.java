@@ -40,7 +40,7 @@ final class ProtocolNegotiator extends ByteToMessageDecoder {
     private static final int PREFACE_START_BYTES = 3;
     private static final byte TLS_HANDSHAKE_RECORD = 0x16;
 
-    /** Real ones have one or two kilobytes. */
+    /** A typical ClientHello has one or two kilobytes. */
     private static final int MAX_CLIENT_HELLO_BYTES = 16 << 10;
 
     /** Estimated memory of an {@code SSLEngine} with its buffers. */

@@ -109,7 +109,7 @@ public final class WireServer {
         int maxPending = Math.min(tuning.maxPendingHandshakes(), config.limits().maxConnections() / 2);
         int maxPendingPerLoop = Math.max(1, maxPending / loops.all().size());
         for (EventLoop loop : loops.all()) {
-            pendingHandshakes.put(loop, new PendingHandshakes(loop, maxPendingPerLoop, tuning.handshakeTimeout()));
+            pendingHandshakes.put(loop, new PendingHandshakes(maxPendingPerLoop, tuning.handshakeTimeout()));
         }
     }
 

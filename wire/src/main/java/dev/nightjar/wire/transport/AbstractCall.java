@@ -5,6 +5,8 @@
 package dev.nightjar.wire.transport;
 
 import dev.nightjar.wire.CallConnection;
+import dev.nightjar.wire.HttpCall;
+import dev.nightjar.wire.RequestBudget;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.EventLoop;
 import io.netty.util.Attribute;
@@ -79,5 +81,15 @@ public abstract class AbstractCall implements CallConnection {
     @Override
     public final boolean prefersParts() {
         return connection.config().backlog().isOverBudget();
+    }
+
+    /** See {@link HttpCall#reserve}. */
+    public final RequestBudget.Reservation reserve(Runnable onEvicted) {
+        return connection.account().reserve(onEvicted);
+    }
+
+    /** See {@link HttpCall#addBufferedBytes}. */
+    public final void addBufferedBytes(int bytes) {
+        connection.config().backlog().add(bytes);
     }
 }

@@ -34,7 +34,7 @@ class InProcessChannelTest {
     }
 
     @Test
-    void splits_and_joins_messages() throws Exception {
+    void messages_are_reassembled_regardless_of_buffer_boundaries() throws Exception {
         InProcessResponses responses = start(channel((call, request) -> {
             call.send(call.buffer(0).writeBytes(new byte[] {0, 0, 0, 0, 1, 7, 0, 0, 0, 0, 0}), 2);
             call.sendPart(call.buffer(0).writeBytes(new byte[] {0, 0, 0, 0, 3, 1}), true);

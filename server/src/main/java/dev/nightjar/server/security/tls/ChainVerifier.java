@@ -41,7 +41,7 @@ import java.util.stream.IntStream;
  * only for certificate policies.
  */
 final class ChainVerifier {
-    /** Certificates with equal names form a factorial number of paths. */
+    /** Bounds the search: certificates with equal names form a factorial number of paths. */
     private static final int MAX_PATHS = 100;
 
     private static final String UNKNOWN_AUTHORITY = "x509: certificate signed by unknown authority";

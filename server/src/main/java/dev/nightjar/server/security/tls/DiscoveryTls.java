@@ -19,7 +19,7 @@ import javax.net.ssl.KeyManager;
 import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.TrustManager;
 
-/** The TLS settings for connections to a discovery service. */
+/** Builds the TLS credentials for connections to a discovery service. */
 public final class DiscoveryTls {
     /** Required by the key store API; the store exists only in memory. */
     private static final char[] PASSWORD = "none".toCharArray();
@@ -27,57 +27,46 @@ public final class DiscoveryTls {
     private static final TlsConfig.Verification ANY_NAME =
             new TlsConfig.Verification(false, "", "", List.of(), List.of(), false);
 
-    private final KeyManager[] keys;
-    private final TrustManager trustManager;
-
-    private DiscoveryTls(KeyManager[] keys, TrustManager trustManager) {
-        this.keys = keys;
-        this.trustManager = trustManager;
-    }
+    private DiscoveryTls() {}
 
     /**
-     * Loads the PEM files.
+     * Loads the PEM files and returns the credentials for a gRPC channel.
      *
-     * @param certificate the client certificate; empty for none
-     * @param key the private key of the client certificate
-     * @param authorities the trusted CAs; empty for those of the Java runtime
+     * @param certFile the client certificate; empty for none
+     * @param keyFile the private key of the client certificate
+     * @param caFile the trusted CAs; empty for those of the Java runtime
      * @param insecureSkipVerify whether to accept any server certificate
      */
-    public static DiscoveryTls open(String certificate, String key, String authorities, boolean insecureSkipVerify)
-            throws TlsFilesException {
+    public static ChannelCredentials credentials(
+            String certFile, String keyFile, String caFile, boolean insecureSkipVerify) throws TlsFilesException {
+        var builder = TlsChannelCredentials.newBuilder();
         try {
-            return new DiscoveryTls(
-                    certificate.isEmpty() ? new KeyManager[0] : keys(certificate, key),
+            if (!certFile.isEmpty()) {
+                builder.keyManager(keyManagers(certFile, keyFile));
+            }
+            builder.trustManager(
                     insecureSkipVerify
                             ? InsecureTrustManagerFactory.INSTANCE.getTrustManagers()[0]
-                            : trustManager(authorities));
+                            : trustManager(caFile));
         } catch (IOException | GeneralSecurityException e) {
-            throw new TlsFilesException("certificate or key cannot be used: " + e.getMessage(), e);
+            throw TlsContextFactory.unusable(e);
         }
+        return builder.build();
     }
 
-    /** Returns the credentials for a gRPC channel. */
-    public ChannelCredentials credentials() {
-        var builder = TlsChannelCredentials.newBuilder().trustManager(trustManager);
-        // The native provider fails on an empty list of key managers.
-        return (keys.length == 0 ? builder : builder.keyManager(keys)).build();
-    }
-
-    private static KeyManager[] keys(String certificate, String key)
+    private static KeyManager[] keyManagers(String certFile, String keyFile)
             throws TlsFilesException, IOException, GeneralSecurityException {
-        List<X509Certificate> chain = TlsContextFactory.readCertificates(certificate);
+        X509Certificate[] chain = TlsContextFactory.readCertificates(certFile).toArray(X509Certificate[]::new);
         KeyStore store = KeyStore.getInstance("PKCS12");
         store.load(null, null);
-        store.setKeyEntry(
-                "own", TlsContextFactory.readPrivateKey(key), PASSWORD, chain.toArray(new X509Certificate[0]));
+        store.setKeyEntry("client", TlsContextFactory.readPrivateKey(keyFile), PASSWORD, chain);
         KeyManagerFactory factory = KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
         factory.init(store, PASSWORD);
         return factory.getKeyManagers();
     }
 
-    private static TrustManager trustManager(String authorities) throws TlsFilesException, GeneralSecurityException {
-        List<X509Certificate> anchors =
-                authorities.isEmpty() ? List.of() : TlsContextFactory.readCertificates(authorities);
+    private static TrustManager trustManager(String caFile) throws TlsFilesException, GeneralSecurityException {
+        List<X509Certificate> anchors = caFile.isEmpty() ? List.of() : TlsContextFactory.readCertificates(caFile);
         return new CertificateTrustManager(anchors, Set.of(), ANY_NAME, "", InstantSource.system());
     }
 }

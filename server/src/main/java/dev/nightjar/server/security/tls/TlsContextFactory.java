@@ -7,6 +7,7 @@ package dev.nightjar.server.security.tls;
 import dev.nightjar.server.config.TlsConfig;
 import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.WireTls;
+import io.netty.handler.codec.http2.Http2SecurityUtil;
 import io.netty.handler.ssl.ApplicationProtocolConfig;
 import io.netty.handler.ssl.ClientAuth;
 import io.netty.handler.ssl.SslContext;
@@ -90,15 +91,11 @@ final class TlsContextFactory {
     SslContext serverContext() throws TlsFilesException {
         KeyMaterial keyMaterial = keyMaterial();
         List<X509Certificate> authorities = authorities();
-        return build(
-                SslContextBuilder.forServer(keyMaterial.key(), keyMaterial.chain()),
-                keyMaterial.chain(),
-                authorities,
-                builder -> {
-                    if (config.verification().isCertificateRequired()) {
-                        builder.clientAuth(ClientAuth.REQUIRE).trustManager(trustManager(authorities, ""));
-                    }
-                });
+        SslContextBuilder builder = SslContextBuilder.forServer(keyMaterial.key(), keyMaterial.chain());
+        if (config.verification().isCertificateRequired()) {
+            builder.clientAuth(ClientAuth.REQUIRE).trustManager(trustManager(authorities, ""));
+        }
+        return build(builder, WireTls.alpn(), keyMaterial.chain(), authorities);
     }
 
     /**
@@ -118,14 +115,12 @@ final class TlsContextFactory {
             client.keyManager(keyMaterial.key(), chain);
         }
         List<X509Certificate> authorities = authorities();
-        return build(client, chain, authorities, builder -> {
-            if (config.autoTls()) {
-                builder.trustManager(InsecureTrustManagerFactory.INSTANCE).endpointIdentificationAlgorithm(null);
-            } else {
-                builder.trustManager(trustManager(authorities, serverName));
-            }
-            builder.applicationProtocolConfig(protocols);
-        });
+        if (config.autoTls()) {
+            client.trustManager(InsecureTrustManagerFactory.INSTANCE).endpointIdentificationAlgorithm(null);
+        } else {
+            client.trustManager(trustManager(authorities, serverName));
+        }
+        return build(client, protocols, chain, authorities);
     }
 
     private record KeyMaterial(PrivateKey key, List<X509Certificate> chain) {}
@@ -148,20 +143,14 @@ final class TlsContextFactory {
         return file.isEmpty() ? List.of() : readCertificates(file);
     }
 
-    /** Configures peer verification. */
-    @FunctionalInterface
-    private interface TrustConfigurer {
-        void addTo(SslContextBuilder builder) throws TlsFilesException, GeneralSecurityException;
-    }
-
     private SslContext build(
             SslContextBuilder builder,
+            ApplicationProtocolConfig alpn,
             List<X509Certificate> chain,
-            List<X509Certificate> authorities,
-            TrustConfigurer trust)
+            List<X509Certificate> authorities)
             throws TlsFilesException {
         try {
-            builder.applicationProtocolConfig(WireTls.alpn())
+            builder.applicationProtocolConfig(alpn)
                     .protocols(config.options().protocols())
                     .ciphers(cipherSuites(), SupportedCipherSuiteFilter.INSTANCE)
                     .sessionTimeout(SESSION_TIMEOUT_SECONDS);
@@ -171,39 +160,42 @@ final class TlsContextFactory {
                             .anyMatch(TlsContextFactory::requiresJdkProvider)) {
                 builder.sslProvider(SslProvider.JDK);
             }
-            trust.addTo(builder);
             return builder.build();
-        } catch (IOException | GeneralSecurityException | RuntimeException e) {
-            // Includes unchecked exceptions: a bad file must not fail connections that can use the previous context.
-            throw new TlsFilesException("certificate or key cannot be used: " + e.getMessage(), e);
+        } catch (IOException | RuntimeException e) {
+            throw unusable(e);
         }
+    }
+
+    /** Also wraps unchecked exceptions: a bad file must not fail connections that can use the previous context. */
+    static TlsFilesException unusable(Exception cause) {
+        return new TlsFilesException("certificate or key cannot be used: " + cause.getMessage(), cause);
     }
 
     private List<String> cipherSuites() {
         List<String> configured = config.options().cipherSuites();
         return configured.isEmpty()
-                ? WireTls.ciphers()
+                ? Http2SecurityUtil.CIPHERS
                 : Stream.concat(TLS13_CIPHER_SUITES.stream(), configured.stream())
                         .distinct()
                         .toList();
     }
 
     private CertificateTrustManager trustManager(List<X509Certificate> authorities, String serverName)
-            throws TlsFilesException, GeneralSecurityException {
-        TlsConfig.Verification clients = config.verification();
-        return new CertificateTrustManager(
-                authorities,
-                clients.crlFile().isEmpty() ? Set.of() : readRevokedSerials(clients.crlFile()),
-                clients,
-                serverName,
-                clock);
+            throws TlsFilesException {
+        TlsConfig.Verification rules = config.verification();
+        try {
+            Set<BigInteger> revoked = rules.crlFile().isEmpty() ? Set.of() : readRevokedSerials(rules.crlFile());
+            return new CertificateTrustManager(authorities, revoked, rules, serverName, clock);
+        } catch (GeneralSecurityException | RuntimeException e) {
+            throw unusable(e);
+        }
     }
 
     private static Set<BigInteger> readRevokedSerials(String file) throws TlsFilesException {
         try {
-            X509CRL list = (X509CRL)
+            X509CRL crl = (X509CRL)
                     CertificateFactory.getInstance("X.509").generateCRL(new ByteArrayInputStream(readFile(file)));
-            Set<? extends X509CRLEntry> entries = list.getRevokedCertificates();
+            Set<? extends X509CRLEntry> entries = crl.getRevokedCertificates();
             return entries == null
                     ? Set.of()
                     : entries.stream().map(X509CRLEntry::getSerialNumber).collect(Collectors.toUnmodifiableSet());

@@ -99,12 +99,8 @@ public final class TlsEndpoint implements WireTls {
      *
      * @throws TlsFilesException if the files are missing or invalid
      */
-    public static TlsEndpoint openForPeerRpc(ServerConfig.PeerClient links) throws TlsFilesException {
-        return new TlsEndpoint(
-                links.tls(),
-                factory -> factory.clientContext(links.serverName(), WireTls.alpn()),
-                Side.PEER,
-                InstantSource.system());
+    public static TlsEndpoint openForPeerRpc(ServerConfig.PeerClient settings) throws TlsFilesException {
+        return openForPeer(settings, WireTls.alpn());
     }
 
     /**
@@ -112,12 +108,14 @@ public final class TlsEndpoint implements WireTls {
      *
      * @throws TlsFilesException if the files are missing or invalid
      */
-    public static TlsEndpoint openForPeerHttp(ServerConfig.PeerClient links) throws TlsFilesException {
-        return new TlsEndpoint(
-                links.tls(),
-                factory -> factory.clientContext(links.serverName(), ApplicationProtocolConfig.DISABLED),
-                Side.PEER,
-                InstantSource.system());
+    public static TlsEndpoint openForPeerHttp(ServerConfig.PeerClient settings) throws TlsFilesException {
+        return openForPeer(settings, ApplicationProtocolConfig.DISABLED);
+    }
+
+    private static TlsEndpoint openForPeer(ServerConfig.PeerClient settings, ApplicationProtocolConfig alpn)
+            throws TlsFilesException {
+        ContextLoader loader = factory -> factory.clientContext(settings.serverName(), alpn);
+        return new TlsEndpoint(settings.tls(), loader, Side.PEER, InstantSource.system());
     }
 
     @Override
@@ -173,10 +171,10 @@ public final class TlsEndpoint implements WireTls {
         if (side == Side.PEER && !rejectionLogLimiter.tryAcquire(host(client) + " " + reason.getMessage())) {
             return; // peers retry several times per second
         }
-        var line = LOG.atWarn().addKeyValue("remote-addr", text(client)).addKeyValue("server-name", serverName);
-        if (reason instanceof CertificateRejectedException refused) {
-            line = line.addKeyValue("ip-addresses", CertificateNames.ipAddresses(refused.certificate()))
-                    .addKeyValue("dns-names", CertificateNames.dnsNames(refused.certificate()));
+        var line = LOG.atWarn().addKeyValue("remote-addr", hostAndPort(client)).addKeyValue("server-name", serverName);
+        if (reason instanceof CertificateRejectedException rejected) {
+            line = line.addKeyValue("ip-addresses", CertificateNames.ipAddresses(rejected.certificate()))
+                    .addKeyValue("dns-names", CertificateNames.dnsNames(rejected.certificate()));
         }
         // Netty's message contains the bytes received, which may include secrets.
         String error = reason instanceof NotSslRecordException
@@ -185,7 +183,7 @@ public final class TlsEndpoint implements WireTls {
         line.addKeyValue("error", error).log(side.rejectionMessage);
     }
 
-    private static String text(SocketAddress client) {
+    private static String hostAndPort(SocketAddress client) {
         return client instanceof InetSocketAddress inet ? host(client) + ":" + inet.getPort() : host(client);
     }
 

@@ -122,11 +122,6 @@ final class JwtTokenProvider implements TokenProvider {
     }
 
     @Override
-    public String newPrefix() {
-        return "";
-    }
-
-    @Override
     public String issue(String user, long authRevision, String replicatedToken) {
         JWSHeader header = new JWSHeader.Builder(JWSAlgorithm.parse(algorithm.label()))
                 .type(JOSEObjectType.JWT)
@@ -197,9 +192,9 @@ final class JwtTokenProvider implements TokenProvider {
     public void maintain() {
         String error = null;
         try {
-            JwtKeys now = keyState.keys.reload(publicKeyFile, privateKeyFile);
-            if (now != keyState.keys) {
-                keyState = new KeyState(now);
+            JwtKeys reloaded = keyState.keys.reload(publicKeyFile, privateKeyFile);
+            if (reloaded != keyState.keys) {
+                keyState = new KeyState(reloaded);
                 LOG.info("reloaded JWT keys");
             }
         } catch (IOException | ConfigException e) {

@@ -36,7 +36,7 @@ import org.slf4j.LoggerFactory;
  * request first, or any client could keep the workers busy.
  */
 public final class PasswordHasher {
-    /** Bcrypt ignores further bytes. */
+    /** The maximum password length; bcrypt ignores further bytes. */
     static final int MAX_PASSWORD_BYTES = 72;
 
     private static final int MAX_LOGGED_NAME_LENGTH = 256;

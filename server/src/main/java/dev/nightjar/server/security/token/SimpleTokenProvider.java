@@ -4,7 +4,6 @@
  */
 package dev.nightjar.server.security.token;
 
-import dev.nightjar.core.ApiError;
 import dev.nightjar.core.auth.Caller;
 import java.security.SecureRandom;
 import java.time.Duration;
@@ -52,11 +51,6 @@ final class SimpleTokenProvider implements TokenProvider {
         this.random = random;
         this.nanoTime = nanoTime;
         this.ttlNanos = ttl.toNanos();
-    }
-
-    @Override
-    public @Nullable ApiError checkCanIssue() {
-        return null;
     }
 
     @Override

@@ -52,11 +52,14 @@ public sealed interface TokenProvider extends LoginListener
     }
 
     /** Returns the error for login attempts if this provider cannot issue tokens, or null if it can. */
-    @Nullable
-    ApiError checkCanIssue();
+    default @Nullable ApiError checkCanIssue() {
+        return null;
+    }
 
     /** Returns the random token prefix to replicate; empty if members do not track tokens. */
-    String newPrefix();
+    default String newPrefix() {
+        return "";
+    }
 
     /**
      * Returns the token for the client. Signing may take a millisecond or two.
@@ -89,11 +92,6 @@ public sealed interface TokenProvider extends LoginListener
         @Override
         public ApiError checkCanIssue() {
             return ApiError.AUTH_FAILED;
-        }
-
-        @Override
-        public String newPrefix() {
-            return "";
         }
 
         @Override
