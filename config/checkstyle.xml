@@ -28,6 +28,11 @@
       <property name="max" value="8"/>
       <property name="tokens" value="CTOR_DEF"/>
     </module>
+    <module name="TypeName">
+      <property name="format"
+                value="^(?!.*(Answer|Reply|Replies|Place|Piece|Room|Pace|Turn|Lane|Packing|Founding|Figure|Survey|Contest|Newcomer|Rehearsal)s?([A-Z]|$))[A-Z][a-zA-Z0-9]*$"/>
+      <message key="name.invalidPattern" value="Type name ''{0}'' must use the standard terms in CONTRIBUTING.md."/>
+    </module>
     <module name="AvoidStarImport"/>
     <module name="OuterTypeFilename"/>
     <module name="OneTopLevelClass"/>

@@ -177,9 +177,9 @@ final class SecureClusterTest {
         assertThat(send(server, Certificates.server(authority), HttpRequest.newBuilder(), "/members"))
                 .isEqualTo(200);
         List<String> paths = new ArrayList<>(List.of("/version", "/members", "/nowhere"));
-        for (PeerChannel lane : PeerChannel.values()) {
-            paths.add("/nightjar.Peer/" + lane.name().charAt(0)
-                    + lane.name().substring(1).toLowerCase(Locale.ROOT));
+        for (PeerChannel channel : PeerChannel.values()) {
+            paths.add("/nightjar.Peer/" + channel.name().charAt(0)
+                    + channel.name().substring(1).toLowerCase(Locale.ROOT));
         }
         X509Bundle wrongAddress = Certificates.of(authority, "10.0.0.5");
         for (String path : paths) {

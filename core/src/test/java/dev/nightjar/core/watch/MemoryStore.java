@@ -71,8 +71,9 @@ public class MemoryStore implements ChangeSource, ChangeSource.RetainedHistory {
                             revision,
                             before == null ? 1 : before.version() + 1,
                             bytes(value));
-            int previousPlace = before == null ? 0 : addresses.getOrDefault(op.key(), 0);
-            Change change = new Change(revision, value == null, next.key().toByteArray(), next.encode(), previousPlace);
+            int previousAddress = before == null ? 0 : addresses.getOrDefault(op.key(), 0);
+            Change change =
+                    new Change(revision, value == null, next.key().toByteArray(), next.encode(), previousAddress);
             changes.add(change);
             records.add(change);
             log.add(change);

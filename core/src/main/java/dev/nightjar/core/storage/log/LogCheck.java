@@ -112,7 +112,7 @@ public final class LogCheck {
             reportResult("log", "applied up to " + describe(log.last()), unreported(log.findings()));
             return log;
         } catch (CorruptStoreException e) {
-            reportResult("log", "as a whole", unreported(List.of(Finding.of(e))));
+            reportResult("log", "all files", unreported(List.of(Finding.of(e))));
             return null;
         }
     }

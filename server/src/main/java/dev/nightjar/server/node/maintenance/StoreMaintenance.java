@@ -370,13 +370,13 @@ public final class StoreMaintenance {
                 long nowNanos = nanoTime.getAsLong();
                 long tookNanos = nowNanos - indexSnapshotStartNanos;
                 nextIndexSnapshotNanos = nowNanos + INDEX_SNAPSHOT_BACKOFF_FACTOR * tookNanos;
-                LOG.atInfo().addKeyValue("took", Duration.ofNanos(tookNanos)).log("saved index image");
+                LOG.atInfo().addKeyValue("took", Duration.ofNanos(tookNanos)).log("saved index snapshot");
             }
         } catch (IOException e) {
             // Not fatal: without the index snapshot the next startup merely takes longer.
             savingIndex = false;
             nextIndexSnapshotNanos = nanoTime.getAsLong() + INDEX_SNAPSHOT_RETRY_NANOS;
-            LOG.atWarn().addKeyValue("error", e.toString()).log("failed to save index image");
+            LOG.atWarn().addKeyValue("error", e.toString()).log("failed to save index snapshot");
         } catch (RuntimeException | Error e) {
             onFatalError.accept(e);
         }

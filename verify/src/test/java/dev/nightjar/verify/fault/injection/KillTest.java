@@ -64,8 +64,8 @@ class KillTest {
 
     private static final String SMALL_SEGMENTS = "-Dnightjar.test.segment-bytes=65536";
     /** Log messages and their minimum counts over all rounds, as evidence that the kills overlapped background work. */
-    private static final Map<String, Integer> MIN_LOG_COUNTS =
-            Map.of("saved index image", ROUNDS / 4, "saved snapshot", ROUNDS / 4, "finished scheduled compaction", 5);
+    private static final Map<String, Integer> MIN_LOG_COUNTS = Map.of(
+            "saved index snapshot", ROUNDS / 4, "saved snapshot", ROUNDS / 4, "finished scheduled compaction", 5);
 
     /** More log lines than a server prints before it is ready. */
     private static final int MAX_STARTUP_LINES = 25;

@@ -48,7 +48,7 @@ class StoreVerifyTest {
         try (ServerUnderTest server = ServerKind.NIGHTJAR.newServer(directory, flags)) {
             server.start();
             populate(server);
-            server.output().await("saved index image", TIMEOUT);
+            server.output().await("saved index snapshot", TIMEOUT);
             server.output().await("saved snapshot", TIMEOUT);
             Commands.Result inUse = store("verify", server);
             assertThat(inUse.exitCode()).isEqualTo(1);
