@@ -16,14 +16,14 @@ import org.junit.jupiter.params.provider.CsvSource;
 class KeyRangeTest {
     @ParameterizedTest
     @CsvSource({"61, 61, 62", "617f, 617f, 6180", "61ff, 61ff, 62", "ffff, ffff, 00", "'', 00, 00", "00, 00, 01"})
-    void a_prefix_ends_at_its_successor(String prefix, String key, String end) {
+    void prefix_ends_at_its_successor(String prefix, String key, String end) {
         assertThat(KeyRange.prefix(hex(prefix))).isEqualTo(new KeyRange(hex(key), hex(end)));
     }
 
     /** In the etcd API these bounds would mean one key, or all keys. */
     @ParameterizedTest
     @CsvSource({"61, ''", "61, 00", "'', 00", "61, 61", "62, 61"})
-    void an_empty_interval_is_rejected(String first, String end) {
+    void empty_interval_is_rejected(String first, String end) {
         assertThatIllegalArgumentException().isThrownBy(() -> KeyRange.between(hex(first), hex(end)));
     }
 

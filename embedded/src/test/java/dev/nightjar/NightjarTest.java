@@ -72,7 +72,7 @@ class NightjarTest {
     }
 
     @Test
-    void a_failed_start_reports_its_cause() {
+    void failed_start_reports_its_cause() {
         assertStartFails(Nightjar.builder().flag("--no-such-flag", "1"), "not defined: -no-such-flag");
         assertStartFails(Nightjar.builder().flag("max-txn-ops", "many"), "invalid value \"many\"");
         assertStartFails(Nightjar.builder().flag("config-file", "x.yaml"), "only on the command line");
@@ -88,7 +88,7 @@ class NightjarTest {
     /** Closing a second descriptor of the lock file would release the first server's POSIX lock. */
     @Test
     @EnabledOnOs(OS.LINUX)
-    void a_rejected_start_leaves_the_directory_locked_against_other_processes() throws IOException {
+    void rejected_start_leaves_the_directory_locked_against_other_processes() throws IOException {
         try (Nightjar running = Nightjar.builder().dataDirectory(directory).start()) {
             assertStartFails(Nightjar.builder().dataDirectory(directory), "another server in this process");
             Object inode = Files.getAttribute(running.dataDirectory().resolve("LOCK"), "unix:ino");
@@ -101,7 +101,7 @@ class NightjarTest {
     }
 
     @Test
-    void a_start_without_a_quorum_times_out_and_frees_its_port() throws IOException {
+    void start_without_a_quorum_times_out_and_frees_its_port() throws IOException {
         URI own = freeUrl();
         Nightjar.Builder builder = Nightjar.builder().name("a").cluster(Map.of("a", own, "b", freeUrl()));
         assertStartFails(builder.startTimeout(Duration.ofSeconds(1)), "a quorum of members must be running");
@@ -157,7 +157,7 @@ class NightjarTest {
     }
 
     @Test
-    void a_member_that_began_without_a_peer_port_can_grow_into_a_cluster() throws Exception {
+    void member_started_without_a_peer_port_can_grow_into_a_cluster() throws Exception {
         Nightjar.Builder builder = Nightjar.builder().name("a").dataDirectory(directory);
         try (Nightjar alone = builder.start()) {
             alone.store().put("before", "1");

@@ -80,7 +80,7 @@ class StoreTest {
     }
 
     @Test
-    void a_response_that_is_sent_in_chunks_arrives_whole() {
+    void response_that_is_sent_in_chunks_arrives_whole() {
         List<Bytes> values = IntStream.range(0, 20)
                 .mapToObj(i -> Bytes.of(String.valueOf((char) ('a' + i)).repeat(1 << 20)))
                 .toList();
@@ -199,7 +199,7 @@ class StoreTest {
     }
 
     @Test
-    void the_quota_applies() {
+    void quota_is_enforced() {
         try (Nightjar small = Nightjar.builder().quotaBytes(1 << 20).start()) {
             assertThatThrownBy(() ->
                             IntStream.range(0, 100).forEach(i -> small.store().put("a", "x".repeat(100_000))))
@@ -208,7 +208,7 @@ class StoreTest {
     }
 
     @Test
-    void an_interrupt_aborts_a_call_and_preserves_the_interrupt_status() {
+    void interrupt_aborts_a_call_and_preserves_the_interrupt_status() {
         Lease lease = store.grantLease(Duration.ofMinutes(1));
         assertThatThrownBy(() -> {
                     while (true) { // a response may arrive before the caller has to wait

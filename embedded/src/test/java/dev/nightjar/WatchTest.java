@@ -72,14 +72,14 @@ class WatchTest {
     }
 
     @Test
-    void an_idle_watch_receives_requested_progress_notifications() throws Exception {
+    void idle_watch_receives_requested_progress_notifications() throws Exception {
         Recorder watch =
                 Recorder.subscribe(store, Watch.key("a").withProgress()).request(1);
         assertThat(watch.batches.take()).isEqualTo(new WatchBatch(1, List.of()));
     }
 
     @Test
-    void a_subscriber_without_demand_becomes_a_victim_and_catches_up() throws Exception {
+    void subscriber_without_demand_becomes_a_victim_and_catches_up() throws Exception {
         Recorder idle = Recorder.subscribe(store, Watch.key("a"));
         Recorder eager = Recorder.subscribe(store, Watch.key("a")).request(Long.MAX_VALUE);
         for (int i = 0; i < 300; i++) {
@@ -109,7 +109,7 @@ class WatchTest {
 
     /** Exceeds the cache of recent events, and asks for previous values, which have no grace period. */
     @Test
-    void a_victim_that_is_overtaken_by_compaction_fails() throws Exception {
+    void victim_that_is_overtaken_by_compaction_fails() throws Exception {
         Recorder idle = Recorder.subscribe(store, Watch.key("a").withPrevious());
         for (int i = 0; i < 40; i++) {
             store.put("a", "x".repeat(1 << 20));
@@ -123,7 +123,7 @@ class WatchTest {
     }
 
     @Test
-    void a_blocked_listener_becomes_a_victim_and_delays_no_other_watch() throws Exception {
+    void blocked_listener_becomes_a_victim_and_delays_no_other_watch() throws Exception {
         Semaphore gate = new Semaphore(0);
         BlockingQueue<Long> revisions = new LinkedBlockingQueue<>();
         store.watch(Watch.key("a"), batch -> {
@@ -144,7 +144,7 @@ class WatchTest {
     }
 
     @Test
-    void a_huge_revision_arrives_in_one_batch() throws Exception {
+    void huge_revision_arrives_in_one_batch() throws Exception {
         for (int i = 0; i < 24; i++) {
             store.put("k" + i, "x".repeat(1 << 20));
         }
@@ -159,7 +159,7 @@ class WatchTest {
     }
 
     @Test
-    void a_listener_runs_on_a_callback_thread_and_may_use_the_store() throws Exception {
+    void listener_runs_on_a_callback_thread_and_may_use_the_store() throws Exception {
         CompletableFuture<String> thread = new CompletableFuture<>();
         store.watch(Watch.key("ping"), batch -> {
             store.put("pong", "1");
@@ -171,7 +171,7 @@ class WatchTest {
     }
 
     @Test
-    void a_listener_that_throws_ends_only_its_own_watch() throws Exception {
+    void listener_that_throws_ends_only_its_own_watch() throws Exception {
         CompletableFuture<NightjarException> error = new CompletableFuture<>();
         store.watch(Watch.key("a"), new WatchListener() {
             @Override
@@ -231,7 +231,7 @@ class WatchTest {
     }
 
     @Test
-    void a_listener_may_close_the_server() throws Exception {
+    void listener_may_close_the_server() throws Exception {
         CountDownLatch closed = new CountDownLatch(2);
         for (int i = 0; i < 2; i++) {
             store.watch(Watch.key("a").withOnly(Event.Type.DELETE), batch -> {

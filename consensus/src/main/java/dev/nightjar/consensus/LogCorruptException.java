@@ -6,7 +6,7 @@ package dev.nightjar.consensus;
 
 import java.io.IOException;
 
-/** A log file has damage that a crash cannot explain. The member must not start. */
+/** A log file has corruption that a crash cannot explain. The member must not start. */
 public final class LogCorruptException extends IOException {
     private static final long serialVersionUID = 1L;
 
@@ -31,7 +31,7 @@ public final class LogCorruptException extends IOException {
         return file;
     }
 
-    /** Returns the byte offset of the damage in the file. */
+    /** Returns the byte offset of the corruption in the file. */
     public long offset() {
         return offset;
     }

@@ -30,7 +30,7 @@ public interface StateMachine {
     /**
      * Validates a snapshot received from the leader before it replaces the local one. Called on the download thread.
      *
-     * @throws IOException if the snapshot is damaged, in which case it is downloaded again
+     * @throws IOException if the snapshot is corrupt, in which case it is downloaded again
      */
     default void checkSnapshot(Path directory) throws IOException {}
 

@@ -122,7 +122,7 @@ class ProtoParserTest {
     }
 
     @Test
-    void the_limit_counts_compares_and_operations_and_does_not_apply_to_the_log() throws Exception {
+    void limit_counts_compares_and_operations_and_does_not_apply_to_the_log() throws Exception {
         TxnRequest.Builder inner = TxnRequest.newBuilder()
                 .addCompare(Compare.getDefaultInstance())
                 .addSuccess(PUT)

@@ -62,7 +62,7 @@ class TlsTest {
     }
 
     @BeforeEach
-    void script() {
+    void scriptResponse() {
         server.script(List.of(List.of("< kvs { key: \"a\" value: \"one\" } count: 1")));
     }
 

@@ -68,7 +68,7 @@ class ForwardingLoggerTest {
     }
 
     @Test
-    void a_cause_is_forwarded_in_every_form() {
+    void cause_is_forwarded_in_every_form() {
         listen("dev.nightjar.server.Causes", Level.INFO);
         var log = new ForwardingLogger("dev.nightjar.internal.server.Causes");
         var cause = new IOException("full");

@@ -17,7 +17,7 @@ class ChildProcessControlsTest extends ControlsContract {
     }
 
     @Test
-    void the_in_process_store_is_unsupported() {
+    void in_process_store_is_unsupported() {
         try (NightjarCluster cluster = builder().start()) {
             assertThatThrownBy(cluster::store)
                     .isInstanceOf(UnsupportedOperationException.class)

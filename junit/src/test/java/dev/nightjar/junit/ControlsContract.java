@@ -85,7 +85,7 @@ abstract class ControlsContract {
     }
 
     @Test
-    void a_killed_leader_is_replaced_and_catches_up_on_restart() {
+    void killed_leader_is_replaced_and_catches_up_on_restart() {
         ClusterMember old = cluster.leader();
         URI endpoint = old.endpoint();
         old.kill();
@@ -122,7 +122,7 @@ abstract class ControlsContract {
     }
 
     @Test
-    void a_paused_member_responds_only_after_it_resumes() {
+    void paused_member_responds_only_after_it_resumes() {
         ClusterMember paused = cluster.leader();
         try (Jetcd client = Jetcd.of(paused)) {
             assertThat(client.getLocally("seed")).contains("value");
@@ -141,7 +141,7 @@ abstract class ControlsContract {
 
     @Test
     @Tag("full")
-    void an_isolated_leader_is_stale_until_the_partition_heals() {
+    void isolated_leader_is_stale_until_the_partition_heals() {
         ClusterMember old = cluster.leader();
         try (Jetcd client = Jetcd.of(old)) {
             old.isolate();
@@ -219,7 +219,7 @@ abstract class ControlsContract {
     }
 
     @Test
-    void a_dropped_watch_resumes_without_a_gap() throws InterruptedException {
+    void dropped_watch_resumes_without_a_gap() throws InterruptedException {
         try (Jetcd client = Jetcd.of(cluster)) {
             Jetcd.Events events = client.watch("w/");
             cluster.put("w/1", "");
@@ -262,7 +262,7 @@ abstract class ControlsContract {
     }
 
     @Test
-    void a_watch_receives_earlier_writes_before_the_compacted_error() throws InterruptedException {
+    void watch_receives_earlier_writes_before_the_compacted_error() throws InterruptedException {
         try (Jetcd client = Jetcd.of(cluster)) {
             Jetcd.Events events = client.watch("w/");
             cluster.put("w/1", "");

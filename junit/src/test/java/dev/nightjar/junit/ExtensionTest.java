@@ -170,7 +170,7 @@ class ExtensionTest {
     }
 
     @Test
-    void the_nearest_annotation_wins() {
+    void nearest_annotation_wins() {
         assertPasses(run(Map.of(), Overriding.class), 3, 3);
         assertAllClosed();
     }
@@ -212,7 +212,7 @@ class ExtensionTest {
     }
 
     @Test
-    void a_shared_cluster_outlives_its_classes_and_their_resets_do_not_overlap() {
+    void shared_cluster_outlives_its_classes_and_their_resets_do_not_overlap() {
         assertPasses(run(PARALLEL, FirstSharer.class, SecondSharer.class), 10, 1);
         assertPasses(run(Map.of(), FirstSharer.class), 5, 1);
         SEEN.forEach(NightjarCluster::close);
@@ -235,7 +235,7 @@ class ExtensionTest {
     static class SecondSharer extends Sharer {}
 
     @Test
-    void a_static_extension_has_one_cluster_and_an_instance_extension_one_per_test() {
+    void static_extension_has_one_cluster_and_an_instance_extension_one_per_test() {
         assertPasses(run(Map.of(), Registered.class), 3, 3);
         assertAllClosed();
     }

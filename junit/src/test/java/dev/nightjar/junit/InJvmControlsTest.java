@@ -18,7 +18,7 @@ class InJvmControlsTest extends ControlsContract {
     }
 
     @Test
-    void the_store_acts_as_root_and_survives_a_restart() {
+    void store_acts_as_root_and_survives_a_restart() {
         try (NightjarCluster cluster = builder().auth().start()) {
             Store store = cluster.store();
             store.put("key", "1");

@@ -76,7 +76,7 @@ class JarContentsTest {
     }
 
     @Test
-    void the_embedded_jar_has_one_public_package_and_no_foreign_names() throws IOException {
+    void embedded_jar_has_one_public_package_and_no_foreign_names() throws IOException {
         assertThat(files(EMBEDDED))
                 .filteredOn(name -> !name.matches("dev/nightjar/(internal/.*|[^/]*)\\.class"))
                 .filteredOn(name -> !name.startsWith("META-INF/services/dev.nightjar.internal."))
@@ -87,7 +87,7 @@ class JarContentsTest {
     }
 
     @Test
-    void the_junit_jar_adds_only_its_own_classes_and_the_test_kit() throws IOException {
+    void junit_jar_adds_only_its_own_classes_and_the_test_kit() throws IOException {
         assertThat(files(JUNIT))
                 .contains(INTERNAL + "testkit/LocalCluster.class")
                 .filteredOn(name -> !name.matches("dev/nightjar/(junit|internal/testkit)/.*"))
@@ -136,7 +136,7 @@ class JarContentsTest {
     }
 
     @Test
-    void the_notice_names_every_library() throws IOException {
+    void notice_names_every_library() throws IOException {
         List<String> named = Pattern.compile("\\[([a-z0-9.]+)]")
                 .matcher(text(EMBEDDED, "META-INF/NOTICE"))
                 .results()
@@ -152,7 +152,7 @@ class JarContentsTest {
 
     /** Deriving a module also checks that each service provider is in the jar. */
     @Test
-    void the_jars_are_automatic_modules() {
+    void jars_are_automatic_modules() {
         assertThat(ModuleFinder.of(EMBEDDED, JUNIT).findAll())
                 .extracting(module -> module.descriptor().name())
                 .containsExactlyInAnyOrder("dev.nightjar", "dev.nightjar.junit");
@@ -160,7 +160,7 @@ class JarContentsTest {
 
     @ParameterizedTest
     @CsvSource({"embedded, slf4j-api", "junit, nightjar-embedded"})
-    void the_published_pom_has_one_dependency_and_what_maven_central_requires(String module, String dependency)
+    void published_pom_has_one_dependency_and_what_maven_central_requires(String module, String dependency)
             throws IOException {
         String pom = Files.readString(Path.of("..", module, "target", "published-pom.xml"));
 

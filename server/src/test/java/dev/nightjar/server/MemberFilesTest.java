@@ -42,7 +42,7 @@ final class MemberFilesTest {
     private Path copy;
 
     @BeforeEach
-    void paths() {
+    void resolvePaths() {
         data = directory.resolve("data");
         wal = directory.resolve("disk");
         copy = directory.resolve("copy");

@@ -82,7 +82,7 @@ class DiskFaultTest {
     }
 
     @Test
-    void a_leader_with_a_frozen_disk_is_replaced_and_rejoins() throws Exception {
+    void leader_with_a_frozen_disk_is_replaced_and_rejoins() throws Exception {
         start(ClusterSettings.of(3));
         Iterator<ServingStatus> watched = firstLeader().watchGrpcHealth();
         assertThat(watched.next()).isEqualTo(ServingStatus.SERVING);
@@ -111,7 +111,7 @@ class DiskFaultTest {
     }
 
     @Test
-    void a_lease_expires_although_the_idle_leader_cannot_apply() throws Exception {
+    void lease_expires_although_the_idle_leader_cannot_apply() throws Exception {
         start(ClusterSettings.of(3));
         assertThat(follower().put("leased", 1, follower().grant(1), TIMEOUT)).isEqualTo(Status.OK);
         cluster.member(first).disk().freezeStore();
@@ -158,7 +158,7 @@ class DiskFaultTest {
     }
 
     @Test
-    void a_leader_is_removed_although_its_first_choice_of_successor_is_full() throws Exception {
+    void leader_is_removed_although_its_first_choice_of_successor_is_full() throws Exception {
         start(ClusterSettings.of(4).with("strict-reconfig-check", "false"));
         AdminClient leader = new AdminClient(cluster.member(first));
         // Among equally up-to-date voters, the one with the lowest ID is tried first.
@@ -174,7 +174,7 @@ class DiskFaultTest {
     }
 
     @Test
-    void the_alarm_is_raised_when_all_disks_are_full_and_the_cluster_recovers() throws Exception {
+    void alarm_is_raised_when_all_disks_are_full_and_the_cluster_recovers() throws Exception {
         start(ClusterSettings.of(3));
         forEachDisk(LocalDisk::fill);
 
@@ -191,7 +191,7 @@ class DiskFaultTest {
     }
 
     @Test
-    void the_leader_does_not_change_while_all_disks_are_frozen() throws Exception {
+    void leader_does_not_change_while_all_disks_are_frozen() throws Exception {
         start(ClusterSettings.of(3));
         long term = follower().status().getRaftTerm();
         forEachDisk(LocalDisk::freeze);
@@ -209,7 +209,7 @@ class DiskFaultTest {
     }
 
     @Test
-    void an_alarm_is_visible_on_every_member_once_it_is_reported() throws Exception {
+    void alarm_is_visible_on_every_member_once_it_is_reported() throws Exception {
         start(ClusterSettings.of(3).with("quota-backend-bytes", String.valueOf(LARGE)));
         OperatorClient lagging = follower();
         cluster.member((first + 1) % 3).disk().slowDown(Duration.ofMillis(150));

@@ -124,7 +124,7 @@ class DistanceTest {
     }
 
     @Test
-    void a_lease_command_overtakes_a_burst_of_puts() throws Exception {
+    void lease_command_overtakes_a_burst_of_puts() throws Exception {
         ManagedChannel channel = connect(leader);
         addLatency(leader);
         ByteString value = ByteString.copyFrom(new byte[40_000]);

@@ -28,7 +28,7 @@ class LocalDiskTest {
     private MemberDisk files;
 
     @BeforeEach
-    void make() {
+    void createDisk() {
         disk = new LocalDisk(directory, false);
         files = disk.asMemberDisk();
     }

@@ -145,7 +145,7 @@ final class LostDataTest {
     }
 
     @Test
-    void a_wiped_member_does_not_rejoin_through_a_stale_peer_until_it_is_replaced() throws Exception {
+    void wiped_member_does_not_rejoin_through_a_stale_peer_until_it_is_replaced() throws Exception {
         stopAllWithStaleC();
         b.wipe();
         Future<LocalMember> stale = startInBackground(c);
@@ -168,7 +168,7 @@ final class LostDataTest {
     }
 
     @Test
-    void a_wiped_member_that_starts_before_its_peers_exits_on_first_contact() throws Exception {
+    void wiped_member_that_starts_before_its_peers_exits_on_first_contact() throws Exception {
         stopAllWithStaleC();
         b.wipe();
         Future<LocalMember> wiped = startInBackground(b);
@@ -182,7 +182,7 @@ final class LostDataTest {
     }
 
     @Test
-    void a_member_restored_from_an_older_copy_exits_and_the_current_copy_still_starts() throws Exception {
+    void member_restored_from_an_older_copy_exits_and_the_current_copy_still_starts() throws Exception {
         b.stop();
         copy(b.dataDirectory(), backups.resolve("old"));
         b.start();
@@ -209,7 +209,7 @@ final class LostDataTest {
 
     /** Peers cannot detect a copy that was taken during the member's last run, so the histories do fork. */
     @Test
-    void a_member_stops_if_the_leader_lacks_its_applied_entries() throws Exception {
+    void member_stops_if_the_leader_lacks_its_applied_entries() throws Exception {
         c.stop();
         int _ = cluster.leader();
         assertThat(get(b)).isEqualTo("first");
@@ -234,7 +234,7 @@ final class LostDataTest {
 
     /** Both forks normally elect a leader in the same term here, so their entries have equal indexes and terms. */
     @Test
-    void a_member_with_a_forked_history_stops_even_if_the_terms_match() throws Exception {
+    void member_with_a_forked_history_stops_even_if_the_terms_match() throws Exception {
         cluster.members().forEach(LocalMember::kill);
         copy(b.dataDirectory(), backups.resolve("old"));
         startTogether(a, b);
@@ -252,7 +252,7 @@ final class LostDataTest {
     }
 
     @Test
-    void a_wiped_majority_that_bootstrapped_again_exits_when_the_survivor_returns() throws Exception {
+    void wiped_majority_that_bootstrapped_again_exits_when_the_survivor_returns() throws Exception {
         // Two followers of a new cluster may not have connected yet, and A must have recorded both peers.
         connectA(b, c);
         connectA(c, b);

@@ -138,7 +138,7 @@ final class MembershipChangeTest {
     }
 
     @Test
-    void a_removal_that_would_leave_no_running_quorum_is_rejected() throws StartupException {
+    void removal_that_would_leave_no_running_quorum_is_rejected() throws StartupException {
         try (LocalCluster cluster = LocalCluster.start(settings(3))) {
             int leader = cluster.leader();
             cluster.firewall().isolate((leader + 1) % 3);
@@ -163,7 +163,7 @@ final class MembershipChangeTest {
     }
 
     @Test
-    void a_promotion_survives_a_leader_crash_at_any_step() throws StartupException {
+    void promotion_survives_a_leader_crash_at_any_step() throws StartupException {
         try (LocalCluster cluster = LocalCluster.start(settings(3))) {
             ClusterSettings.MemberPorts ports = ClusterSettings.MemberPorts.free();
             long id = admin(cluster, 0).add(ports.peerUrl(), true);
@@ -181,7 +181,7 @@ final class MembershipChangeTest {
     }
 
     @Test
-    void a_removal_survives_a_leader_crash_at_any_step() throws StartupException {
+    void removal_survives_a_leader_crash_at_any_step() throws StartupException {
         try (LocalCluster cluster = LocalCluster.start(settings(5))) {
             int leader = cluster.leader();
             int target = (leader + 1) % 5;
@@ -216,7 +216,7 @@ final class MembershipChangeTest {
     }
 
     @Test
-    void a_promoted_learner_serves_immediately_despite_replication_lag() throws StartupException {
+    void promoted_learner_serves_immediately_despite_replication_lag() throws StartupException {
         try (LocalCluster cluster = LocalCluster.start(settings(3))) {
             int leader = cluster.leader();
             int via = (leader + 1) % 3;
@@ -237,7 +237,7 @@ final class MembershipChangeTest {
     }
 
     @Test
-    void a_learner_is_promoted_only_while_running_and_can_then_become_leader() throws StartupException {
+    void learner_is_promoted_only_while_running_and_can_then_become_leader() throws StartupException {
         try (LocalCluster cluster = LocalCluster.start(settings(2))) {
             ClusterSettings.MemberPorts ports = ClusterSettings.MemberPorts.free();
             long id = admin(cluster, 0).add(ports.peerUrl(), true);
@@ -258,7 +258,7 @@ final class MembershipChangeTest {
 
     /** Copying a snapshot takes longer than the interval between snapshots: the leader must keep its log meanwhile. */
     @Test
-    void a_member_is_replaced_at_the_same_address_under_load() throws Exception {
+    void member_is_replaced_at_the_same_address_under_load() throws Exception {
         Random random = seeded();
         try (LocalCluster cluster = LocalCluster.start(settings(3).with("snapshot-count", "3"));
                 ExecutorService threads = Executors.newCachedThreadPool()) {

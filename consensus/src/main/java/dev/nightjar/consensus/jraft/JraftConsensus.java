@@ -111,7 +111,7 @@ public final class JraftConsensus implements Consensus {
      * Starts a member and loads its latest snapshot into the state machine. Committed entries after the snapshot are
      * applied asynchronously. The member owns the loader and the transport; both are closed if it cannot start.
      *
-     * @throws LogCorruptException if a file has damage that a crash cannot explain
+     * @throws LogCorruptException if a file has corruption that a crash cannot explain
      * @throws IOException if the member cannot start, in which case no threads are left running
      */
     public static Consensus start(LogLoader loader, StateMachine stateMachine, Transport transport) throws IOException {

@@ -110,7 +110,7 @@ public final class LogLoader implements AutoCloseable {
      * Waits until the log has been read, and returns the last index in the log or the latest snapshot, or 0 if both are
      * empty. A state machine that has applied more belongs to another log, or this log has lost its tail.
      *
-     * @throws LogCorruptException if the log has damage that a crash cannot explain
+     * @throws LogCorruptException if the log has corruption that a crash cannot explain
      */
     public long lastIndex() throws IOException {
         return Math.max(lastLogIndex(), SnapshotFiles.latestIndex(config.snapshotDirectory()));

@@ -147,7 +147,7 @@ public final class RaftFiles {
     /**
      * Checks the log, whose directory must exist, and the vote file. Modifies nothing.
      *
-     * @throws LogCorruptException if the log has damage that a crash cannot explain
+     * @throws LogCorruptException if the log has corruption that a crash cannot explain
      * @throws IOException if a file is missing or unreadable, or the vote file does not match the log
      */
     public static LogCheck checkLog(Path logDirectory, Path snapshotDirectory) throws IOException {

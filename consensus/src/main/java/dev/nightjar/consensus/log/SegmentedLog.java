@@ -74,7 +74,7 @@ public final class SegmentedLog implements Closeable {
      * Opens the log in an existing directory, or creates an empty one whose next index is 1.
      *
      * @param listener receives, in order, the entries whose type is not {@link LogRecord#COMMAND}
-     * @throws LogCorruptException if a file is damaged in a way that a crash cannot explain
+     * @throws LogCorruptException if a file is corrupt in a way that a crash cannot explain
      */
     public static SegmentedLog open(FileSystem files, Path path, LogOptions options, Consumer<LogRecord> listener)
             throws IOException {

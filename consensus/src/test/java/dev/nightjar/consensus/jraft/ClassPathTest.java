@@ -17,7 +17,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Checks JRaft's transitive dependencies and the module's package boundaries. */
 class ClassPathTest {
-    private static final JavaClasses OURS = new ClassFileImporter()
+    private static final JavaClasses NIGHTJAR_CLASSES = new ClassFileImporter()
             .withImportOption(new ImportOption.DoNotIncludeTests())
             .importPackages("dev.nightjar.consensus");
 
@@ -46,7 +46,7 @@ class ClassPathTest {
                 .should()
                 .dependOnClassesThat()
                 .resideInAnyPackage("com.alipay..", "com.google.protobuf..", "com.lmax..")
-                .check(OURS);
+                .check(NIGHTJAR_CLASSES);
     }
 
     @Test
@@ -63,7 +63,7 @@ class ClassPathTest {
                         "dev.nightjar.common..",
                         "dev.nightjar.consensus",
                         "dev.nightjar.consensus.log")
-                .check(OURS);
+                .check(NIGHTJAR_CLASSES);
     }
 
     @Test
@@ -77,6 +77,6 @@ class ClassPathTest {
                 .callMethod(System.class, "getProperty", String.class)
                 .orShould()
                 .callMethod(System.class, "getenv", String.class)
-                .check(OURS);
+                .check(NIGHTJAR_CLASSES);
     }
 }

@@ -30,12 +30,12 @@ import java.util.List;
 import java.util.function.Predicate;
 
 /**
- * Applies puts, deletes and transactions to the store, and keeps lease attachments and operation counts in step.
+ * Applies puts, deletes and transactions to the store, and keeps lease attachments and operation counts in sync.
  * Confined to the apply thread.
  *
  * <p>Two kinds of commands are small in the log but large in the store: a put with {@code ignore_value} rewrites the
  * whole value, and a range delete writes a tombstone per key. A log entry cannot be split across store frames, so such
- * commands could produce a frame that no member can write, again at every restart. This <em>growth</em> is therefore
+ * commands could produce a frame that no member can write, even after a restart. This <em>growth</em> is therefore
  * limited per entry. It depends only on the entry and the preceding state, so all members reject the same commands.
  */
 final class KvApplier {

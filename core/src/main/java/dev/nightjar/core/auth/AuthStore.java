@@ -303,7 +303,7 @@ public final class AuthStore {
         return null;
     }
 
-    /** Revokes the permission for exactly this key or range, whatever its type. Ranges are never split. */
+    /** Revokes the permission for exactly this key or range, regardless of its type. Ranges are never split. */
     public @Nullable ApiError revokePermission(AuthRoleRevokePermissionRequest request) {
         Role role = roles.get(request.getRole());
         if (role == null) {

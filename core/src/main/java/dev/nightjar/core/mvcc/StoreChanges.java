@@ -47,7 +47,7 @@ final class StoreChanges implements ChangeSource {
     @Override
     public long scan(long fromRevision, long toRevision, Visitor visitor) {
         try (ReadScope scope = scopes.get()) {
-            // Take the snapshot before the check, so that it has whatever a later compaction removes.
+            // Take the snapshot before the check, so that it retains everything that a later compaction removes.
             RecordStore.Snapshot log = scope.log();
             if (fromRevision < scope.published().compactedRevision()) {
                 return COMPACTED;

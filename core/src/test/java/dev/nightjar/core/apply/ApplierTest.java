@@ -129,7 +129,7 @@ final class ApplierTest {
     }
 
     @Test
-    void an_unknown_lease_fails_the_put() {
+    void unknown_lease_fails_the_put() {
         assertThat(state.apply(
                         CommandType.PUT, Requests.put("a", "v").setLease(7).build()))
                 .isEqualTo(failed(ApiError.LEASE_NOT_FOUND));
@@ -161,7 +161,7 @@ final class ApplierTest {
     }
 
     @Test
-    void a_transaction_sees_a_compaction_of_the_same_batch() {
+    void transaction_sees_a_compaction_of_the_same_batch() {
         put("a", "1");
         put("a", "2");
         state.applyWithoutCommit(

@@ -66,7 +66,7 @@ final class ApplyCostTest {
     }
 
     @Test
-    void an_entry_with_unknown_fields_from_an_earlier_version_is_applied_and_logged() {
+    void entry_with_unknown_fields_from_an_earlier_version_is_applied_and_logged() {
         ByteString groups = b(("{".repeat(50) + "|".repeat(50)).repeat(15_000));
         byte[] body = txn(putOp("k")).toByteString().concat(groups).toByteArray();
 
@@ -127,7 +127,7 @@ final class ApplyCostTest {
     }
 
     @Test
-    void the_check_for_duplicate_keys_is_not_quadratic() {
+    void check_for_duplicate_keys_is_not_quadratic() {
         TxnRequest request = txn(ops(40_000, i -> i % 2 == 0 ? deleteOp("d" + i, "") : putOp("p" + i)), List.of());
         for (int level = 0; level < 120; level++) {
             request = txn(putOp("level" + level), nested(request));

@@ -48,7 +48,7 @@ class CommandCodecTest {
 
     @ParameterizedTest
     @EnumSource(names = "CLUSTER_VERSION", mode = EnumSource.Mode.EXCLUDE)
-    void a_valid_command_is_accepted(CommandType type) {
+    void valid_command_is_accepted(CommandType type) {
         byte[] body = switch (type) {
             case PUT -> PUT.toByteArray();
             case DELETE_RANGE ->
@@ -66,8 +66,8 @@ class CommandCodecTest {
 
     @ParameterizedTest
     @EnumSource
-    void a_body_that_cannot_be_decoded_is_rejected(CommandType type) {
-        an_invalid_command_is_rejected(type, new byte[] {(byte) 0xff});
+    void body_that_cannot_be_decoded_is_rejected(CommandType type) {
+        invalid_command_is_rejected(type, new byte[] {(byte) 0xff});
     }
 
     static Stream<Arguments> invalidCommands() {
@@ -82,7 +82,7 @@ class CommandCodecTest {
 
     @ParameterizedTest
     @MethodSource("invalidCommands")
-    void an_invalid_command_is_rejected(CommandType type, byte[] body) {
+    void invalid_command_is_rejected(CommandType type, byte[] body) {
         assertThatThrownBy(() -> CommandCodec.check(entry(type, body))).isInstanceOf(IllegalStateException.class);
     }
 }

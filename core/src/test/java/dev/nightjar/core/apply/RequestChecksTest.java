@@ -111,7 +111,7 @@ final class RequestChecksTest {
     }
 
     @Test
-    void a_transaction_is_serializable_only_if_each_of_its_reads_is() {
+    void transaction_is_serializable_only_if_each_of_its_reads_is() {
         RequestOp serializable = op(range("a", "").setSerializable(true));
         assertThat(RequestChecks.isSerializable(txn(serializable))).isTrue();
         assertThat(RequestChecks.isSerializable(txn(serializable, rangeOp("b", ""))))
@@ -140,7 +140,7 @@ final class RequestChecksTest {
     }
 
     @Test
-    void a_name_may_be_as_long_as_a_bbolt_key() {
+    void name_may_be_as_long_as_a_bbolt_key() {
         String longest = "é".repeat(RequestChecks.MAX_NAME_BYTES / 2);
         AuthRoleAddRequest.Builder role = AuthRoleAddRequest.newBuilder();
         AuthUserAddRequest.Builder user = AuthUserAddRequest.newBuilder();

@@ -118,7 +118,7 @@ final class TxnTest {
     }
 
     @Test
-    void a_compare_over_a_range_must_hold_for_every_key() {
+    void compare_over_a_range_must_hold_for_every_key() {
         assertThat(holds(compare("a", CompareTarget.MOD, CompareResult.GREATER)
                         .setRangeEnd(b("c"))
                         .setModRevision(2)))
@@ -186,7 +186,7 @@ final class TxnTest {
     }
 
     @Test
-    void the_branch_that_is_not_taken_is_not_checked_against_the_state() {
+    void branch_that_is_not_taken_is_not_checked_against_the_state() {
         TxnRequest request = txn(List.of(putOp("x")), List.of(op(range("a", "").setRevision(99))));
         assertThat(run(request).revision()).isEqualTo(5);
     }
@@ -207,7 +207,7 @@ final class TxnTest {
     }
 
     @Test
-    void a_read_only_transaction_reads_at_one_revision() {
+    void read_only_transaction_reads_at_one_revision() {
         Result.Txn result = (Result.Txn) TxnReader.read(
                 state.store, txn(rangeOp("a", "\0"), op(range("a", "").setRevision(2))), state.budget);
         assertThat(result.revision()).isEqualTo(4);

@@ -30,7 +30,7 @@ class AuthViewTest {
     private AuthStore auth;
 
     @BeforeEach
-    void enabled() throws IOException {
+    void enableAuth() throws IOException {
         auth = new AuthStore(MvccStore.open(new MemoryRecordStore()), LoginListener.NONE);
         AuthFixtures.addUserWithRole(auth, "u", READ, "a", "c..e", "e..g", "f..k", "x..");
         auth.addRole("second");

@@ -39,7 +39,7 @@ class RequestPermissionsTest {
     private AuthStore auth;
 
     @BeforeEach
-    void enabled() throws IOException {
+    void enableAuth() throws IOException {
         auth = new AuthStore(MvccStore.open(new MemoryRecordStore()), LoginListener.NONE);
         AuthFixtures.addUserWithRole(auth, "u", READ, "r..s");
         grant(auth, "u", WRITE, "w..x");

@@ -55,7 +55,7 @@ public final class CheckedStore {
         compactAll(store);
         merge(store);
         writeSnapshot(store);
-        put(store, "behind", "the image");
+        put(store, "behind", "new value");
         put(store, "000007", "again");
         delete(store, "000008");
     }

@@ -100,7 +100,7 @@ class MappingLifetimeTest {
     }
 
     @Test
-    void a_merge_unmaps_files_that_finished_reads_have_used() throws IOException {
+    void merge_unmaps_files_that_finished_reads_have_used() throws IOException {
         write(store);
         RangeResult copied = store.range(all());
         assertThat(store.hash(0, NEVER).revision()).isEqualTo(2);
@@ -208,7 +208,7 @@ class MappingLifetimeTest {
     }
 
     @Test
-    void a_sealed_segment_is_mapped_once() throws IOException {
+    void sealed_segment_is_mapped_once() throws IOException {
         for (int i = 0; i < 5; i++) {
             write(store);
         }
@@ -221,7 +221,7 @@ class MappingLifetimeTest {
     }
 
     @Test
-    void an_installed_snapshot_frees_the_old_files_after_their_last_reader() throws IOException {
+    void installed_snapshot_frees_the_old_files_after_their_last_reader() throws IOException {
         write(store);
         try (MvccStore leader = open(elsewhere.resolve("leader"), Runnable::run)) {
             write(leader);

@@ -18,7 +18,7 @@ class StalledStreamsTest {
     private final WatchScript script = new WatchScript();
 
     @BeforeEach
-    void create_a_stream_with_three_watchers_and_no_capacity() {
+    void createUnwritableStreamWithThreeWatchers() {
         script.check("""
                 > s create a
                 s 0 created @1

@@ -24,7 +24,7 @@ final class Transcript implements WatchSink {
     private Runnable duringEvents = () -> {};
     private final List<String> deferred = new ArrayList<>();
     private boolean inChunked;
-    private boolean prefersParts;
+    private boolean prefersChunks;
     private boolean fragments;
     private String chunkPrefix = "";
 
@@ -58,12 +58,12 @@ final class Transcript implements WatchSink {
     }
 
     void preferChunks(boolean preferred) {
-        prefersParts = preferred;
+        prefersChunks = preferred;
     }
 
     @Override
     public boolean prefersChunks() {
-        return prefersParts;
+        return prefersChunks;
     }
 
     @Override

@@ -29,7 +29,7 @@ class WatchCatchUpTest {
     }
 
     @Test
-    void a_scan_ends_with_the_revision_that_reaches_the_number_of_changes() {
+    void scan_ends_with_the_revision_that_reaches_the_change_limit() {
         WatchScript script = new WatchScript(catchUp(4, LARGE, 100), 1);
         for (int transaction = 0; transaction < 12; transaction++) {
             script.check("> txn put a x, put b x, put c x\n");
@@ -46,7 +46,7 @@ class WatchCatchUpTest {
     }
 
     @Test
-    void a_scan_ends_with_the_revision_that_reaches_the_bytes() {
+    void scan_ends_with_the_revision_that_reaches_the_byte_limit() {
         WatchScript script = new WatchScript(catchUp(1000, 20, 100), 1);
         script.check("""
                 > put a 22222222

@@ -17,7 +17,7 @@ class WatchCompactionTest {
     private final WatchScript fromStore = new WatchScript(WatchLimits.DEFAULT, 1);
 
     @Test
-    void a_start_below_the_compacted_revision_is_created_then_canceled_once() {
+    void start_below_the_compacted_revision_is_created_then_canceled_once() {
         script.check("""
                 > put a 2
                 > put a 3
@@ -62,7 +62,7 @@ class WatchCompactionTest {
     }
 
     @Test
-    void a_delete_at_the_compacted_revision_is_replayed() {
+    void delete_at_the_compacted_revision_is_replayed() {
         for (WatchScript each : new WatchScript[] {script, fromStore}) {
             each.check("""
                     > put k 2

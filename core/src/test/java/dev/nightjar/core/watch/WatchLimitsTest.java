@@ -129,7 +129,7 @@ class WatchLimitsTest {
     }
 
     @Test
-    void a_response_ends_with_the_revision_that_reaches_its_bytes() {
+    void response_ends_with_the_revision_that_reaches_the_byte_limit() {
         WatchScript script = new WatchScript(stream(new WatchLimits.Stream(10, 10, 20, LARGE, 10)), LARGE);
         script.check("""
                 > s create a
@@ -239,7 +239,7 @@ class WatchLimitsTest {
     }
 
     @Test
-    void the_oldest_id_canceled_by_compaction_is_forgotten() {
+    void oldest_id_canceled_by_compaction_is_forgotten() {
         new WatchScript(stream(new WatchLimits.Stream(10, 10, LARGE, LARGE, 2)), LARGE).check("""
                 > put a 2
                 > put a 3

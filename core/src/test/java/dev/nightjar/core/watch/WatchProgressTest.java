@@ -76,7 +76,7 @@ class WatchProgressTest {
     }
 
     @Test
-    void a_period_with_events_is_skipped() {
+    void period_with_events_is_skipped() {
         script.check("""
                 > s create a progress
                 s 0 created @1
@@ -100,7 +100,7 @@ class WatchProgressTest {
     }
 
     @Test
-    void a_start_in_the_future_gets_progress_only_when_it_is_reached() {
+    void start_in_the_future_gets_progress_only_when_it_is_reached() {
         script.check("""
                 > s create a progress start=3
                 s 0 created @1
@@ -114,7 +114,7 @@ class WatchProgressTest {
     }
 
     @Test
-    void a_watcher_that_caught_up_without_a_match_gets_progress() {
+    void watcher_that_caught_up_without_a_match_gets_progress() {
         script.check("""
                 > put b 2
                 > put b 3
@@ -210,7 +210,7 @@ class WatchProgressTest {
     }
 
     @Test
-    void the_timer_stops_with_the_last_stream() {
+    void timer_stops_with_the_last_stream() {
         script.check("""
                 > s create a progress
                 s 0 created @1

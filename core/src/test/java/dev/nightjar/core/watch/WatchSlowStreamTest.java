@@ -66,7 +66,7 @@ class WatchSlowStreamTest {
     }
 
     @Test
-    void filtered_events_make_no_victim() {
+    void filtered_events_do_not_turn_a_watcher_into_a_victim() {
         script.check("""
                 > s create a noput
                 s 0 created @1
@@ -234,7 +234,7 @@ class WatchSlowStreamTest {
     }
 
     @Test
-    void a_victim_may_be_canceled() {
+    void victim_can_be_canceled() {
         script.check("""
                 > s create foo
                 s 0 created @1
@@ -320,7 +320,7 @@ class WatchSlowStreamTest {
     }
 
     @Test
-    void a_stream_may_be_closed_while_it_is_written_to() {
+    void stream_can_be_closed_during_a_write() {
         script.check("""
                 > s create foo
                 s 0 created @1
@@ -342,7 +342,7 @@ class WatchSlowStreamTest {
     }
 
     @Test
-    void a_stream_may_be_closed_while_it_is_caught_up() {
+    void stream_can_be_closed_during_catch_up() {
         WatchScript small = withHistoryOf(2);
         small.puts(6, revision -> "foo");
         small.sink("s").onEvents(small.stream("s")::close);

@@ -23,7 +23,7 @@ class WatchTest {
     }
 
     @Test
-    void the_first_watch_on_a_fresh_store() {
+    void first_watch_on_a_fresh_store() {
         script.check("""
                 > s create foo
                 s 0 created @1
@@ -133,7 +133,7 @@ class WatchTest {
     }
 
     @Test
-    void a_transaction_is_one_response_live_and_replayed() {
+    void transaction_is_one_response_live_and_replayed() {
         script.check("""
                 > s create a to=z
                 s 0 created @1

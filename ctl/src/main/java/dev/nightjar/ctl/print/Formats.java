@@ -61,13 +61,13 @@ public final class Formats {
     }
 
     /** Formats a lease ID as signed, zero-padded hexadecimal. */
-    static String leaseId(long hexId) {
-        return "%016x".formatted(BigInteger.valueOf(hexId));
+    static String leaseId(long id) {
+        return "%016x".formatted(BigInteger.valueOf(id));
     }
 
     /** Formats a member or cluster ID as unsigned hexadecimal without padding. */
-    static String hexId(long hexId) {
-        return Long.toHexString(hexId);
+    static String hexId(long id) {
+        return Long.toHexString(id);
     }
 
     /** Formats an unsigned byte count in SI units like etcdctl, with one decimal below 10: 999 B, 1.0 kB, 25 kB. */

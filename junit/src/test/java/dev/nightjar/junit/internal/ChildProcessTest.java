@@ -32,7 +32,7 @@ class ChildProcessTest {
 
     @Test
     @Tag("full")
-    void a_killed_child_fails_its_calls_and_leaves_no_files() {
+    void killed_child_fails_its_calls_and_leaves_no_files() {
         ChildProcess child = ChildProcess.launch(JAVA);
         Backend backend = child.start(SPEC);
         Path certificate = Path.of(backend.caFile());
@@ -49,7 +49,7 @@ class ChildProcessTest {
     }
 
     @Test
-    void a_start_failure_includes_the_output_of_the_child(@TempDir Path directory) throws IOException {
+    void start_failure_includes_the_output_of_the_child(@TempDir Path directory) throws IOException {
         Path broken = Files.writeString(directory.resolve("java"), "#!/bin/sh\necho out\necho err >&2\nexit 7\n");
         assertThat(broken.toFile().setExecutable(true)).isTrue();
 
@@ -71,7 +71,7 @@ class ChildProcessTest {
 
     @Test
     @Tag("full")
-    void the_child_exits_and_cleans_up_when_the_test_jvm_is_killed(@TempDir Path directory) throws Exception {
+    void child_exits_and_cleans_up_when_the_test_jvm_is_killed(@TempDir Path directory) throws Exception {
         Path temporary = Files.createDirectory(directory.resolve("with space"));
         Process parent = startUser(temporary, "-Dnightjar.child.process=true");
         List<ProcessHandle> children;
@@ -90,7 +90,7 @@ class ChildProcessTest {
 
     @Test
     @Tag("full")
-    void an_unclosed_cluster_serves_shutdown_hooks_and_leaves_no_files(@TempDir Path temporary) throws Exception {
+    void unclosed_cluster_serves_shutdown_hooks_and_leaves_no_files(@TempDir Path temporary) throws Exception {
         Process parent = startUser(temporary, "-Dnightjar.child.process=false");
         try {
             BufferedReader output = awaitReady(parent);

@@ -100,7 +100,7 @@ class JdkFinderTest {
     }
 
     @Test
-    void a_wrong_setting_is_an_error_even_if_another_jdk_exists() throws IOException {
+    void wrong_setting_is_an_error_even_if_another_jdk_exists() throws IOException {
         jdk("opt/jdk25", "25");
 
         assertThatThrownBy(() -> find(root.resolve("usr/lib/jvm/java-17").toString()))
@@ -109,7 +109,7 @@ class JdkFinderTest {
     }
 
     @Test
-    void the_error_lists_remedies_and_searched_locations() throws IOException {
+    void error_lists_remedies_and_searched_locations() throws IOException {
         jdk("usr/lib/jvm/old", "1.8.0_402");
 
         assertThatThrownBy(() -> find(null))

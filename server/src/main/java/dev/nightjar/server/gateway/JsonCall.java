@@ -86,7 +86,7 @@ final class JsonCall implements RawCall, HttpCall.Listener, JsonRequestReader.Si
         startsEarly = true;
     }
 
-    // ---- HttpCall.Listener and JsonRequestReader.Sink ----
+    // ---- HttpCall.Listener and JsonRequestReader.Sink
 
     @Override
     public void onBody(ByteBuf chunk) {
@@ -213,7 +213,7 @@ final class JsonCall implements RawCall, HttpCall.Listener, JsonRequestReader.Si
         }
     }
 
-    // ---- RawCall ----
+    // ---- RawCall
 
     @Override
     public boolean tryRetain(long bytes) {

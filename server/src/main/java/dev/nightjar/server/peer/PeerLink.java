@@ -126,7 +126,7 @@ final class PeerLink implements ClientStream.Listener {
         status = new PeerStatus(target, channel, traffic);
     }
 
-    // ---- called on any thread ----
+    // ---- called on any thread
 
     long openSinceNanos() {
         return status.activeSinceNanos();
@@ -178,7 +178,7 @@ final class PeerLink implements ClientStream.Listener {
         });
     }
 
-    // ---- called on the event loop ----
+    // ---- called on the event loop
 
     private void enqueue(Request request, Duration timeout) {
         long id = ++lastRequestId;

@@ -326,7 +326,7 @@ final class NodeStateMachineTest {
     }
 
     @Test
-    void a_snapshot_of_another_history_stops_the_member() throws IOException {
+    void snapshot_of_another_history_stops_the_member() throws IOException {
         machine.apply(new Committed(replayed(9, put("a", 1))));
         Path snapshot = saveSnapshot();
         store.close();

@@ -119,7 +119,7 @@ final class NodeTest {
     }
 
     @Test
-    void a_log_that_was_lost_is_not_replaced_by_an_empty_one() throws Exception {
+    void log_that_was_lost_is_not_replaced_by_an_empty_one() throws Exception {
         start(1 << 30).close();
         Path wal = directory.resolve("data").resolve("wal");
         Files.delete(wal.resolve("first"));
@@ -187,16 +187,16 @@ final class NodeTest {
     void log_of_another_cluster_is_rejected() throws Exception {
         start(1 << 30).close();
         Path data = directory.resolve("data");
-        Path ours = directory.resolve("ours");
-        Files.move(data, ours);
+        Path original = directory.resolve("original");
+        Files.move(data, original);
         start(new MemberId(6)).close();
         start(new MemberId(6)).close(); // so that this log does not end before our store does
         for (String part : List.of("wal", "snap")) {
-            Files.move(ours.resolve(part), directory.resolve(part));
-            Files.move(data.resolve(part), ours.resolve(part));
+            Files.move(original.resolve(part), directory.resolve(part));
+            Files.move(data.resolve(part), original.resolve(part));
         }
         Files.move(data, directory.resolve("theirs"));
-        Files.move(ours, data);
+        Files.move(original, data);
         for (String part : List.of("", "wal", "snap", "store")) {
             Files.delete(data.resolve(part).resolve("owner")); // as written by the previous version
         }

@@ -40,7 +40,7 @@ class SubmitAsLeaderTest {
     }
 
     @Test
-    void an_expiry_takes_effect_only_in_the_term_and_on_the_leader_that_decided_it(@TempDir Path directory)
+    void expiry_takes_effect_only_in_the_term_and_on_the_leader_that_decided_it(@TempDir Path directory)
             throws UnusableFilesException {
         try (ThreeNodeCluster cluster = new ThreeNodeCluster(directory)) {
             MemberId first = cluster.awaitLeader(null);

@@ -130,8 +130,8 @@ public class FakeCall implements RawCall {
     }
 
     @Override
-    public void reserveResponse(long expectedBytes, Runnable make) {
-        make.run();
+    public void reserveResponse(long expectedBytes, Runnable task) {
+        task.run();
     }
 
     @Override

@@ -111,7 +111,7 @@ final class UnaryCallTest {
     }
 
     @Test
-    void a_call_without_a_request_is_an_error() {
+    void call_without_a_request_is_an_error() {
         call.onHalfClose();
         assertThat(fake.status().getCode()).isEqualTo(Status.Code.INTERNAL);
         assertThat(handled).isEmpty();

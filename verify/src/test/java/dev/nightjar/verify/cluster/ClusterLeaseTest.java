@@ -132,7 +132,7 @@ final class ClusterLeaseTest {
     }
 
     @Test
-    void a_paused_leader_does_not_expire_a_lease_that_its_successor_has_renewed() {
+    void paused_leader_does_not_expire_a_lease_that_its_successor_has_renewed() {
         Assumptions.assumeTrue(kind.isNightjar()); // etcd expires the lease
         Duration ttl = Duration.ofSeconds(5);
         int paused = cluster.leader();

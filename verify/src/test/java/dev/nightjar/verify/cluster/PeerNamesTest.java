@@ -106,7 +106,7 @@ class PeerNamesTest {
     }
 
     @Test
-    void a_rolling_restart_onto_new_addresses_causes_no_outage() throws IOException {
+    void rolling_restart_onto_new_addresses_causes_no_outage() throws IOException {
         List<String> names = List.of("a", "b", "c");
         String cluster = "a=" + url("a") + ",b=" + url("b") + ",c=" + url("c");
         for (int i = 0; i < 3; i++) {

@@ -32,7 +32,7 @@ public final class FreshServer implements BeforeEachCallback, AfterEachCallback,
     private @Nullable Path directory;
     private @Nullable ServerUnderTest server;
     private @Nullable ApiClient api;
-    private @Nullable TrafficRecorder tape;
+    private @Nullable TrafficRecorder recorder;
 
     public FreshServer(ServerKind kind, String... flags) {
         this(kind, SecurityMode.PLAIN, flags);
@@ -58,7 +58,7 @@ public final class FreshServer implements BeforeEachCallback, AfterEachCallback,
         }
         server = kind.newServer(directory, allFlags);
         server.start();
-        tape = TrafficRecorder.start(server.endpoint());
+        recorder = TrafficRecorder.start(server.endpoint());
         api = certificates == null
                 ? new ApiClient(server.endpoint())
                 : new ApiClient(server.endpoint(), certificates.client(Accounts.ROOT));
@@ -118,10 +118,10 @@ public final class FreshServer implements BeforeEachCallback, AfterEachCallback,
             server.close();
         }
         boolean passed = context.getExecutionException().isEmpty();
-        if (tape != null) {
-            tape.stop();
+        if (recorder != null) {
+            recorder.stop();
             if (passed) {
-                var _ = tape.check(kind.watchChecks());
+                var _ = recorder.check(kind.watchChecks());
             }
         }
         if (directory != null && passed) {
@@ -139,8 +139,8 @@ public final class FreshServer implements BeforeEachCallback, AfterEachCallback,
         if (!absolute.startsWith(serversRoot()) || absolute.equals(serversRoot())) {
             throw new IllegalArgumentException("not a server directory: " + root);
         }
-        try (Stream<Path> allFlags = Files.walk(root)) {
-            for (Path path : allFlags.sorted(Comparator.reverseOrder()).toList()) {
+        try (Stream<Path> paths = Files.walk(root)) {
+            for (Path path : paths.sorted(Comparator.reverseOrder()).toList()) {
                 Files.delete(path);
             }
         } catch (IOException e) {

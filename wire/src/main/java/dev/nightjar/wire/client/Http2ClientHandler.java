@@ -94,7 +94,7 @@ final class Http2ClientHandler extends Http2ConnectionHandler implements ClientS
         return new Http2ClientHandler(decoder, encoder, limits, requestHeaders, listener);
     }
 
-    // ---- Lifecycle ----
+    // ---- Lifecycle
 
     /** Takes ownership of the connection attempt, which is cancelled or closed when the call ends. */
     void setConnectFuture(Future<Channel> attempt) {
@@ -188,7 +188,7 @@ final class Http2ClientHandler extends Http2ConnectionHandler implements ClientS
         onFailure(cause);
     }
 
-    // ---- Outbound ----
+    // ---- Outbound
 
     @Override
     public void send(ByteBuf framedMessage) {
@@ -226,7 +226,7 @@ final class Http2ClientHandler extends Http2ConnectionHandler implements ClientS
         closeWith(CLOSED_LOCALLY);
     }
 
-    // ---- Inbound ----
+    // ---- Inbound
 
     @Override
     public void channelRead(ChannelHandlerContext ctx, Object msg) throws Exception {

@@ -94,7 +94,7 @@ final class GrpcCall extends AbstractCall implements RawCall, ServerStream.Liste
         delivered = reserve(evict);
     }
 
-    // ---- Lifecycle ----
+    // ---- Lifecycle
 
     void start(RawHandler handler, Http2Headers headers) {
         stream.setListener(this);
@@ -186,7 +186,7 @@ final class GrpcCall extends AbstractCall implements RawCall, ServerStream.Liste
         fail(listener.statusOf(failure, HANDLER_FAILED));
     }
 
-    // ---- Inbound ----
+    // ---- Inbound
 
     @Override
     public int onData(ByteBuf data, boolean endOfStream) {
@@ -347,7 +347,7 @@ final class GrpcCall extends AbstractCall implements RawCall, ServerStream.Liste
         }
     }
 
-    // ---- Outbound ----
+    // ---- Outbound
 
     /** Sends the response headers with custom metadata, unless they were already sent or the call has ended. */
     void sendHeaders(Metadata metadata) {

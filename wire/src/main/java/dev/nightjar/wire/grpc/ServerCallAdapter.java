@@ -117,7 +117,7 @@ public final class ServerCallAdapter<Q, R> extends ServerCall<Q, R> implements R
         return this;
     }
 
-    // ---- RawCall.Listener, on the event loop ----
+    // ---- RawCall.Listener, on the event loop
 
     @Override
     public void onMessage(ByteBuf message) {
@@ -187,7 +187,7 @@ public final class ServerCallAdapter<Q, R> extends ServerCall<Q, R> implements R
         }
     }
 
-    // ---- ServerCall, on any thread ----
+    // ---- ServerCall, on any thread
 
     @Override
     public void request(int messages) {

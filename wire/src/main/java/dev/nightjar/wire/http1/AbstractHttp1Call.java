@@ -13,7 +13,7 @@ import io.netty.channel.ChannelOutboundInvoker;
 import java.util.function.Function;
 
 /**
- * Base class of the streaming HTTP/1.1 and WebSocket calls, which have their connection to themselves. Tracks queued
+ * Base class of the streaming HTTP/1.1 and WebSocket calls, which use their connection exclusively. Tracks queued
  * bytes and writability. Not thread-safe; confined to the event loop.
  */
 abstract class AbstractHttp1Call extends AbstractCall implements HttpCall {

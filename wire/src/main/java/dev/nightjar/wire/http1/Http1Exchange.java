@@ -82,7 +82,7 @@ final class Http1Exchange extends AbstractHttpExchange {
         keepAlive = false;
     }
 
-    // ---- Request ----
+    // ---- Request
 
     void onContent(ByteBuf content, boolean last) {
         requestComplete = last;
@@ -151,7 +151,7 @@ final class Http1Exchange extends AbstractHttpExchange {
         return WebSocketCall.isUpgrade(request);
     }
 
-    // ---- Response ----
+    // ---- Response
 
     @Override
     public void setResponseHeader(String name, String value) {

@@ -69,7 +69,7 @@ final class ConnectionWriter {
         return context.get();
     }
 
-    // ---- Frames ----
+    // ---- Frames
 
     void writeHeaders(Http2Stream stream, Http2Headers headers, boolean endOfStream) {
         ChannelPromise promise = ctx().newPromise();
@@ -120,7 +120,7 @@ final class ConnectionWriter {
         codec.encoder().writePing(ctx(), true, payload, ctx().newPromise());
     }
 
-    // ---- Flow control ----
+    // ---- Flow control
 
     /** Returns whether the socket and both send windows have space beyond the bytes that the stream has queued. */
     boolean isWritable(Http2Stream stream, long queuedBytes) {
@@ -155,7 +155,7 @@ final class ConnectionWriter {
         }
     }
 
-    // ---- Flushing ----
+    // ---- Flushing
 
     void onRead() {
         reading = true;

@@ -142,7 +142,7 @@ public final class Http2ServerHandler extends Http2ConnectionHandler {
         return Objects.requireNonNull(context, "the handler is not in a pipeline");
     }
 
-    // ---- Lifecycle ----
+    // ---- Lifecycle
 
     @Override
     public void handlerAdded(ChannelHandlerContext ctx) throws Exception {
@@ -261,7 +261,7 @@ public final class Http2ServerHandler extends Http2ConnectionHandler {
         super.onConnectionError(ctx, outbound, cause, error);
     }
 
-    // ---- Inbound ----
+    // ---- Inbound
 
     @Override
     public void channelRead(ChannelHandlerContext ctx, Object msg) throws Exception {
@@ -330,7 +330,7 @@ public final class Http2ServerHandler extends Http2ConnectionHandler {
         return http2Stream == null ? null : http2Stream.getProperty(streamKey);
     }
 
-    // ---- Outbound ----
+    // ---- Outbound
 
     @Override
     public void flush(ChannelHandlerContext ctx) {

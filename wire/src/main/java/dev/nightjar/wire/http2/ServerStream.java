@@ -105,7 +105,7 @@ public final class ServerStream implements ResponseLimiter.Caller {
         return listener;
     }
 
-    // ---- Inbound ----
+    // ---- Inbound
 
     /** Charges the stream to the {@link RequestBudget}. Returns false if it must be rejected. */
     boolean tryCharge(Http2Headers headers) {
@@ -151,7 +151,7 @@ public final class ServerStream implements ResponseLimiter.Caller {
         timeSlices.remove(this);
     }
 
-    // ---- Outbound ----
+    // ---- Outbound
 
     public void writeHeaders(Http2Headers headers, boolean endOfStream) {
         writer.writeHeaders(stream, headers, endOfStream);
@@ -194,7 +194,7 @@ public final class ServerStream implements ResponseLimiter.Caller {
         }
     }
 
-    // ---- Backpressure ----
+    // ---- Backpressure
 
     /** See {@link ResponseLimiter#acquire}. */
     public boolean acquire(long expectedBytes, Runnable task) {

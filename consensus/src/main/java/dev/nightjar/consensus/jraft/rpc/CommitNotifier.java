@@ -32,7 +32,7 @@ final class CommitNotifier {
 
     /**
      * @param sender sends a notification to a follower; delivery is best-effort
-     * @param heartbeatRound sends a round of heartbeats, for internal entries, which {@link #onCommit} does not report
+     * @param heartbeatRound sends heartbeats to announce committed internal entries, which bypass {@link #onCommit}
      */
     CommitNotifier(BiConsumer<MemberId, AppendEntriesRequest> sender, Runnable heartbeatRound) {
         this.sender = sender;
@@ -74,7 +74,7 @@ final class CommitNotifier {
 
         private int inFlight;
 
-        /** The last notification or the template for the next; it ends at the last entry that it may cover. */
+        /** The template for notifications. Its previous log index is the highest index that they may commit. */
         private AppendEntriesRequest template = AppendEntriesRequest.getDefaultInstance();
 
         /** Whether the last response acknowledged an entry of the term of {@link #template}. */

@@ -52,7 +52,7 @@ public final class PeerMessages {
 
     private static final int HEADER_BYTES = 5;
 
-    /** A message up to this size is cheap to parse whatever it contains. */
+    /** A message up to this size is cheap to parse, regardless of its content. */
     private static final int MAX_UNCHECKED_BYTES = 512;
 
     private PeerMessages() {}

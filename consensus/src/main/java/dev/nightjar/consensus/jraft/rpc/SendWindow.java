@@ -24,7 +24,7 @@ final class SendWindow extends RaftOptions {
     /** Enough for a message every two milliseconds at a round trip of half a second. */
     static final int MAX_MESSAGES = 256;
 
-    /** The limit of a full window. JRaft also resets a replicator when more responses than this are out of order. */
+    /** Reported for a full window. JRaft also resets a replicator if more responses than this are out of order. */
     static final int MIN_MESSAGES = 2;
 
     /** 640 MB/s at a round trip of 50 ms, and less than the transport queues for one connection. */
@@ -33,13 +33,13 @@ final class SendWindow extends RaftOptions {
     /** JRaft and the transport each hold a copy of a message. */
     private static final int COPIES = 2;
 
-    private static final ThreadLocal<Boolean> FILLED_BY_LAST_SEND = new ThreadLocal<>();
-    private static final ScopedValue<CongestionWindow> RESPONDING = ScopedValue.newInstance();
+    private static final ThreadLocal<Boolean> FULL_AFTER_LAST_SEND = new ThreadLocal<>();
+    private static final ScopedValue<CongestionWindow> RESPONDING_WINDOW = ScopedValue.newInstance();
 
     private final long maxBytes;
     private final Duration electionTimeout;
 
-    /** Each window is guarded by itself. */
+    /** Each window is guarded by its own monitor. */
     private final Map<MemberId, CongestionWindow> windows = new ConcurrentHashMap<>();
 
     /** @param memoryBytes the memory that messages to one follower may occupy */
@@ -53,7 +53,7 @@ final class SendWindow extends RaftOptions {
         CongestionWindow window = windowOf(follower);
         synchronized (window) {
             window.onSent(bytes);
-            FILLED_BY_LAST_SEND.set(window.isFull());
+            FULL_AFTER_LAST_SEND.set(window.isFull());
         }
     }
 
@@ -67,7 +67,7 @@ final class SendWindow extends RaftOptions {
                 window.onFailed(bytes);
             }
         }
-        ScopedValue.where(RESPONDING, window).run(handler);
+        ScopedValue.where(RESPONDING_WINDOW, window).run(handler);
     }
 
     private CongestionWindow windowOf(MemberId follower) {
@@ -76,10 +76,10 @@ final class SendWindow extends RaftOptions {
 
     @Override
     public int getMaxReplicatorInflightMsgs() {
-        boolean full = Boolean.TRUE.equals(FILLED_BY_LAST_SEND.get());
-        FILLED_BY_LAST_SEND.set(false);
-        if (RESPONDING.isBound()) {
-            CongestionWindow window = RESPONDING.get();
+        boolean full = Boolean.TRUE.equals(FULL_AFTER_LAST_SEND.get());
+        FULL_AFTER_LAST_SEND.set(false);
+        if (RESPONDING_WINDOW.isBound()) {
+            CongestionWindow window = RESPONDING_WINDOW.get();
             synchronized (window) {
                 full = window.isFull();
             }

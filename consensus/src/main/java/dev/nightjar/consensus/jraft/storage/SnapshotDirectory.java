@@ -68,7 +68,7 @@ public final class SnapshotDirectory extends LocalSnapshotStorage {
     /** Delays the report of a failed download, because the leader retries immediately. */
     private static final Duration TRANSIENT_FAILURE_DELAY = Duration.ofSeconds(1);
 
-    /** The delay for failures such as a full disk or a damaged file. A leader change cuts it short. */
+    /** The delay for failures such as a full disk or a corrupt file. A leader change cuts it short. */
     private static final Duration PERSISTENT_FAILURE_DELAY = Duration.ofSeconds(10);
 
     private final Path directory;

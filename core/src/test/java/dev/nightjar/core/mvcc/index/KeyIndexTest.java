@@ -109,9 +109,9 @@ class KeyIndexTest {
         List<byte[]> keys = new ArrayList<>(expected.keySet());
         Collections.shuffle(keys, random);
         while (!keys.isEmpty()) {
-            List<byte[]> gone = keys.subList(Math.max(0, keys.size() - 9_000), keys.size());
-            gone.forEach(this::delete);
-            gone.clear();
+            List<byte[]> removed = keys.subList(Math.max(0, keys.size() - 9_000), keys.size());
+            removed.forEach(this::delete);
+            removed.clear();
             compactTo(revision + 1);
             check();
         }

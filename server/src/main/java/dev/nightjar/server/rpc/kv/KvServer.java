@@ -268,7 +268,7 @@ public final class KvServer implements ServiceRegistry.Service {
 
     /**
      * Authorizes a write before it can raise the quota alarm or enter the log; apply checks it again. As in etcd, an
-     * invalid request is reported as such, whatever the user's permissions.
+     * invalid request is reported as such, regardless of the user's permissions.
      */
     private boolean authorizeWrite(UnaryCall call, @Nullable ApiError invalid, Authorization.Check check) {
         if (!node.registries().auth().view().enabled()) {

@@ -118,7 +118,7 @@ final class IdentityCheckTest {
     }
 
     @Test
-    void an_upgraded_peer_detects_a_wipe_from_its_registry() throws Exception {
+    void upgraded_peer_detects_a_wipe_from_its_registry() throws Exception {
         registry.set(
                 Member.newBuilder().setID(B.value()).addClientURLs("http://b:1").build());
         Peer upgraded = start(C, "c", true);
@@ -143,7 +143,7 @@ final class IdentityCheckTest {
     }
 
     @Test
-    void an_outdated_copy_is_detected_however_often_it_restarts() throws Exception {
+    void outdated_copy_is_detected_however_often_it_restarts() throws Exception {
         Peer a = start(A, "a");
         dial(a, start(B, "b"));
         Path file = directory.resolve("b").resolve(PeerIdentities.NAME);
@@ -159,7 +159,7 @@ final class IdentityCheckTest {
     }
 
     @Test
-    void a_copy_started_at_another_address_does_not_outdate_the_original() throws Exception {
+    void copy_started_at_another_address_does_not_outdate_the_original() throws Exception {
         Peer a = start(A, "a");
         Peer original = start(B, "b");
         dial(a, original);
@@ -189,7 +189,7 @@ final class IdentityCheckTest {
     }
 
     @Test
-    void a_restored_member_stops_only_if_the_old_cluster_still_has_a_majority() throws Exception {
+    void restored_member_stops_only_if_the_old_cluster_still_has_a_majority() throws Exception {
         Peer a = start(A, "a").joined();
         Peer c = start(C, "c");
         dial(start(B, "b"), a);

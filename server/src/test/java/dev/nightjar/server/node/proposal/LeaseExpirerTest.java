@@ -99,7 +99,7 @@ class LeaseExpirerTest {
     }
 
     @Test
-    void a_deadline_does_not_wait_for_the_next_regular_clock_command() {
+    void deadline_does_not_wait_for_the_next_regular_clock_command() {
         advance(2000);
         assertThat(expiriesInFlight()).isZero();
         advance(250);
@@ -117,7 +117,7 @@ class LeaseExpirerTest {
     }
 
     @Test
-    void a_grant_that_is_applied_late_has_its_whole_ttl() {
+    void grant_that_is_applied_late_has_its_whole_ttl() {
         stall(13_000);
         lessor.grant(-1, 5, 0);
         assertThat(lessor.remainingMillis(Objects.requireNonNull(lessor.find(-1))))
@@ -150,7 +150,7 @@ class LeaseExpirerTest {
     }
 
     @Test
-    void a_lease_that_was_renewed_after_its_expiry_failed_gets_its_whole_ttl() {
+    void lease_that_was_renewed_after_its_expiry_failed_gets_its_whole_ttl() {
         advance(5000);
         List<PendingWrite> late = List.copyOf(log);
         log.clear();

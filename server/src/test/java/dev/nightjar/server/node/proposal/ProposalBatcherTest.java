@@ -82,13 +82,13 @@ final class ProposalBatcherTest {
     }
 
     @Test
-    void an_entry_holds_at_most_two_hundred_writes() {
+    void entry_holds_at_most_two_hundred_writes() {
         submit(ProposalBatcher.MAX_BATCH_WRITES + 1);
         assertThat(sent.getFirst().writes()).hasSize(ProposalBatcher.MAX_BATCH_WRITES);
     }
 
     @Test
-    void an_entry_holds_at_most_64_kibibytes_unless_one_write_is_larger() {
+    void entry_holds_at_most_64_kibibytes_unless_one_write_is_larger() {
         submit(ProposalBatcher.MAX_BATCH_BYTES * 2, loop);
         submit(40_000, loop);
         submit(40_000, loop);
@@ -107,7 +107,7 @@ final class ProposalBatcherTest {
     }
 
     @Test
-    void a_write_lingers_a_few_milliseconds_but_does_not_wait_for_the_entry_in_flight() {
+    void write_lingers_a_few_milliseconds_but_does_not_wait_for_the_entry_in_flight() {
         for (int entries = 1; entries <= 10; entries++) {
             submit(1);
             submit(1);
@@ -128,7 +128,7 @@ final class ProposalBatcherTest {
     }
 
     @Test
-    void the_bytes_in_flight_double_per_round_trip_up_to_the_limit() {
+    void bytes_in_flight_double_per_round_trip_up_to_the_limit() {
         for (int i = 0; i < 31; i++) {
             submit(1 << 20, loop);
         }
@@ -167,7 +167,7 @@ final class ProposalBatcherTest {
     }
 
     @Test
-    void a_flood_of_one_class_neither_delays_nor_rejects_the_others() {
+    void flood_of_one_class_neither_delays_nor_rejects_the_others() {
         Proposer proposer = new Proposer(
                 proposals,
                 new LogModel(Runnable::run).member(0),

@@ -64,7 +64,7 @@ class RenewalRouterTest {
     }
 
     @Test
-    void a_batch_is_bounded() {
+    void batch_is_bounded() {
         int max = RenewalRouter.MAX_BATCH_LEASES;
         renew(LongStream.range(0, max + 2).toArray());
         sent(LongStream.range(0, max).toArray()).succeed();
@@ -74,7 +74,7 @@ class RenewalRouterTest {
     }
 
     @Test
-    void a_failure_affects_only_its_own_batch() {
+    void failure_affects_only_its_own_batch() {
         renew(1);
         Batch first = sent(1);
         renew(2);
@@ -84,7 +84,7 @@ class RenewalRouterTest {
     }
 
     @Test
-    void a_callback_that_throws_does_not_affect_the_others() {
+    void callback_that_throws_does_not_affect_the_others() {
         batcher.renew(1, (_, _) -> {
             throw new IllegalStateException("thrown on purpose");
         });

@@ -108,7 +108,7 @@ final class TxnLimitsTest {
     }
 
     @Test
-    void a_full_flat_transaction_passes_whatever_it_covers() {
+    void flat_transaction_at_the_operation_limit_passes_regardless_of_range_size() {
         TxnRequest flat = TxnRequest.newBuilder()
                 .addAllCompare(Collections.nCopies(MAX_OPS, compare("a", "z")))
                 .addAllSuccess(Collections.nCopies(MAX_OPS, read("a", "z")))
