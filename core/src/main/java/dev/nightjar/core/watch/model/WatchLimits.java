@@ -46,7 +46,7 @@ public record WatchLimits(
     /**
      * Bounds one catch-up pass.
      *
-     * @param changes changes read
+     * @param changes changes read; also the lag in revisions from which a watcher first tries a lookup by key
      * @param bytes size of the matching changes, which are held until their responses are written
      * @param watchers watchers that share the pass
      * @param inlineRevisions watchers that lag by no more than this catch up on the event loop, from memory
