@@ -249,7 +249,10 @@ final class ServerStartup {
 
     private static CompactionSettings compaction(ServerConfig.Compaction settings, Duration maxThrottleDelay) {
         return new CompactionSettings(
-                settings.mode(),
+                switch (settings.mode()) {
+                    case PERIODIC -> CompactionSettings.Mode.PERIODIC;
+                    case REVISION -> CompactionSettings.Mode.REVISION;
+                },
                 settings.retention(),
                 settings.batchLimit(),
                 settings.sleepInterval(),

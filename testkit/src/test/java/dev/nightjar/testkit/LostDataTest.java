@@ -215,6 +215,8 @@ final class LostDataTest {
         assertThat(get(b)).isEqualTo("first");
         copy(b.dataDirectory(), backups.resolve("live"));
         put(a, "second");
+        // B goes first, so that no leadership transfer starts a term that the other branch would reuse.
+        b.kill();
         a.stop();
         b.wipe();
         copy(backups.resolve("live"), b.dataDirectory());

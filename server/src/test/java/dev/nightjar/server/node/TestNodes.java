@@ -10,7 +10,6 @@ import dev.nightjar.consensus.MemberId;
 import dev.nightjar.core.apply.Applier.ApplyObserver;
 import dev.nightjar.core.auth.LoginListener;
 import dev.nightjar.core.watch.WatchObserver;
-import dev.nightjar.server.config.ServerConfig.CompactionMode;
 import dev.nightjar.server.http.PeerHandler;
 import dev.nightjar.server.node.maintenance.CompactionSettings;
 import dev.nightjar.server.node.maintenance.MaintenanceObserver;
@@ -27,7 +26,7 @@ public final class TestNodes {
             LogObserver.NONE, WatchObserver.NONE, MaintenanceObserver.NONE, ApplyObserver.NONE, LoginListener.NONE);
 
     public static final CompactionSettings DEFAULT_COMPACTION =
-            new CompactionSettings(CompactionMode.PERIODIC, 0, 0, Duration.ZERO, Throttle.DEFAULT_MAX_DELAY);
+            new CompactionSettings(CompactionSettings.Mode.PERIODIC, 0, 0, Duration.ZERO, Throttle.DEFAULT_MAX_DELAY);
 
     private TestNodes() {}
 

@@ -5,7 +5,6 @@
 package dev.nightjar.core.watch.match;
 
 import java.util.Arrays;
-import java.util.SplittableRandom;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -16,11 +15,11 @@ import org.jspecify.annotations.Nullable;
 final class IntervalTree<M extends WatchedRange.Member<M>> {
 
     private @Nullable Node<M> root;
-    private final SplittableRandom random;
+    private long randomState;
 
     /** @param seed for the node priorities */
     IntervalTree(long seed) {
-        random = new SplittableRandom(seed);
+        randomState = seed | 1;
     }
 
     private static final class Node<M extends WatchedRange.Member<M>> {
@@ -64,7 +63,7 @@ final class IntervalTree<M extends WatchedRange.Member<M>> {
             }
             node = order < 0 ? node.left : node.right;
         }
-        root = insert(root, new Node<>(range, random.nextInt()));
+        root = insert(root, new Node<>(range, nextPriority()));
         return range;
     }
 
@@ -160,5 +159,13 @@ final class IntervalTree<M extends WatchedRange.Member<M>> {
         node.update();
         right.left = node;
         return right.update();
+    }
+
+    /** An xorshift generator. */
+    private int nextPriority() {
+        randomState ^= randomState << 13;
+        randomState ^= randomState >>> 7;
+        randomState ^= randomState << 17;
+        return (int) (randomState >>> 32);
     }
 }

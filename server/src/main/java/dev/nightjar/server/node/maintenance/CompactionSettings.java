@@ -5,8 +5,8 @@
 package dev.nightjar.server.node.maintenance;
 
 import dev.nightjar.common.Throttle;
-import dev.nightjar.server.config.ServerConfig.CompactionMode;
 import java.time.Duration;
+import java.util.Locale;
 
 /**
  * Settings for compaction and the segment merges that follow it.
@@ -19,9 +19,19 @@ import java.time.Duration;
  * @param maxThrottleDelay the longest delay that the {@link Throttle} imposes while clients write
  */
 public record CompactionSettings(
-        CompactionMode mode, long retention, long batchLimit, Duration sleepInterval, Duration maxThrottleDelay) {
+        Mode mode, long retention, long batchLimit, Duration sleepInterval, Duration maxThrottleDelay) {
     private static final long DEFAULT_BATCH_LIMIT = 1000;
     private static final Duration MIN_SLEEP_INTERVAL = Duration.ofMillis(1);
+
+    /** How {@code retention} is measured. */
+    public enum Mode {
+        PERIODIC,
+        REVISION;
+
+        String text() {
+            return name().toLowerCase(Locale.ROOT);
+        }
+    }
 
     public CompactionSettings {
         batchLimit = batchLimit <= 0 ? DEFAULT_BATCH_LIMIT : batchLimit;

@@ -10,7 +10,6 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import dev.nightjar.api.etcdserverpb.CompactionRequest;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.Result;
-import dev.nightjar.server.config.ServerConfig.CompactionMode;
 import dev.nightjar.server.node.proposal.ManualProposer;
 import dev.nightjar.server.node.proposal.ManualScheduler;
 import dev.nightjar.server.node.proposal.PendingWrite;
@@ -29,7 +28,7 @@ class AutoCompactionTest {
     private boolean isLeader = true;
     private @Nullable ApiError outcome;
 
-    private void start(CompactionMode mode, long retention) {
+    private void start(CompactionSettings.Mode mode, long retention) {
         new AutoCompaction(
                         new CompactionSettings(mode, retention, 0, Duration.ZERO, Duration.ZERO),
                         scheduler,
@@ -52,7 +51,7 @@ class AutoCompactionTest {
     }
 
     private void startPeriodic(Duration retention) {
-        start(CompactionMode.PERIODIC, retention.toNanos());
+        start(CompactionSettings.Mode.PERIODIC, retention.toNanos());
     }
 
     /**
@@ -69,7 +68,7 @@ class AutoCompactionTest {
 
     @Test
     void zero_retention_disables_compaction() {
-        start(CompactionMode.PERIODIC, 0);
+        start(CompactionSettings.Mode.PERIODIC, 0);
         assertThat(scheduler.nextMillis()).isEqualTo(-1);
     }
 
@@ -128,7 +127,7 @@ class AutoCompactionTest {
 
     @Test
     void revision_mode_compacts_every_five_minutes() {
-        start(CompactionMode.REVISION, 100);
+        start(CompactionSettings.Mode.REVISION, 100);
         advance(Duration.ofMinutes(10));
         // After ten minutes the revision is 101, which exceeds the retention by one.
         assertThat(compactions).containsExactly("10m: 1");

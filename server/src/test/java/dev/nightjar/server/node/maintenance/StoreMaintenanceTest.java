@@ -12,7 +12,6 @@ import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.WriteTxn;
 import dev.nightjar.core.storage.log.SegmentLog;
 import dev.nightjar.server.TestStore;
-import dev.nightjar.server.config.ServerConfig.CompactionMode;
 import dev.nightjar.server.node.TestNodes;
 import dev.nightjar.server.node.maintenance.StoreMaintenance.CompactionWaiter;
 import dev.nightjar.server.node.proposal.ManualScheduler;
@@ -61,7 +60,7 @@ final class StoreMaintenanceTest {
     }
 
     private static CompactionSettings settings(Duration sleepInterval, Duration maxThrottleDelay) {
-        return new CompactionSettings(CompactionMode.PERIODIC, 0, 10, sleepInterval, maxThrottleDelay);
+        return new CompactionSettings(CompactionSettings.Mode.PERIODIC, 0, 10, sleepInterval, maxThrottleDelay);
     }
 
     @AfterEach
