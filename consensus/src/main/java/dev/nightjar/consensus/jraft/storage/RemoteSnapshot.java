@@ -108,7 +108,7 @@ final class RemoteSnapshot implements IncomingFiles.Source {
         if (!table.loadFromIoBufferAsRemote(read(Snapshot.JRAFT_SNAPSHOT_META_FILE, 0))
                 || !table.hasMeta()
                 || !SnapshotFiles.matchesChecksum(table)) {
-            throw new IOException("the snapshot metadata is damaged on the leader");
+            throw new IOException("cannot use the snapshot's metadata: it is damaged on the leader's disk");
         }
         return table;
     }

@@ -82,7 +82,7 @@ class StoreVerifyTest {
         assertThat(verified.exitCode()).as(verified.output()).isZero();
         assertThat(verified.output())
                 .contains("repaired at startup: " + store
-                        + ", offset 0: it ends at entry 0; the newest snapshot, at entry ");
+                        + ", offset 0: the store ends at entry 0 and will be replaced by the snapshot at entry ");
         server.start();
         try (ApiClient api = new ApiClient(server.endpoint())) {
             assertThat(before.output()).contains("\"revision\":" + api.revision() + ",");
