@@ -82,7 +82,7 @@ public final class Change {
         previousAddress = stored.previousAddress();
     }
 
-    /** Returns a marker that heads a list in place of all changes up to and including {@code revision}. */
+    /** Returns a list head that marks all changes up to and including {@code revision} as omitted. */
     public static Change gap(long revision) {
         return new Change(revision, false, new byte[0], new byte[0], 0);
     }

@@ -122,7 +122,7 @@ public final class RangeCursor implements ChunkedRead {
         }
     }
 
-    /** Sets the protobuf tag that precedes each key-value, in place of that of {@code RangeResponse.kvs}. */
+    /** Sets the protobuf tag that precedes each key-value. The default is that of {@code RangeResponse.kvs}. */
     public RangeCursor withTag(byte newTag) {
         tag = newTag;
         return this;

@@ -255,7 +255,7 @@ public final class SegmentLog implements RecordStore {
         return merger.step(index);
     }
 
-    /** Renames a complete merged segment and publishes it in place of its sources. */
+    /** Renames a complete merged segment and replaces its source segments with it. */
     private void install(Segment merged, List<Segment> sources) throws IOException {
         syncer.lock.lock();
         try {

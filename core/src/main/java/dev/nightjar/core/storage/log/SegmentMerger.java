@@ -70,7 +70,7 @@ final class SegmentMerger {
         MOVING
     }
 
-    /** Publishes a complete merged segment in place of its sources. */
+    /** Replaces the source segments with the complete merged segment. */
     @FunctionalInterface
     interface Installer {
         void install(Segment merged, List<Segment> sources) throws IOException;

@@ -162,7 +162,7 @@ public final class SegmentSet {
         files.delete(segment.path());
     }
 
-    /** Renames a complete merged segment and publishes it in place of its sources. */
+    /** Renames a complete merged segment and replaces its source segments with it. */
     public void install(Segment merged, List<Segment> sources) throws IOException {
         merged.finish(files);
         merged.onCorruption(corruptionListener);
