@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
  * A Nightjar process, started from the classes of this build or by the command in the system property
  * {@value #COMMAND_PROPERTY}, such as a start script. Not thread-safe.
  */
-public final class NightjarProcess extends ServerUnderTest {
+public class NightjarProcess extends ServerUnderTest {
     /** System property: a command, with space-separated arguments, to run instead of the classes of this build. */
     public static final String COMMAND_PROPERTY = "nightjar.verify.command";
 
