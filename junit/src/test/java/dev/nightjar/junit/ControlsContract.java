@@ -172,7 +172,8 @@ abstract class ControlsContract {
 
     @Test
     void expires_a_lease() throws InterruptedException {
-        try (Jetcd client = Jetcd.of(cluster)) {
+        // One member, because a new watch on a lagging member would also receive the two puts.
+        try (Jetcd client = Jetcd.of(cluster.followers().get(0))) {
             long first = client.putLeased("lease/1", 600);
             client.putLeased("lease/2", 600);
             Jetcd.Events events = client.watch("lease/");
