@@ -16,6 +16,16 @@ find_classes() {
   fi
 }
 
+# The JVM takes the encoding of arguments, environment and file names from the locale, and no option overrides that. Selects a
+# UTF-8 locale with English messages and number formats. On macOS and with musl any name will do; old glibc systems lack C.UTF-8.
+use_utf8_locale() {
+  utf8_locale=C.UTF-8
+  if [ -e /usr/lib/locale/locale-archive ] && [ ! -d /usr/lib/locale/C.utf8 ] && [ ! -d /usr/lib/locale/C.UTF-8 ]; then
+    case $(locale -a 2>/dev/null) in *en_US.utf8*) utf8_locale=en_US.UTF-8 ;; esac
+  fi
+  export LC_ALL="$utf8_locale"
+}
+
 launch() {
   case "${1:-} ${2:-}" in
     "ctl "*)
@@ -28,6 +38,8 @@ launch() {
 }
 
 exec_server() {
+  use_utf8_locale
+  unset LANGUAGE # it would translate the system's error messages, by which a full disk is recognized
   find_classes
   set -- -cp "$classes/server.jar" dev.nightjar.launcher.Main "$@"
   # Word splitting is intended: the variable can hold several JVM options.
@@ -45,6 +57,8 @@ exec_server() {
 exec_client() {
   find_classes
   set -- -cp "$classes/ctl.jar" dev.nightjar.ctl.Ctl "$@"
+  set -- "-Dnightjar.caller.locale=${LC_ALL:-}" "$@" # restored for the commands that `lock` and `watch` run
+  use_utf8_locale
   if [ -e "$client_aot_cache" ]; then set -- "-XX:AOTCache=$client_aot_cache" "$@"; fi
   exec "$java" "@$options/common.options" "@$options/client.options" "$@"
 }

@@ -16,6 +16,9 @@ public final class Subprocess {
 
     private static final int CHUNK_BYTES = 8192;
 
+    /** Set by the start script, which overrides {@code LC_ALL} for the JVM, to the value that the user had. */
+    private static final String CALLER_LOCALE_PROPERTY = "nightjar.caller.locale";
+
     private Subprocess() {}
 
     /**
@@ -28,6 +31,7 @@ public final class Subprocess {
     public static int run(List<String> arguments, Map<String, String> variables, Console console)
             throws IOException, InterruptedException {
         ProcessBuilder builder = new ProcessBuilder(arguments);
+        restoreLocale(builder.environment());
         builder.environment().putAll(variables);
         Process process = builder.start();
         process.getOutputStream().close();
@@ -35,6 +39,18 @@ public final class Subprocess {
         copy(process.getInputStream(), console.out());
         errors.join();
         return process.waitFor();
+    }
+
+    private static void restoreLocale(Map<String, String> environment) {
+        String locale = System.getProperty(CALLER_LOCALE_PROPERTY);
+        if (locale == null) {
+            return;
+        }
+        if (locale.isEmpty()) {
+            environment.remove("LC_ALL");
+        } else {
+            environment.put("LC_ALL", locale);
+        }
     }
 
     /** Flushes after each read so that the output of a long-running program appears promptly. */

@@ -15,6 +15,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -162,7 +163,7 @@ final class StoreDirectory implements AutoCloseable {
                 number = Math.max(number, Integer.parseInt(matcher.group(1)) + 1);
             }
         }
-        Path next = root.resolve(String.format("data-%08d", number));
+        Path next = root.resolve(String.format(Locale.ROOT, "data-%08d", number));
         files.createDirectories(next);
         return next;
     }
