@@ -8,11 +8,8 @@ import dev.nightjar.verify.driver.Commands;
 import dev.nightjar.verify.driver.FreshServer;
 import dev.nightjar.verify.driver.OnEveryServer;
 import dev.nightjar.verify.driver.ServerKind;
-import dev.nightjar.verify.driver.ToolCache;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -32,30 +29,12 @@ class PythonClientTest {
     }
 
     private Commands.Result run(String script) {
-        Path source = ToolCache.clients().resolve("python");
-        Path lock = source.resolve("requirements.txt");
-        Path packages = ToolCache.get(
-                "python-client",
-                List.of(lock),
-                target -> Commands.run(
-                        source,
-                        Duration.ofMinutes(10),
-                        List.of(
-                                "python3",
-                                "-m",
-                                "pip",
-                                "install",
-                                "--quiet",
-                                "--no-deps",
-                                "--target",
-                                target.toString(),
-                                "--requirement",
-                                lock.toString())));
+        PythonProgram program = PythonProgram.install("python");
         return Commands.tryRun(
-                source,
+                program.directory(),
                 Duration.ofMinutes(2),
                 List.of("python3", script, fresh.server().endpoint()),
-                Map.of("PYTHONPATH", packages.toString(), "PYTHONDONTWRITEBYTECODE", "1"));
+                program.environment());
     }
 
     @Test
