@@ -23,6 +23,7 @@
     <module>consensus</module>
     <module>core</module>
     <module>server</module>
+    <module>cli</module>
     <module>launcher</module>
     <module>testkit</module>
     <module>config/published</module>
@@ -136,6 +137,11 @@
       <dependency>
         <groupId>dev.nightjar</groupId>
         <artifactId>nightjar-server</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.nightjar</groupId>
+        <artifactId>nightjar-cli</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>

@@ -11,12 +11,16 @@
 
   <artifactId>nightjar-ctl</artifactId>
   <name>Nightjar ctl</name>
-  <description>The command-line client. Depends only on the API module.</description>
+  <description>The command-line client. Independent of the server modules.</description>
 
   <dependencies>
     <dependency>
       <groupId>dev.nightjar</groupId>
       <artifactId>nightjar-api</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>dev.nightjar</groupId>
+      <artifactId>nightjar-cli</artifactId>
     </dependency>
     <dependency>
       <groupId>io.grpc</groupId>

@@ -19,6 +19,14 @@
       <artifactId>nightjar-server</artifactId>
     </dependency>
     <dependency>
+      <groupId>dev.nightjar</groupId>
+      <artifactId>nightjar-cli</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>info.picocli</groupId>
+      <artifactId>picocli</artifactId>
+    </dependency>
+    <dependency>
       <groupId>ch.qos.logback</groupId>
       <artifactId>logback-classic</artifactId>
     </dependency>

@@ -33,6 +33,13 @@ launch() {
       exec_client "$@"
       ;;
     "snapshot save") exec_client "$@" ;; # needs a server; the other snapshot commands work on files
+    "help ctl")
+      shift 2
+      exec_client help "$@"
+      ;;
+    "help snapshot") if [ "${3:-}" = save ]; then exec_client "$@"; fi ;;
+    # Each jar prints the completion script of its own commands.
+    "completion bash" | "completion zsh") if [ $# -eq 2 ]; then (exec_client "$@"); fi ;;
   esac
   exec_server "$@"
 }

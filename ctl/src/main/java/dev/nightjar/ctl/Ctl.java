@@ -8,7 +8,6 @@ import dev.nightjar.ctl.client.CtlException;
 import dev.nightjar.ctl.client.ExitCode;
 import dev.nightjar.ctl.client.RpcErrors;
 import dev.nightjar.ctl.command.CommandContext;
-import dev.nightjar.ctl.command.CommandLines;
 import dev.nightjar.ctl.command.Console;
 import io.grpc.StatusRuntimeException;
 import java.io.BufferedOutputStream;
@@ -103,9 +102,7 @@ public final class Ctl {
     }
 
     private static int reportUsageError(ParameterException e, Console console) {
-        console.err().print("Error: " + CommandLines.usageError(e) + "\n");
-        String name = e.getCommandLine().getCommandSpec().qualifiedName();
-        console.err().print("Run '" + name + " --help' for usage.\n");
+        console.err().print(RootCommand.report(e));
         return ExitCode.ERROR.code();
     }
 

@@ -54,7 +54,9 @@ final class EnvironmentDefaults implements IDefaultValueProvider {
     }
 
     private static boolean isGlobal(OptionSpec option) {
-        return option.command().root().findOption(option.longestName()) != null && !option.usageHelp();
+        return option.command().root().findOption(option.longestName()) != null
+                && !option.usageHelp()
+                && !option.versionHelp();
     }
 
     private static String variable(OptionSpec option) {

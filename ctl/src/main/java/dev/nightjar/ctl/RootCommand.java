@@ -4,6 +4,9 @@
  */
 package dev.nightjar.ctl;
 
+import dev.nightjar.cli.CompletionCommand;
+import dev.nightjar.cli.HelpCommand;
+import dev.nightjar.cli.UsageErrors;
 import dev.nightjar.ctl.command.CommandContext;
 import dev.nightjar.ctl.command.CommandGroup;
 import dev.nightjar.ctl.command.CommandLines;
@@ -31,14 +34,21 @@ import dev.nightjar.ctl.command.watch.WatchCommand;
 import dev.nightjar.ctl.command.watch.WatchersCommand;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.function.Predicate;
+import picocli.AutoComplete;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.ScopeType;
 
 /** The top-level command, which declares the global options and registers the subcommands. */
-@Command(name = "nightjar ctl", description = "A command-line client for the etcd v3 API.")
+@Command(
+        name = "nightjar ctl",
+        versionProvider = VersionCommand.class,
+        description = "A command-line client for the etcd v3 API.")
 final class RootCommand extends CommandGroup {
 
     /** Subcommands by name, in help order. */
@@ -65,7 +75,26 @@ final class RootCommand extends CommandGroup {
             Map.entry("role", RoleCommand.class),
             Map.entry("status", StatusCommand.class),
             Map.entry("watchers", WatchersCommand.class),
+            Map.entry("completion", CompletionCommand.class),
+            Map.entry("help", HelpCommand.class),
             Map.entry("version", VersionCommand.class));
+
+    /** Arguments that need all subcommands. */
+    private static final Set<String> LISTING_ARGUMENTS = Set.of("-h", "--help", "help", "completion");
+
+    /** Hints for what {@code nightjar} provides, and what {@code etcdctl} did before 3.6. */
+    private static final Map<String, String> HINTS = Map.of(
+            "nightjar ctl snapshot status",
+                    "Use 'nightjar snapshot status', which works on a file and needs no server.",
+            "nightjar ctl snapshot restore",
+                    "Use 'nightjar snapshot restore', which works on a file and needs no server.",
+            "nightjar ctl store", "Did you mean 'nightjar store'?",
+            "nightjar ctl dev-cluster", "Did you mean 'nightjar dev-cluster'?",
+            "nightjar ctl defrag --data-dir", "Only a running server can be defragmented; select it with --endpoints.",
+            "nightjar ctl set", "Did you mean 'put'?",
+            "nightjar ctl rm", "Did you mean 'del'?",
+            "nightjar ctl ls", "To list keys, use 'nightjar ctl get --prefix --keys-only PREFIX'.",
+            "nightjar ctl cluster-health", "Did you mean 'endpoint health --cluster'?");
 
     @Mixin(name = CommandContext.MIXIN_NAME)
     @SuppressWarnings("UnusedVariable") // Subcommands obtain it through picocli.
@@ -79,6 +108,10 @@ final class RootCommand extends CommandGroup {
     @SuppressWarnings("UnusedVariable") // Handled by picocli.
     private boolean help;
 
+    @Option(names = "--version", versionHelp = true, description = "Print the client and API versions.")
+    @SuppressWarnings("UnusedVariable") // Handled by picocli.
+    private boolean version;
+
     private RootCommand(CommandContext context) {
         this.context = context;
     }
@@ -88,15 +121,31 @@ final class RootCommand extends CommandGroup {
      * unless none occurs or help is requested.
      */
     static CommandLine parser(CommandContext context, List<String> arguments) {
-        boolean all = arguments.contains("-h")
-                || arguments.contains("--help")
+        boolean all = arguments.stream().anyMatch(LISTING_ARGUMENTS::contains)
                 || COMMANDS.stream().noneMatch(command -> arguments.contains(command.getKey()));
         CommandLine line = new CommandLine(new RootCommand(context));
+        register(line, name -> all || arguments.contains(name));
+        return CommandLines.configure(line);
+    }
+
+    /** Returns the lines to print for a usage error. Suggestions include the subcommands that were not registered. */
+    static String report(ParameterException e) {
+        CommandLine line = e.getCommandLine();
+        if (line.getParent() == null) {
+            register(line, name -> !line.getSubcommands().containsKey(name));
+        }
+        return new UsageErrors(HINTS).report(e);
+    }
+
+    private static void register(CommandLine root, Predicate<String> selected) {
         for (Map.Entry<String, Class<?>> command : COMMANDS) {
-            if (all || arguments.contains(command.getKey())) {
-                line.addSubcommand(command.getKey(), command.getValue());
+            if (selected.test(command.getKey())) {
+                root.addSubcommand(
+                        command.getKey(),
+                        command.getValue() == CompletionCommand.class
+                                ? new CompletionCommand(line -> AutoComplete.bash("nightjarctl", line))
+                                : command.getValue());
             }
         }
-        return CommandLines.configure(line);
     }
 }

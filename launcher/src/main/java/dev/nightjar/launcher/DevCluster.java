@@ -8,11 +8,9 @@ import dev.nightjar.server.NightjarServer;
 import dev.nightjar.server.StartupException;
 import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.ServerConfig;
-import java.io.IOException;
-import java.net.InetAddress;
-import java.net.ServerSocket;
+import dev.nightjar.server.node.datadir.Identity;
+import dev.nightjar.server.node.datadir.UnusableFilesException;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
@@ -20,12 +18,12 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorCompletionService;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
-import java.util.stream.Collectors;
-import java.util.stream.IntStream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** A cluster whose members all run in this process and listen on the loopback interface. Not thread-safe. */
 final class DevCluster implements AutoCloseable {
-    record Ports(int client, int peer) {}
+    private static final Logger LOG = LoggerFactory.getLogger(DevCluster.class);
 
     /** The data directory of the training cluster. Set only by the training run, which also deletes it. */
     private static final String TRAINING_DIRECTORY_PROPERTY = "nightjar.training";
@@ -44,13 +42,9 @@ final class DevCluster implements AutoCloseable {
      *
      * @throws StartupException if a member fails to start; the others are stopped
      */
-    static DevCluster start(Path directory, List<Ports> ports) throws StartupException {
-        String initialCluster = IntStream.range(0, ports.size())
-                .mapToObj(i -> "m" + i + "=" + url(ports.get(i).peer()))
-                .collect(Collectors.joining(","));
-        List<ServerConfig> configs = new ArrayList<>();
-        for (int i = 0; i < ports.size(); i++) {
-            configs.add(config(directory, "m" + i, ports.get(i), initialCluster));
+    static DevCluster start(List<ServerConfig> configs) throws StartupException {
+        for (ServerConfig config : configs) {
+            requireSameCluster(config);
         }
         DevCluster cluster = new DevCluster(configs);
         try {
@@ -69,45 +63,29 @@ final class DevCluster implements AutoCloseable {
     static void runTrainingIfRequested() throws StartupException {
         String directory = System.getProperty(TRAINING_DIRECTORY_PROPERTY);
         if (directory != null) {
-            try (DevCluster cluster = start(Path.of(directory), freePorts(TRAINING_MEMBERS))) {
+            try (DevCluster cluster = start(DevClusterConfig.forMembers(
+                    Path.of(directory), DevClusterConfig.freePorts(TRAINING_MEMBERS), Map.of()))) {
                 cluster.restartLeader();
+            } catch (ConfigException e) {
+                throw new StartupException(e.getMessage(), e);
             }
         }
     }
 
-    /** Keeps each socket open until all are bound, so that the ports differ. */
-    private static List<Ports> freePorts(int members) throws StartupException {
-        if (members == 0) {
-            return new ArrayList<>();
-        }
-        try (ServerSocket client = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
-                ServerSocket peer = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-            List<Ports> ports = freePorts(members - 1);
-            ports.add(new Ports(client.getLocalPort(), peer.getLocalPort()));
-            return ports;
-        } catch (IOException e) {
-            throw new StartupException("no free port: " + e.getMessage(), e);
-        }
-    }
-
-    private static ServerConfig config(Path directory, String name, Ports ports, String initialCluster)
-            throws StartupException {
+    /** With other peer URLs or fewer members than its data records, a member would wait for a quorum forever. */
+    private static void requireSameCluster(ServerConfig config) throws StartupException {
+        Path directory = config.member().dataDir();
         try {
-            return ServerConfig.of(Map.of(
-                    "name", name,
-                    "data-dir", directory.resolve(name).toString(),
-                    "listen-client-urls", url(ports.client()),
-                    "advertise-client-urls", url(ports.client()),
-                    "listen-peer-urls", url(ports.peer()),
-                    "initial-advertise-peer-urls", url(ports.peer()),
-                    "initial-cluster", initialCluster));
-        } catch (ConfigException e) {
-            throw new StartupException(e.getMessage(), e);
+            if (Identity.existsIn(directory)
+                    && Identity.read(directory).clusterId()
+                            != config.cluster().initial().clusterId()) {
+                throw new StartupException(
+                        directory
+                                + " belongs to a cluster with other members or ports; repeat the flags of its first start, or use another --data-dir");
+            }
+        } catch (UnusableFilesException e) {
+            throw new StartupException(String.valueOf(e.getMessage()), e);
         }
-    }
-
-    private static String url(int port) {
-        return "http://127.0.0.1:" + port;
     }
 
     /** Starts the members concurrently, because each waits for a quorum. */
@@ -118,7 +96,7 @@ final class DevCluster implements AutoCloseable {
             for (int i = 0; i < configs.size(); i++) {
                 int index = i;
                 var _ = starts.submit(() -> {
-                    members.put(index, NightjarServer.start(configs.get(index)));
+                    startMember(index);
                     return index;
                 });
             }
@@ -144,7 +122,18 @@ final class DevCluster implements AutoCloseable {
                 .max(Map.Entry.comparingByValue((a, b) -> Long.compare(a.leaderTerm(), b.leaderTerm())))
                 .orElseThrow();
         leader.getValue().close();
-        members.put(leader.getKey(), NightjarServer.start(configs.get(leader.getKey())));
+        startMember(leader.getKey());
+    }
+
+    private void startMember(int index) throws StartupException {
+        ServerConfig config = configs.get(index);
+        NightjarServer member = NightjarServer.start(config);
+        members.put(index, member);
+        var _ = member.stopped()
+                .thenAccept(cause -> LOG.atError()
+                        .addKeyValue("name", config.member().name())
+                        .addKeyValue("error", cause.toString())
+                        .log("a member has stopped"));
     }
 
     @Override

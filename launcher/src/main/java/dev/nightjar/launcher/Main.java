@@ -10,7 +10,6 @@ import dev.nightjar.server.config.LogLevel;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerConfig.LogFormat;
 import dev.nightjar.server.config.StartRequest;
-import dev.nightjar.server.config.Usage;
 import dev.nightjar.server.config.Version;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -71,22 +70,9 @@ public final class Main {
 
     /** Returns the exit code, or {@link #KEEP_RUNNING} if a server has started. */
     int run(List<String> arguments, Map<String, String> environment) {
-        String command = arguments.isEmpty() ? "" : arguments.getFirst();
-        List<String> commandArguments = arguments.subList(Math.min(1, arguments.size()), arguments.size());
-        return switch (command) {
-            case StoreCommand.NAME -> new StoreCommand(out, err).run(commandArguments, environment);
-            case SnapshotCommand.NAME -> new SnapshotCommand(out, err).run(commandArguments);
-            case DevClusterCommand.NAME -> new DevClusterCommand(out, err).run(commandArguments);
-            case "gateway", "grpc-proxy" -> {
-                err.println("nightjar does not implement " + command + ": connect clients directly, or run etcd's "
-                        + command + " in front of it");
-                yield EXIT_FAILURE;
-            }
-            default -> runServer(arguments, environment);
-        };
-    }
-
-    private int runServer(List<String> arguments, Map<String, String> environment) {
+        if (!arguments.isEmpty() && !arguments.getFirst().startsWith("-")) {
+            return new RootCommand(out, err, environment).run(arguments);
+        }
         StartRequest request = CommandLine.read(arguments, environment);
         // Not part of the switch, because a pattern switch generates a class on first use, which slows startup.
         if (request instanceof StartRequest.Serve serve) {
@@ -94,8 +80,7 @@ public final class Main {
         }
         return switch ((StartRequest.Exit) request) {
             case StartRequest.Help _ -> {
-                err.println(Usage.summary());
-                out.print(Usage.flags());
+                new RootCommand(out, err, environment).printFullHelp();
                 yield EXIT_OK;
             }
             case StartRequest.Version _ -> {
@@ -104,7 +89,12 @@ public final class Main {
             }
             case StartRequest.Malformed malformed -> {
                 err.println(malformed.message());
-                err.print(Usage.summary());
+                err.println("Run 'nightjar --help' for usage.");
+                yield EXIT_USAGE;
+            }
+            case StartRequest.UnknownFlag unknown -> {
+                err.println(unknown.message());
+                err.print(new RootCommand(out, err, environment).adviceForUnknownFlag(unknown.name()));
                 yield EXIT_USAGE;
             }
             case StartRequest.Invalid invalid -> {

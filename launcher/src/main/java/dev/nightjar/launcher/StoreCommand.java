@@ -8,7 +8,6 @@ import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.consensus.jraft.RaftFiles;
 import dev.nightjar.core.mvcc.offline.StoreStats;
 import dev.nightjar.launcher.log.Logging;
-import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.LogLevel;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.node.datadir.OfflineDataDirectory;
@@ -19,106 +18,90 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.ScopeType;
 
 /** {@code nightjar store}: verifies or summarizes the files of a stopped server without modifying them. */
-final class StoreCommand {
+@Command(name = "store", description = "Inspects the files of a stopped server without modifying them.")
+final class StoreCommand extends Subcommand {
 
-    static final String NAME = "store";
+    private enum Format {
+        SIMPLE,
+        JSON;
 
-    private static final String USAGE = """
-            Inspect the files of a stopped server without modifying them.
-
-            Usage:
-
-              nightjar store verify [--data-dir DIR] [--wal-dir DIR]
-                Verify the store, the index snapshot, the Raft log and the Raft snapshots. Prints one line per check,
-                and the file and offset of any damage. Exits with 1 if there is damage.
-
-              nightjar store stat [--data-dir DIR] [--wal-dir DIR] [-w simple|json]
-                Print the store's key count, revisions and disk usage.
-
-              nightjar store -h | --help
-                Print this help.
-
-            --data-dir defaults to $NIGHTJAR_DATA_DIR, then $ETCD_DATA_DIR, then default.etcd in the working directory.
-            --wal-dir is needed only if the Raft log was moved or copied since the last start.
-            """;
+        @Override
+        public String toString() {
+            return name().toLowerCase(Locale.ROOT);
+        }
+    }
 
     private final PrintStream out;
-    private final PrintStream err;
 
-    StoreCommand(PrintStream out, PrintStream err) {
+    @Option(
+            names = "--data-dir",
+            paramLabel = "DIR",
+            scope = ScopeType.INHERIT,
+            description = "Data directory. Default: $NIGHTJAR_DATA_DIR, then $ETCD_DATA_DIR, then default.etcd.")
+    private String dataDir;
+
+    @Option(
+            names = "--wal-dir",
+            paramLabel = "DIR",
+            scope = ScopeType.INHERIT,
+            description = "Directory of the Raft log, if it was moved or copied since the last start.")
+    private String walDir = "";
+
+    @Option(
+            names = {"-w", "--write-out"},
+            paramLabel = "FORMAT",
+            scope = ScopeType.INHERIT,
+            description = "Output format of stat: simple or json. Default: simple.")
+    private Format format = Format.SIMPLE;
+
+    StoreCommand(PrintStream out, Map<String, String> environment) {
         this.out = out;
-        this.err = err;
-    }
-
-    /** Returns the exit code. */
-    int run(List<String> arguments, Map<String, String> environment) {
-        try {
-            CommandArguments args =
-                    CommandArguments.parse(arguments, Set.of("data-dir", "wal-dir", "write-out"), Set.of());
-            if (args.isHelp()) {
-                out.print(USAGE);
-                return Main.EXIT_OK;
-            }
-            Logging.startOnStderr(LogLevel.ERROR, ServerConfig.LogFormat.CONSOLE);
-            return run(args, directory(args, environment));
-        } catch (ConfigException e) {
-            err.println("nightjar store: " + e.getMessage());
-            err.print(USAGE);
-            return Main.EXIT_USAGE;
-        } catch (IOException | UnusableFilesException e) {
-            err.println("nightjar store: " + e.getMessage());
-            return Main.EXIT_FAILURE;
-        }
-    }
-
-    private int run(CommandArguments args, Path dataDir) throws ConfigException, IOException, UnusableFilesException {
-        if (args.positional().size() != 1) {
-            throw new ConfigException(args.positional().isEmpty() ? "missing command" : "too many arguments");
-        }
-        boolean json = args.outputFormat("simple", "json").equals("json");
-        String walDir = args.value("wal-dir", "");
-        Path wal = walDir.isEmpty() ? null : Path.of(walDir);
-        return switch (args.positional().getFirst()) {
-            case "verify" -> {
-                if (json) {
-                    throw new ConfigException("verify does not support JSON output");
-                }
-                yield verify(dataDir, wal);
-            }
-            case "stat" -> stat(dataDir, wal, json);
-            default ->
-                throw new ConfigException(
-                        "unknown command \"" + args.positional().getFirst() + "\"");
-        };
-    }
-
-    private static Path directory(CommandArguments args, Map<String, String> environment) {
-        String defaultDirectory = Stream.of("NIGHTJAR_DATA_DIR", "ETCD_DATA_DIR")
+        dataDir = Stream.of("NIGHTJAR_DATA_DIR", "ETCD_DATA_DIR")
                 .map(name -> environment.getOrDefault(name, ""))
                 .filter(value -> !value.isEmpty())
                 .findFirst()
                 .orElse("default.etcd");
-        return Path.of(args.value("data-dir", defaultDirectory));
     }
 
-    private int verify(Path dataDir, @Nullable Path wal) throws IOException, UnusableFilesException {
-        try (OfflineDataDirectory dataDirectory = OfflineDataDirectory.open(dataDir, wal)) {
+    @Override
+    public Integer call() {
+        return runAsGroup();
+    }
+
+    @Command(
+            name = "verify",
+            description = {
+                "Verifies the store, the index snapshot, the Raft log and the Raft snapshots.",
+                "Prints one line per check, and the file and offset of any damage. Exits with 1 if there is damage."
+            })
+    int verify() throws IOException, UnusableFilesException {
+        if (format == Format.JSON) {
+            throw usageError("verify does not support JSON output");
+        }
+        try (OfflineDataDirectory dataDirectory = open()) {
             return new StoreVerifier(dataDirectory, out).run() ? Main.EXIT_OK : Main.EXIT_FAILURE;
         }
     }
 
-    private int stat(Path dataDir, @Nullable Path wal, boolean json) throws IOException, UnusableFilesException {
-        try (OfflineDataDirectory dataDirectory = OfflineDataDirectory.open(dataDir, wal)) {
+    @Command(name = "stat", description = "Prints the store's key count, revisions and disk usage.")
+    int stat() throws IOException, UnusableFilesException {
+        try (OfflineDataDirectory dataDirectory = open()) {
             List<Stat> stats = collectStats(dataDirectory, StoreStats.read(FileSystem.real(), dataDirectory.store()));
-            out.print(json ? formatJson(stats) : formatText(stats));
+            out.print(format == Format.JSON ? formatJson(stats) : formatText(stats));
             return Main.EXIT_OK;
         }
+    }
+
+    private OfflineDataDirectory open() throws IOException, UnusableFilesException {
+        Logging.startOnStderr(LogLevel.ERROR, ServerConfig.LogFormat.CONSOLE);
+        return OfflineDataDirectory.open(Path.of(dataDir), walDir.isEmpty() ? null : Path.of(walDir));
     }
 
     /** One line of {@code store stat}, with its value formatted for both outputs. */

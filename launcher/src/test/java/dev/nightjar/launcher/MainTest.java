@@ -21,10 +21,15 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class MainTest {
     private static final String JSON_LINE =
             "\\{\"level\":\"[a-z]+\",\"ts\":\"[^\"]+\",\"caller\":\"[^\"]+\",\"msg\":\"[^\"]*\".*}";
+
+    /** Lists the classes that a started process has loaded. Loading picocli would slow down the start of a server. */
+    private static final String CLASS_LOG = "classes.log";
 
     private final ByteArrayOutputStream out = new ByteArrayOutputStream();
     private final ByteArrayOutputStream err = new ByteArrayOutputStream();
@@ -41,35 +46,63 @@ class MainTest {
         assertThat(text(err)).isEmpty();
     }
 
-    @Test
-    void help_prints_usage_to_stderr_and_flags_to_stdout() {
-        assertThat(run("-h")).isZero();
-
-        assertThat(text(err)).startsWith("Usage:");
-        assertThat(text(out)).contains("--listen-client-urls 'http://localhost:2379'");
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+    -h                    | nightjar [SERVER_FLAG...]        | --listen-client-urls 'http://localhost:2379'
+    --name=a --help       | nightjar [SERVER_FLAG...]        | dev-cluster
+    help                  | nightjar [SERVER_FLAG...]        | Run 'nightjar --help' for the server flags.
+    help store            | nightjar store                   | verify
+    store                 | nightjar store                   | verify
+    store verify -h       | nightjar store verify            | --data-dir=DIR
+    snapshot              | nightjar snapshot                | nightjar ctl snapshot save
+    help snapshot restore | nightjar snapshot restore        | --bump-revision=N
+    dev-cluster --help    | nightjar dev-cluster [OPTION...] | --base-port=PORT
+    """)
+    void help_goes_to_stdout(String line, String synopsis, String excerpt) {
+        assertThat(run(line.split(" "))).isZero();
+        assertThat(text(out)).startsWith("Usage: " + synopsis).contains(excerpt);
+        assertThat(text(err)).isEmpty();
     }
 
     @Test
-    void unknown_flag_prints_usage_and_exits_with_2() {
-        assertThat(run("--nope")).isEqualTo(2);
+    void version_command_prints_the_same_as_the_flag() {
+        assertThat(run("version")).isZero();
+        assertThat(text(out)).isEqualTo(Main.version());
+    }
 
-        assertThat(text(err))
-                .startsWith("flag provided but not defined: -nope\n")
-                .contains("Usage:");
+    @Test
+    void unknown_flag_exits_with_2() {
+        assertThat(run("--nope")).isEqualTo(2);
+        assertThat(text(err)).isEqualTo("flag provided but not defined: -nope\nRun 'nightjar --help' for usage.\n");
         assertThat(text(out)).isEmpty();
     }
 
-    @Test
-    void proxy_subcommands_are_rejected_with_a_hint() {
-        assertThat(run("gateway", "start")).isEqualTo(1);
-        assertThat(run("grpc-proxy", "start")).isEqualTo(1);
-
-        assertThat(text(err).lines())
-                .containsExactly(
-                        "nightjar does not implement gateway: connect clients directly, or run etcd's gateway"
-                                + " in front of it",
-                        "nightjar does not implement grpc-proxy: connect clients directly, or run etcd's grpc-proxy"
-                                + " in front of it");
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+    verison                              | 1 | Did you mean 'version'?
+    clt get a                            | 1 | Did you mean 'ctl'?
+    help snapshots                       | 1 | Did you mean 'snapshot'?
+    put a b                              | 1 | Did you mean 'nightjar ctl put'?
+    defrag --data-dir=d                  | 1 | Use 'nightjar ctl defrag'
+    gateway start                        | 1 | Nightjar has no built-in proxy.
+    grpc-proxy start                     | 1 | Nightjar has no built-in proxy.
+    store verfy                          | 2 | Did you mean 'verify'?
+    store verify --datadir=d             | 2 | Did you mean '--data-dir'?
+    snapshot restor f                    | 2 | Did you mean 'restore'?
+    snapshot restore f --skip-hash       | 2 | Did you mean '--skip-hash-check'?
+    snapshot status f -w xml             | 2 | Expected one of: simple, json, table.
+    completion fish                      | 2 | Expected one of: bash, zsh.
+    dev-cluster --snapshot-cuont=5       | 2 | Did you mean '--snapshot-count'?
+    dev-cluster -heartbeat-interval=50   | 2 | Did you mean '--heartbeat-interval'?
+    --listen-client-url=http://h:1       | 2 | Did you mean '--listen-client-urls'?
+    --name=a -data_dir d                 | 2 | Did you mean '--data-dir'?
+    --experimental-max-learners=2        | 2 | Did you mean '--max-learners'?
+    --write-out=table snapshot status f  | 2 | Options follow the command
+    """)
+    void usage_error_has_a_hint(String line, int exitCode, String hint) {
+        assertThat(run(line.split(" "))).isEqualTo(exitCode);
+        assertThat(text(err).lines()).hasSize(3).element(1).asString().startsWith(hint);
+        assertThat(text(out)).isEmpty();
     }
 
     @Test
@@ -89,6 +122,9 @@ class MainTest {
 
         assertThat(process.waitFor(60, TimeUnit.SECONDS)).isTrue();
         assertThat(process.exitValue()).isEqualTo(143);
+        assertThat(Files.readString(directory.resolve(CLASS_LOG)))
+                .contains(Main.class.getName())
+                .doesNotContain("] picocli.");
         assertThat(lines).allMatch(line -> line.matches(JSON_LINE));
         assertThat(String.join("\n", lines))
                 .containsPattern(
@@ -153,10 +189,11 @@ class MainTest {
     }
 
     /** Starts {@link StubServerMain} in a new JVM, with stderr merged into stdout. */
-    private static Process start(List<String> arguments) throws IOException {
+    private Process start(List<String> arguments) throws IOException {
         List<String> command = new ArrayList<>(List.of(
                 Path.of(System.getProperty("java.home"), "bin", "java").toString(),
                 "-Xmx64m",
+                "-Xlog:class+load:file=" + directory.resolve(CLASS_LOG),
                 "-XX:+UseSerialGC",
                 "-XX:TieredStopAtLevel=1",
                 "-cp",

@@ -135,7 +135,7 @@ class SnapshotCommandTest {
                 .redirectErrorStream(true)
                 .start();
         assertThat(new String(limited.getInputStream().readAllBytes(), StandardCharsets.UTF_8))
-                .contains("nightjar snapshot: ", "File too large");
+                .contains("Error: ", "File too large");
         assertThat(limited.waitFor()).isEqualTo(1);
         assertThat(directory.resolve("data")).isEmptyDirectory();
     }
@@ -143,7 +143,7 @@ class SnapshotCommandTest {
     private void assertRejected(byte[] content, String reason) throws IOException {
         var _ = Files.write(file, content);
         assertThat(restore()).isEqualTo(1);
-        assertThat(errors()).startsWith("nightjar snapshot: ").contains(reason).hasLineCount(1);
+        assertThat(errors()).startsWith("Error: ").contains(reason).hasLineCount(1);
         assertThat(directory.resolve("data"))
                 .satisfiesAnyOf(
                         data -> assertThat(data).doesNotExist(),
@@ -163,7 +163,7 @@ class SnapshotCommandTest {
     @Test
     void directory_is_rejected_as_a_snapshot() {
         assertThat(run("snapshot", "status", directory.toString())).isEqualTo(1);
-        assertThat(errors()).isEqualTo("nightjar snapshot: " + directory + " is a directory\n");
+        assertThat(errors()).isEqualTo("Error: " + directory + " is a directory\n");
     }
 
     @Test
@@ -212,6 +212,6 @@ class SnapshotCommandTest {
                 .isEqualTo(2);
         assertThat(errors()).contains("couldn't find local name \"x\" in the initial cluster configuration");
         assertThat(run("snapshot", "--help")).isZero();
-        assertThat(out.toString(StandardCharsets.UTF_8)).contains("nightjar snapshot restore FILE");
+        assertThat(out.toString(StandardCharsets.UTF_8)).contains("Usage: nightjar snapshot", "restore");
     }
 }

@@ -100,7 +100,7 @@ class StoreCommandTest {
     @Test
     void help_goes_to_stdout() {
         assertThat(run(Map.of(), "store", "--help")).isZero();
-        assertThat(text(out)).contains("nightjar store verify", "nightjar store stat");
+        assertThat(text(out)).contains("Usage: nightjar store", "verify", "stat");
         assertThat(text(err)).isEmpty();
     }
 
@@ -108,17 +108,17 @@ class StoreCommandTest {
     @CsvSource(
             delimiter = '|',
             value = {
-                "store | missing command",
+                "store --data-dir=d | missing command",
                 "store frob | unknown command \"frob\"",
-                "store stat stat | too many arguments",
+                "store stat stat | unexpected argument \"stat\"",
                 "store stat --nope | unknown flag: --nope",
                 "store stat --data-dir | flag needs an argument: --data-dir",
-                "store stat -w table | unknown output format \"table\"",
+                "store stat -w table | invalid argument \"table\" for \"--write-out\" flag",
                 "store verify -w json | verify does not support JSON output"
             })
-    void malformed_command_line_prints_usage_and_exits_with_2(String line, String message) {
+    void malformed_command_line_exits_with_2(String line, String message) {
         assertThat(run(Map.of(), line.split(" "))).isEqualTo(2);
-        assertThat(text(err)).startsWith("nightjar store: " + message).contains("Usage:");
+        assertThat(text(err)).startsWith("Error: " + message).endsWith(" --help' for usage.\n");
         assertThat(text(out)).isEmpty();
     }
 

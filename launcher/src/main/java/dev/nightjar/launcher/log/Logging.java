@@ -10,6 +10,7 @@ import ch.qos.logback.classic.LoggerContext;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.classic.util.LogbackMDCAdapter;
 import ch.qos.logback.core.OutputStreamAppender;
+import ch.qos.logback.core.filter.Filter;
 import dev.nightjar.server.config.LogLevel;
 import dev.nightjar.server.config.ServerConfig;
 import java.io.ByteArrayOutputStream;
@@ -90,6 +91,12 @@ public final class Logging {
     /** Logs to standard error, for subcommands and for errors in the logging configuration. */
     public static void startOnStderr(LogLevel level, ServerConfig.LogFormat format) throws IOException {
         start(new ServerConfig.Log(level, format, List.of("stderr"), null));
+    }
+
+    /** Adds a filter to the outputs that {@link #start} has opened. */
+    public static void addFilter(Filter<ILoggingEvent> filter) {
+        Logger root = (Logger) LoggerFactory.getLogger(org.slf4j.Logger.ROOT_LOGGER_NAME);
+        root.iteratorForAppenders().forEachRemaining(appender -> appender.addFilter(filter));
     }
 
     /** Replaces the configuration of a logger context. */

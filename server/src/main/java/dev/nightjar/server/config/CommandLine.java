@@ -27,7 +27,8 @@ public final class CommandLine {
 
     private final FlagValues values = new FlagValues();
     private @Nullable String positionalArgument;
-    private boolean help;
+    /** The result, if a flag ends parsing early. */
+    private StartRequest.@Nullable Exit exit;
 
     private CommandLine() {}
 
@@ -39,8 +40,8 @@ public final class CommandLine {
         } catch (ConfigException e) {
             return new StartRequest.Malformed(e.getMessage());
         }
-        if (commandLine.help) {
-            return new StartRequest.Help();
+        if (commandLine.exit != null) {
+            return commandLine.exit;
         }
         if (commandLine.positionalArgument != null) {
             return new StartRequest.Invalid(
@@ -108,7 +109,7 @@ public final class CommandLine {
 
     private void parse(List<String> arguments) throws ConfigException {
         int next = 0;
-        while (next < arguments.size() && !help) {
+        while (next < arguments.size() && exit == null) {
             String argument = arguments.get(next);
             if (argument.length() < 2 || argument.charAt(0) != '-') {
                 positionalArgument = argument;
@@ -134,13 +135,11 @@ public final class CommandLine {
         Flag<?> flag = Flags.BY_NAME.get(name);
         if (flag == null) {
             if (name.equals("help") || name.equals("h")) {
-                help = true;
-                return 0;
+                exit = new StartRequest.Help();
+            } else if (!Flags.IGNORED.contains(name)) {
+                exit = new StartRequest.UnknownFlag(name);
             }
-            if (Flags.IGNORED.contains(name)) {
-                return 0;
-            }
-            throw new ConfigException("flag provided but not defined: -" + name);
+            return 0;
         }
         if (flag.isBool()) {
             set(flag, equals < 0 ? "true" : body.substring(equals + 1), "invalid boolean value \"%s\" for -%s: %s");

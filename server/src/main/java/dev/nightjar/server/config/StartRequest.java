@@ -22,8 +22,15 @@ public sealed interface StartRequest {
     /** Print the {@link Usage}. */
     record Help() implements Exit {}
 
-    /** A syntax error: print the message and the usage, and exit with code 2. */
+    /** A syntax error: print the message and exit with code 2. */
     record Malformed(String message) implements Exit {}
+
+    /** A flag that does not exist, named without dashes: print the message and similar flags, and exit with code 2. */
+    record UnknownFlag(String name) implements Exit {
+        public String message() {
+            return "flag provided but not defined: -" + name;
+        }
+    }
 
     /** An error on which etcd panics: log the notices, print {@code panic:} and the message, and exit with code 2. */
     record Panic(List<Notice> notices, String message) implements Exit {}

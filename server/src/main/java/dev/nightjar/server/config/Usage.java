@@ -7,39 +7,22 @@ package dev.nightjar.server.config;
 import java.util.ArrayList;
 import java.util.List;
 
-/** The text that {@code --help} prints. */
+/** Describes the server flags for help, suggestions and shell completion. */
 public final class Usage {
 
     private static final int HELP_COLUMNS = 100;
 
     private Usage() {}
 
-    /** Returns a synopsis of the commands. */
-    public static String summary() {
-        return """
-            Usage:
+    /** Returns the names of all flags, without dashes. */
+    public static List<String> flagNames() {
+        return Flags.ALL.stream().map(Flag::name).toList();
+    }
 
-              nightjar [flags]
-                Start a server.
-
-              nightjar --version
-                Print the version.
-
-              nightjar -h | --help
-                Print the server flags.
-
-              nightjar ctl [command]
-                Run the command-line client.
-
-              nightjar store [command]
-                Inspect the data directory of a stopped server.
-
-              nightjar snapshot [command]
-                Save, inspect and restore snapshots.
-
-              nightjar dev-cluster
-                Run a three-member development cluster in one process.
-            """;
+    /** Returns whether there is a flag of this name that needs no value. */
+    public static boolean isBoolean(String name) {
+        Flag<?> flag = Flags.BY_NAME.get(name);
+        return flag != null && flag.isBool();
     }
 
     /** Returns all flags with their defaults and help texts. */

@@ -61,13 +61,20 @@ class CommandLineTest {
     }
 
     @ParameterizedTest
+    @CsvSource({
+        "--nope, nope",
+        "-nope=1, nope",
+        "--experimental-peer-skip-client-san-verification, experimental-peer-skip-client-san-verification"
+    })
+    void unknown_flag_is_reported_by_name(String argument, String name) {
+        assertThat(CommandLine.read(List.of(argument, "--help"), Map.of()))
+                .isEqualTo(new StartRequest.UnknownFlag(name));
+    }
+
+    @ParameterizedTest
     @CsvSource(
             delimiter = ';',
             value = {
-                "--nope; flag provided but not defined: -nope",
-                "-nope=1; flag provided but not defined: -nope",
-                "--experimental-peer-skip-client-san-verification;"
-                        + "flag provided but not defined: -experimental-peer-skip-client-san-verification",
                 "---name; bad flag syntax: ---name",
                 "-=x; bad flag syntax: -=x",
                 "--name; flag needs an argument: -name",

@@ -123,7 +123,7 @@ class ConfigFileTest {
         assertThat(serve.notices().getFirst())
                 .isEqualTo(new StartRequest.Notice(LOADED.level(), LOADED.message(), Map.of("path", file.toString())));
         assertThat(CommandLine.read(List.of("--config-file=" + file, "--nope"), Map.of()))
-                .isEqualTo(new StartRequest.Malformed("flag provided but not defined: -nope"));
+                .isEqualTo(new StartRequest.UnknownFlag("nope"));
     }
 
     @Test

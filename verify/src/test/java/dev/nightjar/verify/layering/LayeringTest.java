@@ -40,7 +40,7 @@ class LayeringTest {
     private static final int MAX_TYPES_PER_PACKAGE = 32;
 
     private static final List<String> MODULES =
-            List.of("api", "common", "wire", "consensus", "core", "server", "launcher", "testkit", "ctl");
+            List.of("api", "common", "wire", "consensus", "core", "server", "cli", "launcher", "testkit", "ctl");
 
     private static final JavaClasses ALL = new ClassFileImporter()
             .withImportOption(ImportOption.Predefined.DO_NOT_INCLUDE_TESTS)
@@ -62,6 +62,7 @@ class LayeringTest {
         "consensus, api wire core server launcher testkit ctl",
         "core, wire consensus server launcher testkit ctl",
         "server, launcher testkit ctl",
+        "cli, api common wire consensus core server launcher testkit ctl",
         "launcher, testkit ctl",
         "testkit, launcher ctl",
         "ctl, wire consensus core server launcher testkit"
@@ -199,13 +200,13 @@ class LayeringTest {
     }
 
     @Test
-    void only_ctl_depends_on_picocli() {
+    void only_the_command_line_modules_depend_on_picocli() {
         noClasses()
                 .that()
-                .resideOutsideOfPackage("dev.nightjar.ctl..")
+                .resideOutsideOfPackages("dev.nightjar.cli..", "dev.nightjar.launcher..", "dev.nightjar.ctl..")
                 .should()
                 .dependOnClassesThat()
-                .resideInAnyPackage("picocli..")
+                .resideInAnyPackage("picocli..", "dev.nightjar.cli..")
                 .check(ALL);
     }
 

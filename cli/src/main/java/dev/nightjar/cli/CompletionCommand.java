@@ -1,0 +1,57 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.cli;
+
+import java.util.Locale;
+import java.util.Objects;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+
+/** The {@code completion} command. The same script serves both shells, because zsh emulates bash's completion. */
+@Command(
+        name = "completion",
+        description = {
+            "Prints the shell completion script for bash or zsh.",
+            "To complete nightjar, nightjar ctl and nightjarctl, add this to ~/.bashrc or ~/.zshrc:",
+            "  eval \"$(nightjar completion bash)\""
+        })
+public final class CompletionCommand implements Runnable {
+
+    private enum Shell {
+        BASH,
+        ZSH;
+
+        @Override
+        public String toString() {
+            return name().toLowerCase(Locale.ROOT);
+        }
+    }
+
+    private final Function<CommandLine, String> script;
+
+    @Spec
+    private @Nullable CommandSpec spec;
+
+    @Parameters(paramLabel = "SHELL")
+    @SuppressWarnings("UnusedVariable") // Validated by picocli.
+    private @Nullable Shell shell;
+
+    /** Creates the command with a function that generates the script from the root command. */
+    public CompletionCommand(Function<CommandLine, String> script) {
+        this.script = script;
+    }
+
+    @Override
+    public void run() {
+        CommandLine root = Objects.requireNonNull(spec).root().commandLine();
+        root.getOut().print(script.apply(root));
+        root.getOut().flush();
+    }
+}

@@ -1,0 +1,147 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.launcher;
+
+import dev.nightjar.core.backup.SnapshotFile;
+import dev.nightjar.core.backup.StoreRestore;
+import dev.nightjar.core.bbolt.Database;
+import dev.nightjar.launcher.log.Logging;
+import dev.nightjar.server.bootstrap.Bootstrap;
+import dev.nightjar.server.config.ConfigException;
+import dev.nightjar.server.config.InitialCluster;
+import dev.nightjar.server.config.LogLevel;
+import dev.nightjar.server.config.ServerConfig;
+import dev.nightjar.server.config.Version;
+import dev.nightjar.server.node.datadir.MemberInitializer;
+import dev.nightjar.server.node.datadir.UnusableFilesException;
+import java.io.IOException;
+import java.io.PrintStream;
+import java.lang.foreign.Arena;
+import java.lang.foreign.MemorySegment;
+import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code nightjar snapshot restore}, with the options of {@code etcdutl}. */
+@Command(
+        name = "restore",
+        description = {
+            "Creates the data directory of a new member from a snapshot.",
+            "The snapshot can be from Nightjar or from etcd 3.4 to 3.7."
+        })
+final class RestoreCommand extends Subcommand {
+
+    private final PrintStream out;
+
+    @Parameters(paramLabel = "FILE")
+    private Path snapshot = Path.of("");
+
+    @Option(
+            names = "--data-dir",
+            paramLabel = "DIR",
+            description = "Directory to create; must be empty or absent. Default: NAME.etcd.")
+    private String dataDir = "";
+
+    @Option(
+            names = "--wal-dir",
+            paramLabel = "DIR",
+            description = "Directory of the Raft log. Default: inside the data directory.")
+    private String walDir = "";
+
+    @Option(names = "--name", paramLabel = "NAME", description = "Member name. Default: default.")
+    private String name = "default";
+
+    @Option(
+            names = "--initial-advertise-peer-urls",
+            paramLabel = "URLS",
+            description = "This member's peer URLs. Default: http://localhost:2380.")
+    private @Nullable String peerUrls;
+
+    @Option(
+            names = "--initial-cluster",
+            paramLabel = "NAME=URL,...",
+            description = "All members of the new cluster. Default: only this member.")
+    private @Nullable String initialCluster;
+
+    @Option(
+            names = "--initial-cluster-token",
+            paramLabel = "TOKEN",
+            description = "Distinguishes clusters with the same URLs. Default: etcd-cluster.")
+    private @Nullable String token;
+
+    @Option(
+            names = "--skip-hash-check",
+            description = "Accept a file without a checksum, such as a copy of member/snap/db.")
+    private boolean skipHashCheck;
+
+    @Option(
+            names = "--bump-revision",
+            paramLabel = "N",
+            description = "Add N to the latest revision, so that clients see no revision twice.")
+    private long revisionBump;
+
+    @Option(names = "--mark-compacted", description = "Compact at the new revision; required with --bump-revision.")
+    private boolean markCompacted;
+
+    @Option(names = "--initial-memory-map-size", hidden = true)
+    @SuppressWarnings("UnusedVariable") // Tunes bbolt in etcdutl.
+    private String memoryMapSize = "";
+
+    RestoreCommand(PrintStream out) {
+        this.out = out;
+    }
+
+    @Override
+    public Integer call() throws IOException, UnusableFilesException {
+        if (revisionBump < 0) {
+            throw usageError("--bump-revision must not be negative");
+        }
+        if ((revisionBump > 0) != markCompacted) {
+            throw usageError("--bump-revision and --mark-compacted must be used together");
+        }
+        Logging.startOnStderr(LogLevel.ERROR, ServerConfig.LogFormat.CONSOLE);
+        Bootstrap bootstrap = bootstrap();
+        Path directory = Path.of(dataDir.isEmpty() ? name + ".etcd" : dataDir);
+        MemberInitializer member = new MemberInitializer(
+                directory, walDir.isEmpty() ? null : Path.of(walDir), bootstrap.identity(), bootstrap.members());
+        try (Arena arena = Arena.ofConfined()) {
+            MemorySegment file = MappedFiles.map(snapshot, arena);
+            MemorySegment database = skipHashCheck ? file : SnapshotFile.verifyChecksum(file);
+            MemberInitializer.Restored restored =
+                    member.restore(StoreRestore.from(Database.open(database), Version.ETCD), revisionBump);
+            out.println(
+                    "restored " + restored.keys() + " keys at revision " + restored.revision() + " into " + directory);
+        }
+        return Main.EXIT_OK;
+    }
+
+    /** Applies a server's defaults and checks to the member options. */
+    private Bootstrap bootstrap() {
+        Map<String, String> flags = new HashMap<>();
+        flags.put("name", name);
+        if (peerUrls != null) {
+            flags.put("initial-advertise-peer-urls", peerUrls);
+        }
+        if (initialCluster != null) {
+            flags.put("initial-cluster", initialCluster);
+        }
+        if (token != null) {
+            flags.put("initial-cluster-token", token);
+        }
+        try {
+            ServerConfig config = ServerConfig.of(flags);
+            InitialCluster cluster = config.cluster().initial();
+            cluster.checkMember(
+                    config.member().name(), config.peer().advertiseUrls(), InitialCluster.HostResolver.SYSTEM);
+            return Bootstrap.forNewCluster(cluster, config.member().name());
+        } catch (ConfigException e) {
+            throw usageError(e.getMessage());
+        }
+    }
+}
