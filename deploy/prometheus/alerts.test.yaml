@@ -1,0 +1,353 @@
+# Unit tests for alerts.yaml: promtool test rules alerts.test.yaml
+# In each test, m1 has the fault. The other members are healthy or have a harmless variant of it.
+rule_files: [alerts.yaml]
+evaluation_interval: 1m
+
+tests:
+  - name: a member that stays down alerts, but a restart or another job does not
+    interval: 1m
+    input_series:
+      - series: up{job="nightjar", instance="m1"}
+        values: 0x30
+      - series: up{job="nightjar", instance="m2"}
+        values: 1x8 0 0 1x20
+      - series: up{job="web", instance="web"}
+        values: 0x30
+    alert_rule_test:
+      - { alertname: NightjarMemberDown, eval_time: 2m, exp_alerts: [] }
+      - alertname: NightjarMemberDown
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { job: nightjar, instance: m1, severity: warning }
+            exp_annotations:
+              summary: m1 does not respond to scrapes.
+              runbook: docs/operating/runbook.md#a-member-is-down-or-unreachable
+
+  - name: two of three members down alert, but one does not
+    interval: 1m
+    input_series:
+      - series: up{job="nightjar", instance="m1"}
+        values: 0x30
+      - series: up{job="nightjar", instance="m2"}
+        values: 1x9 0x20
+      - series: up{job="nightjar", instance="m3"}
+        values: 1x30
+    alert_rule_test:
+      - { alertname: NightjarQuorumLost, eval_time: 9m, exp_alerts: [] }
+      - alertname: NightjarQuorumLost
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: { job: nightjar, severity: critical }
+            exp_annotations:
+              summary: At least half of the members of nightjar are down.
+              runbook: docs/operating/runbook.md#recover-from-a-lost-quorum
+
+  - name: a lasting loss of the leader alerts, but an election does not
+    interval: 1m
+    input_series:
+      - series: etcd_server_has_leader{job="nightjar", instance="m1"}
+        values: 1 0x30
+      - series: etcd_server_has_leader{job="nightjar", instance="m2"}
+        values: 1x9 0 1x20
+    alert_rule_test:
+      - { alertname: NightjarNoLeader, eval_time: 1m, exp_alerts: [] }
+      - alertname: NightjarNoLeader
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { job: nightjar, instance: m1, severity: critical }
+            exp_annotations:
+              summary: m1 has no leader and cannot serve writes.
+              runbook: docs/operating/runbook.md#recover-from-a-lost-quorum
+
+  - name: lasting send failures alert, but those during a restart do not
+    interval: 1m
+    input_series:
+      - series: etcd_network_peer_sent_failures_total{job="nightjar", instance="m1", To="c3"}
+        values: 0+60x30
+      - series: etcd_network_peer_sent_failures_total{job="nightjar", instance="m2", To="c3"}
+        values: 0x12 60x17
+    alert_rule_test:
+      - { alertname: NightjarPeerUnreachable, eval_time: 9m, exp_alerts: [] }
+      - alertname: NightjarPeerUnreachable
+        eval_time: 14m
+        exp_alerts:
+          - exp_labels: { job: nightjar, instance: m1, To: c3, severity: warning }
+            exp_annotations:
+              summary: m1 cannot reach member c3.
+              runbook: docs/operating/runbook.md#a-member-is-down-or-unreachable
+
+  - name: repeated elections alert, but a rolling restart does not
+    interval: 1m
+    input_series:
+      - series: etcd_server_leader_changes_seen_total{job="nightjar", instance="m1"}
+        values: 1+1x30
+      - series: etcd_server_leader_changes_seen_total{job="nightjar", instance="m2"}
+        values: 1 1 2 3 4x26
+    alert_rule_test:
+      - { alertname: NightjarFrequentElections, eval_time: 5m, exp_alerts: [] }
+      - alertname: NightjarFrequentElections
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: { job: nightjar, instance: m1, severity: warning }
+            exp_annotations:
+              summary: m1 has seen four or more leader changes in 15 minutes.
+              runbook: docs/operating/runbook.md#writes-are-slow-or-elections-are-frequent
+
+  - name: a slow network alerts
+    interval: 1m
+    input_series:
+      - series: etcd_network_peer_round_trip_time_seconds_bucket{job="nightjar", instance="m1", To="c3", le="0.1024"}
+        values: 0x30
+      - series: etcd_network_peer_round_trip_time_seconds_bucket{job="nightjar", instance="m1", To="c3", le="0.4096"}
+        values: 0+60x30
+      - series: etcd_network_peer_round_trip_time_seconds_bucket{job="nightjar", instance="m1", To="c3", le="+Inf"}
+        values: 0+60x30
+      - series: etcd_network_peer_round_trip_time_seconds_bucket{job="nightjar", instance="m2", To="c3", le="0.1024"}
+        values: 0+60x30
+      - series: etcd_network_peer_round_trip_time_seconds_bucket{job="nightjar", instance="m2", To="c3", le="0.4096"}
+        values: 0+60x30
+      - series: etcd_network_peer_round_trip_time_seconds_bucket{job="nightjar", instance="m2", To="c3", le="+Inf"}
+        values: 0+60x30
+    alert_rule_test:
+      - { alertname: NightjarSlowPeerNetwork, eval_time: 9m, exp_alerts: [] }
+      - alertname: NightjarSlowPeerNetwork
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: { job: nightjar, instance: m1, To: c3, severity: warning }
+            exp_annotations:
+              summary: The p99 round-trip time from m1 to member c3 exceeds 150 ms.
+              runbook: docs/operating/runbook.md#writes-are-slow-or-elections-are-frequent
+
+  - name: a slow disk alerts
+    interval: 1m
+    input_series:
+      - series: etcd_disk_wal_fsync_duration_seconds_bucket{job="nightjar", instance="m1", le="0.256"}
+        values: 0x30
+      - series: etcd_disk_wal_fsync_duration_seconds_bucket{job="nightjar", instance="m1", le="1.024"}
+        values: 0+60x30
+      - series: etcd_disk_wal_fsync_duration_seconds_bucket{job="nightjar", instance="m1", le="+Inf"}
+        values: 0+60x30
+      - series: etcd_disk_wal_fsync_duration_seconds_bucket{job="nightjar", instance="m2", le="0.256"}
+        values: 0+60x30
+      - series: etcd_disk_wal_fsync_duration_seconds_bucket{job="nightjar", instance="m2", le="1.024"}
+        values: 0+60x30
+      - series: etcd_disk_wal_fsync_duration_seconds_bucket{job="nightjar", instance="m2", le="+Inf"}
+        values: 0+60x30
+    alert_rule_test:
+      - { alertname: NightjarSlowFsync, eval_time: 9m, exp_alerts: [] }
+      - alertname: NightjarSlowFsync
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: { job: nightjar, instance: m1, severity: warning }
+            exp_annotations:
+              summary: The p99 fsync latency of m1 exceeds 500 ms.
+              runbook: docs/operating/runbook.md#writes-are-slow-or-elections-are-frequent
+
+  - name: lasting proposal failures alert, but a burst does not
+    interval: 1m
+    input_series:
+      - series: etcd_server_proposals_failed_total{job="nightjar", instance="m1"}
+        values: 0+1x30
+      - series: etcd_server_proposals_failed_total{job="nightjar", instance="m2"}
+        values: 0x17 50x12
+    alert_rule_test:
+      - { alertname: NightjarProposalsFailing, eval_time: 14m, exp_alerts: [] }
+      - alertname: NightjarProposalsFailing
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { job: nightjar, instance: m1, severity: warning }
+            exp_annotations:
+              summary: Writes through m1 keep failing or timing out.
+              runbook: docs/operating/runbook.md#writes-are-slow-or-elections-are-frequent
+
+  - name: a stalled disk alerts, but a short stall does not
+    interval: 1m
+    input_series:
+      - series: nightjar_server_stalled{job="nightjar", instance="m1"}
+        values: 0 1x30
+      - series: nightjar_server_stalled{job="nightjar", instance="m2"}
+        values: 0x9 1 0x20
+    alert_rule_test:
+      - { alertname: NightjarDiskStalled, eval_time: 1m, exp_alerts: [] }
+      - alertname: NightjarDiskStalled
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { job: nightjar, instance: m1, severity: critical }
+            exp_annotations:
+              summary: The disk of m1 is stalled.
+              runbook: docs/operating/runbook.md#a-disk-is-full-or-stalled
+
+  - name: a full disk alerts
+    interval: 1m
+    input_series:
+      - series: nightjar_server_disk_full{job="nightjar", instance="m1"}
+        values: 0 1x30
+      - series: nightjar_server_disk_full{job="nightjar", instance="m2"}
+        values: 0x30
+    alert_rule_test:
+      - { alertname: NightjarDiskFull, eval_time: 1m, exp_alerts: [] }
+      - alertname: NightjarDiskFull
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { job: nightjar, instance: m1, severity: critical }
+            exp_annotations:
+              summary: The disk of m1 is full.
+              runbook: docs/operating/runbook.md#a-disk-is-full-or-stalled
+
+  - name: a store above 80% of its quota alerts, but one without a quota does not
+    interval: 1m
+    input_series:
+      - series: etcd_mvcc_db_total_size_in_bytes{job="nightjar", instance="m1"}
+        values: 81x30
+      - series: etcd_mvcc_db_total_size_in_bytes{job="nightjar", instance="m2"}
+        values: 79x30
+      - series: etcd_mvcc_db_total_size_in_bytes{job="nightjar", instance="m3"}
+        values: 81x30
+      - series: etcd_server_quota_backend_bytes{job="nightjar", instance="m1"}
+        values: 100x30
+      - series: etcd_server_quota_backend_bytes{job="nightjar", instance="m2"}
+        values: 100x30
+      - series: etcd_server_quota_backend_bytes{job="nightjar", instance="m3"}
+        values: 0x30
+    alert_rule_test:
+      - { alertname: NightjarQuotaNearlyFull, eval_time: 9m, exp_alerts: [] }
+      - alertname: NightjarQuotaNearlyFull
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: { job: nightjar, instance: m1, severity: warning }
+            exp_annotations:
+              summary: The store of m1 uses more than 80% of its quota.
+              runbook: docs/operating/runbook.md#the-store-is-near-its-quota
+
+  - name: one failed scrub pass alerts
+    interval: 1m
+    input_series:
+      - series: nightjar_store_scrub_failures_total{job="nightjar", instance="m1"}
+        values: 0x9 1x20
+      - series: nightjar_store_scrub_failures_total{job="nightjar", instance="m2"}
+        values: 0x30
+    alert_rule_test:
+      - { alertname: NightjarScrubFailed, eval_time: 9m, exp_alerts: [] }
+      - alertname: NightjarScrubFailed
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { job: nightjar, instance: m1, severity: critical }
+            exp_annotations:
+              summary: m1 found a corrupt or unreadable file.
+              runbook: docs/operating/runbook.md#scrubbing-fails-or-is-overdue
+
+  - name: a day without a scrub pass alerts, but a member before its first pass does not
+    interval: 1m
+    input_series:
+      - series: nightjar_store_last_scrub_timestamp_seconds{job="nightjar", instance="m1"}
+        values: 1x1500
+      - series: nightjar_store_last_scrub_timestamp_seconds{job="nightjar", instance="m2"}
+        values: 1+60x1500
+      - series: nightjar_store_last_scrub_timestamp_seconds{job="nightjar", instance="m3"}
+        values: 0x1500
+    alert_rule_test:
+      - { alertname: NightjarScrubOverdue, eval_time: 23h, exp_alerts: [] }
+      - alertname: NightjarScrubOverdue
+        eval_time: 25h
+        exp_alerts:
+          - exp_labels: { job: nightjar, instance: m1, severity: warning }
+            exp_annotations:
+              summary: m1 has not completed a scrub pass for a day.
+              runbook: docs/operating/runbook.md#scrubbing-fails-or-is-overdue
+
+  - name: a watcher that stays behind alerts, but one that catches up does not
+    interval: 1m
+    input_series:
+      - series: nightjar_watch_lag_revisions{job="nightjar", instance="m1", quantile="1"}
+        values: 0+600x30
+      - series: nightjar_watch_lag_revisions{job="nightjar", instance="m2", quantile="1"}
+        values: 0x7 90000 40000 5000 0x20
+      - series: nightjar_watch_lag_revisions{job="nightjar", instance="m1", quantile="0.99"}
+        values: 0+600x30
+    alert_rule_test:
+      - { alertname: NightjarWatcherLagging, eval_time: 6m, exp_alerts: [] }
+      - alertname: NightjarWatcherLagging
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { job: nightjar, instance: m1, quantile: "1", severity: warning }
+            exp_annotations:
+              summary: A watcher on m1 is more than 1,000 revisions behind.
+              runbook: docs/operating/runbook.md#watchers-lag
+
+  - name: a stream that stays unread alerts, but a paused client does not
+    interval: 1m
+    input_series:
+      - series: nightjar_watch_stalled_streams{job="nightjar", instance="m1"}
+        values: 1x30
+      - series: nightjar_watch_stalled_streams{job="nightjar", instance="m2"}
+        values: 0x14 1x10
+    alert_rule_test:
+      - { alertname: NightjarWatchStreamStalled, eval_time: 14m, exp_alerts: [] }
+      - alertname: NightjarWatchStreamStalled
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { job: nightjar, instance: m1, severity: warning }
+            exp_annotations:
+              summary: A client of m1 is not reading its watch stream.
+              runbook: docs/operating/runbook.md#watchers-lag
+
+  - name: server-side errors alert, but client errors and closed streams do not
+    interval: 1m
+    input_series:
+      - series: grpc_server_handled_total{job="nightjar", instance="m1", grpc_type="unary", grpc_code="OK"}
+        values: 0+95x30
+      - series: grpc_server_handled_total{job="nightjar", instance="m2", grpc_type="unary", grpc_code="OK"}
+        values: 0+95x30
+      - series: grpc_server_handled_total{job="nightjar", instance="m1", grpc_type="unary", grpc_code="Unavailable"}
+        values: 0+5x30
+      - series: grpc_server_handled_total{job="nightjar", instance="m2", grpc_type="unary", grpc_code="NotFound"}
+        values: 0+5x30
+      - series: grpc_server_handled_total{job="nightjar", instance="m2", grpc_type="bidi_stream", grpc_code="Unavailable"}
+        values: 0+5x30
+    alert_rule_test:
+      - { alertname: NightjarRequestsFailing, eval_time: 9m, exp_alerts: [] }
+      - alertname: NightjarRequestsFailing
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: { job: nightjar, instance: m1, severity: warning }
+            exp_annotations:
+              summary: More than 1% of the requests to m1 fail with a server-side error.
+              runbook: docs/operating/runbook.md#requests-fail-or-are-rejected
+
+  - name: a new rejection alerts, but old ones do not
+    interval: 1m
+    input_series:
+      - series: nightjar_request_budget_rejections_total{job="nightjar", instance="m1"}
+        values: 0x9 1x20
+      - series: nightjar_request_budget_rejections_total{job="nightjar", instance="m2"}
+        values: 7x30
+    alert_rule_test:
+      - { alertname: NightjarRequestBudgetExhausted, eval_time: 9m, exp_alerts: [] }
+      - alertname: NightjarRequestBudgetExhausted
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { job: nightjar, instance: m1, severity: warning }
+            exp_annotations:
+              summary: m1 rejects requests for lack of memory.
+              runbook: docs/operating/runbook.md#requests-fail-or-are-rejected
+
+  - name: using more than 80% of the file descriptors alerts
+    interval: 1m
+    input_series:
+      - series: process_open_fds{job="nightjar", instance="m1"}
+        values: 900x30
+      - series: process_open_fds{job="nightjar", instance="m2"}
+        values: 700x30
+      - series: process_max_fds{job="nightjar", instance="m1"}
+        values: 1024x30
+      - series: process_max_fds{job="nightjar", instance="m2"}
+        values: 1024x30
+    alert_rule_test:
+      - { alertname: NightjarFileDescriptorsLow, eval_time: 9m, exp_alerts: [] }
+      - alertname: NightjarFileDescriptorsLow
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: { job: nightjar, instance: m1, severity: warning }
+            exp_annotations:
+              summary: m1 uses more than 80% of its file descriptors.
+              runbook: docs/operating/runbook.md#requests-fail-or-are-rejected

@@ -1,0 +1,171 @@
+# Prometheus alert rules. They select scrape jobs with "nightjar" in the name, and assume one job per cluster.
+# The runbook annotations are paths in the source tree. Test changes with: promtool test rules alerts.test.yaml
+groups:
+  - name: nightjar
+    rules:
+      - alert: NightjarMemberDown
+        expr: up{job=~".*nightjar.*"} == 0
+        for: 3m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} does not respond to scrapes."
+          runbook: docs/operating/runbook.md#a-member-is-down-or-unreachable
+
+      - alert: NightjarQuorumLost
+        expr: sum by (job) (up{job=~".*nightjar.*"}) <= count by (job) (up{job=~".*nightjar.*"}) / 2
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: At least half of the members of {{ $labels.job }} are down.
+          runbook: docs/operating/runbook.md#recover-from-a-lost-quorum
+
+      - alert: NightjarNoLeader
+        expr: etcd_server_has_leader{job=~".*nightjar.*"} == 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} has no leader and cannot serve writes."
+          runbook: docs/operating/runbook.md#recover-from-a-lost-quorum
+
+      - alert: NightjarPeerUnreachable
+        expr: rate(etcd_network_peer_sent_failures_total{job=~".*nightjar.*"}[2m]) > 0.01
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} cannot reach member {{ $labels.To }}."
+          runbook: docs/operating/runbook.md#a-member-is-down-or-unreachable
+
+      - alert: NightjarFrequentElections
+        expr: increase(etcd_server_leader_changes_seen_total{job=~".*nightjar.*"}[15m]) >= 4
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} has seen four or more leader changes in 15 minutes."
+          runbook: docs/operating/runbook.md#writes-are-slow-or-elections-are-frequent
+
+      - alert: NightjarSlowPeerNetwork
+        expr: |-
+          histogram_quantile(0.99, rate(etcd_network_peer_round_trip_time_seconds_bucket{job=~".*nightjar.*"}[5m])) > 0.15
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: The p99 round-trip time from {{ $labels.instance }} to member {{ $labels.To }} exceeds 150 ms.
+          runbook: docs/operating/runbook.md#writes-are-slow-or-elections-are-frequent
+
+      - alert: NightjarSlowFsync
+        expr: |-
+          histogram_quantile(0.99, rate(etcd_disk_wal_fsync_duration_seconds_bucket{job=~".*nightjar.*"}[5m])) > 0.5
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: The p99 fsync latency of {{ $labels.instance }} exceeds 500 ms.
+          runbook: docs/operating/runbook.md#writes-are-slow-or-elections-are-frequent
+
+      - alert: NightjarProposalsFailing
+        expr: rate(etcd_server_proposals_failed_total{job=~".*nightjar.*"}[5m]) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: Writes through {{ $labels.instance }} keep failing or timing out.
+          runbook: docs/operating/runbook.md#writes-are-slow-or-elections-are-frequent
+
+      - alert: NightjarDiskStalled
+        expr: nightjar_server_stalled{job=~".*nightjar.*"} == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: The disk of {{ $labels.instance }} is stalled.
+          runbook: docs/operating/runbook.md#a-disk-is-full-or-stalled
+
+      - alert: NightjarDiskFull
+        expr: nightjar_server_disk_full{job=~".*nightjar.*"} == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: The disk of {{ $labels.instance }} is full.
+          runbook: docs/operating/runbook.md#a-disk-is-full-or-stalled
+
+      - alert: NightjarQuotaNearlyFull
+        expr: |-
+          etcd_mvcc_db_total_size_in_bytes{job=~".*nightjar.*"}
+          / (etcd_server_quota_backend_bytes{job=~".*nightjar.*"} > 0) > 0.8
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: The store of {{ $labels.instance }} uses more than 80% of its quota.
+          runbook: docs/operating/runbook.md#the-store-is-near-its-quota
+
+      - alert: NightjarScrubFailed
+        expr: increase(nightjar_store_scrub_failures_total{job=~".*nightjar.*"}[2h]) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} found a corrupt or unreadable file."
+          runbook: docs/operating/runbook.md#scrubbing-fails-or-is-overdue
+
+      - alert: NightjarScrubOverdue
+        expr: time() - (nightjar_store_last_scrub_timestamp_seconds{job=~".*nightjar.*"} > 0) > 24 * 3600
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} has not completed a scrub pass for a day."
+          runbook: docs/operating/runbook.md#scrubbing-fails-or-is-overdue
+
+      - alert: NightjarWatcherLagging
+        expr: nightjar_watch_lag_revisions{job=~".*nightjar.*", quantile="1"} > 1000
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: A watcher on {{ $labels.instance }} is more than 1,000 revisions behind.
+          runbook: docs/operating/runbook.md#watchers-lag
+
+      - alert: NightjarWatchStreamStalled
+        expr: nightjar_watch_stalled_streams{job=~".*nightjar.*"} > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: A client of {{ $labels.instance }} is not reading its watch stream.
+          runbook: docs/operating/runbook.md#watchers-lag
+
+      - alert: NightjarRequestsFailing
+        expr: |-
+          sum by (job, instance) (rate(grpc_server_handled_total{job=~".*nightjar.*",
+            grpc_type="unary", grpc_code=~"Internal|Unavailable|ResourceExhausted|DataLoss"}[5m]))
+          / sum by (job, instance) (rate(grpc_server_handled_total{job=~".*nightjar.*", grpc_type="unary"}[5m])) > 0.01
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: More than 1% of the requests to {{ $labels.instance }} fail with a server-side error.
+          runbook: docs/operating/runbook.md#requests-fail-or-are-rejected
+
+      - alert: NightjarRequestBudgetExhausted
+        expr: increase(nightjar_request_budget_rejections_total{job=~".*nightjar.*"}[10m]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} rejects requests for lack of memory."
+          runbook: docs/operating/runbook.md#requests-fail-or-are-rejected
+
+      - alert: NightjarFileDescriptorsLow
+        expr: process_open_fds{job=~".*nightjar.*"} / process_max_fds{job=~".*nightjar.*"} > 0.8
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} uses more than 80% of its file descriptors."
+          runbook: docs/operating/runbook.md#requests-fail-or-are-rejected
