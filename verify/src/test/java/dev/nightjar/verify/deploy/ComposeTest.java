@@ -7,10 +7,12 @@ package dev.nightjar.verify.deploy;
 import static dev.nightjar.verify.deploy.DeployFiles.at;
 import static dev.nightjar.verify.deploy.DeployFiles.strings;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
 
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
+import dev.nightjar.verify.driver.Await;
 import dev.nightjar.verify.driver.ServerHttp;
 import java.io.IOException;
 import java.nio.file.Path;
