@@ -241,6 +241,7 @@ final class ServerStartup {
                 new ConsensusConfig.Timing(
                         config.raft().electionTimeout(), config.raft().heartbeatInterval(), config.maxThrottleDelay()),
                 config.storage().quotaBytes(),
+                config.storage().autoDisarm(),
                 config.raft().snapshotCount(),
                 watch,
                 config.storage().fsync(),

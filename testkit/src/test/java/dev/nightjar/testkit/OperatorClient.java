@@ -7,6 +7,8 @@ package dev.nightjar.testkit;
 import com.google.protobuf.ByteString;
 import dev.nightjar.api.etcdserverpb.AlarmMember;
 import dev.nightjar.api.etcdserverpb.AlarmRequest;
+import dev.nightjar.api.etcdserverpb.CompactionRequest;
+import dev.nightjar.api.etcdserverpb.DeleteRangeRequest;
 import dev.nightjar.api.etcdserverpb.KVGrpc;
 import dev.nightjar.api.etcdserverpb.LeaseGrantRequest;
 import dev.nightjar.api.etcdserverpb.LeaseGrpc;
@@ -145,5 +147,16 @@ final class OperatorClient implements AutoCloseable {
     @Override
     public void close() {
         channel.shutdownNow();
+    }
+
+    /** Deletes a key and compacts its history. */
+    void deleteAndCompact(String key) {
+        KVGrpc.KVBlockingStub kv = timed(KVGrpc.newBlockingStub(channel));
+        long revision = kv.deleteRange(DeleteRangeRequest.newBuilder()
+                        .setKey(ByteString.copyFromUtf8(key))
+                        .build())
+                .getHeader()
+                .getRevision();
+        var _ = kv.compact(CompactionRequest.newBuilder().setRevision(revision).build());
     }
 }

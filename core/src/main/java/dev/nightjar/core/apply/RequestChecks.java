@@ -52,16 +52,16 @@ public final class RequestChecks {
         return null;
     }
 
-    /** Checks a RangeStream request, which supports neither custom sorting nor revision filters. */
+    /** Checks a RangeStream request, which may have a sort target, but no explicit order and no revision filter. */
     public static @Nullable ApiError checkStream(RangeRequest request) {
         ApiError error = check(request);
         if (error != null) {
             return error;
         }
-        boolean byKey = request.getSortOrder() == RangeRequest.SortOrder.NONE
+        boolean defaultOrder = request.getSortOrder() == RangeRequest.SortOrder.NONE
                 || (request.getSortOrder() == RangeRequest.SortOrder.ASCEND
                         && request.getSortTarget() == RangeRequest.SortTarget.KEY);
-        if (!byKey) {
+        if (!defaultOrder) {
             return ApiError.RANGE_STREAM_SORT;
         }
         boolean filtered = request.getMinModRevision() != 0

@@ -159,6 +159,19 @@ public final class RangeCursor implements ChunkedRead {
         return read(addresses[(int) keys - 1]).key();
     }
 
+    /**
+     * Returns the encoded size of the next key-values of a sorted result, up to and including the one that reaches
+     * {@code targetBytes}. A {@link #copy} into a buffer of exactly that size transfers those key-values.
+     *
+     * @throws IllegalStateException if the addresses are not buffered, or the previous copy ended inside a key-value
+     */
+    public long nextChunkBytes(long targetBytes) {
+        if (partial != null || !(records instanceof BufferedRecords buffered)) {
+            throw new IllegalStateException("the cursor is not at a buffered key-value");
+        }
+        return buffered.peekBytes(targetBytes);
+    }
+
     @Override
     public boolean isDone() {
         return copiedBytes == bytes;
@@ -452,6 +465,14 @@ public final class RangeCursor implements ChunkedRead {
             }
             resolved += groupSize;
             return groupSize > 0;
+        }
+
+        long peekBytes(long targetBytes) {
+            long sum = 0;
+            for (int i = resolved - groupSize + next; i < size && sum < targetBytes; i++) {
+                sum += fieldBytes(encodedLength(read(buffer[i])));
+            }
+            return sum;
         }
 
         @Override

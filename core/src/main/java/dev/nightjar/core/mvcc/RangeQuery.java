@@ -75,7 +75,7 @@ public record RangeQuery(
     }
 
     /** Returns whether the result is in ascending key order, and so needs no sorting. */
-    boolean isInKeyOrder() {
+    public boolean isInKeyOrder() {
         return sort.target() == SortTarget.KEY && sort.order() != SortOrder.DESCEND;
     }
 

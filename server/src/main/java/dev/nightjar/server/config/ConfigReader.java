@@ -299,6 +299,7 @@ final class ConfigReader {
                 flags.get(Flags.COMPACTION_SLEEP_INTERVAL));
         return new ServerConfig.Storage(
                 flags.get(Flags.QUOTA_BACKEND_BYTES),
+                flags.get(Flags.AUTO_DISARM_NOSPACE),
                 !flags.get(Flags.UNSAFE_NO_FSYNC),
                 compaction,
                 flags.get(Flags.BOOTSTRAP_DEFRAG_THRESHOLD_MEGABYTES),

@@ -184,6 +184,11 @@ final class Flags {
     static final Flag<Long> QUOTA_BACKEND_BYTES = define(STORAGE, "quota-backend-bytes", INT64, "0")
             .help("Store size at which writes that add data are rejected. 0 means 2 GiB; a negative value"
                     + " disables the quota.");
+
+    static final Flag<Boolean> AUTO_DISARM_NOSPACE = define(STORAGE, "auto-disarm-nospace", BOOL, "false")
+            .help("Clear the NOSPACE alarm automatically once compaction has brought the store below 90% of its"
+                    + " quota and the disk has free space. Set it on every member. Not an etcd flag.");
+
     static final Flag<Boolean> UNSAFE_NO_FSYNC = define(STORAGE, "unsafe-no-fsync", BOOL, "false")
             .help("Acknowledge writes without fsync. A machine crash can then lose acknowledged writes.");
     static final Flag<Long> BOOTSTRAP_DEFRAG_THRESHOLD_MEGABYTES = define(

@@ -133,11 +133,13 @@ public record ServerConfig(
      * Store settings. {@code maxSnapshots} and {@code maxWals} are kept only for etcd's startup log line.
      *
      * @param quotaBackendBytes the flag value; see {@link #quotaBytes} for the effective quota
+     * @param autoDisarm whether the member disarms {@code NOSPACE} once space has been freed
      * @param defragThresholdMegabytes reclaimable space that triggers a defragmentation at startup; zero disables it
      * @param scrubInterval zero disables scrubbing
      */
     public record Storage(
             long quotaBackendBytes,
+            boolean autoDisarm,
             boolean fsync,
             Compaction compaction,
             long defragThresholdMegabytes,

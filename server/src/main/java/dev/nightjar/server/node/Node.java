@@ -42,6 +42,7 @@ import dev.nightjar.server.node.datadir.MemberDisk;
 import dev.nightjar.server.node.datadir.NodeFiles;
 import dev.nightjar.server.node.datadir.UnusableFilesException;
 import dev.nightjar.server.node.maintenance.AutoCompaction;
+import dev.nightjar.server.node.maintenance.AutoDisarm;
 import dev.nightjar.server.node.maintenance.Defragmenter;
 import dev.nightjar.server.node.maintenance.MaintenanceObserver;
 import dev.nightjar.server.node.maintenance.SnapshotTrigger;
@@ -289,6 +290,20 @@ public final class Node implements AutoCloseable {
         repeat(ticker, TICK_MILLIS, leaseExpirer::tick);
         repeat(ticker, TICK_MILLIS, reconciler::tick);
         repeat(ticker, TICK_MILLIS, lifecycle::tick);
+
+        AutoDisarm.serveHeadroom(queries, quota);
+        if (settings.autoDisarm()) {
+            var autoDisarm = new AutoDisarm(
+                    identity().memberId(),
+                    registries,
+                    quota,
+                    this::defragment,
+                    readBarrier,
+                    queries,
+                    proposer::submit,
+                    ticker);
+            repeat(ticker, AutoDisarm.TICK_MILLIS, () -> autoDisarm.tick(store.compactedRevision()));
+        }
     }
 
     /** Stops only this member, because a {@code CORRUPT} alarm would block writes on the healthy members too. */

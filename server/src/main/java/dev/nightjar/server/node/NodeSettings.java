@@ -23,6 +23,7 @@ import org.jspecify.annotations.Nullable;
  * @param self the member's name and URLs; the ID is ignored
  * @param voters the initial voters of a new cluster
  * @param quotaBytes the store size at which writes are rejected
+ * @param autoDisarm whether the member disarms {@code NOSPACE} once space has been freed
  * @param snapshotCount the log entries between Raft snapshots
  * @param fsync whether log entries are synced before they are acknowledged
  */
@@ -34,6 +35,7 @@ public record NodeSettings(
         List<MemberId> voters,
         ConsensusConfig.Timing timing,
         long quotaBytes,
+        boolean autoDisarm,
         long snapshotCount,
         WatchLimits watchLimits,
         boolean fsync,

@@ -37,7 +37,9 @@ public final class PeerQueries {
         /** Whether the member has applied everything that was committed before the query. */
         READ_BARRIER(8),
         /** Whether the disk is slow or full. */
-        HEALTH(9);
+        HEALTH(9),
+        /** Whether the member could accept a write of a given size without raising {@code NOSPACE}. */
+        HEADROOM(10);
 
         private final int number;
 

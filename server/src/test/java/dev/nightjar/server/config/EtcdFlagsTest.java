@@ -130,8 +130,12 @@ class EtcdFlagsTest {
             v2-deprecation | write-only | v2-deprecation
             """;
 
-    private static final List<String> NIGHTJAR_FLAGS =
-            List.of("max-unread-bytes", "enable-grpc-reflection", "scrub-interval", "max-throttle-delay");
+    private static final List<String> NIGHTJAR_FLAGS = List.of(
+            "max-unread-bytes",
+            "enable-grpc-reflection",
+            "scrub-interval",
+            "max-throttle-delay",
+            "auto-disarm-nospace");
 
     @Test
     void every_etcd_flag_exists_with_the_same_default_and_file_key() throws ConfigException {

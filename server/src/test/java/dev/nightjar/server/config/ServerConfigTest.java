@@ -35,6 +35,7 @@ class ServerConfigTest {
         assertThat(config.storage())
                 .isEqualTo(new ServerConfig.Storage(
                         0,
+                        false,
                         true,
                         new ServerConfig.Compaction(ServerConfig.CompactionMode.PERIODIC, 0, 0, Duration.ZERO),
                         0,

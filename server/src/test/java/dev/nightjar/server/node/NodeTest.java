@@ -77,6 +77,7 @@ final class NodeTest {
                         List.of(self),
                         new ConsensusConfig.Timing(Duration.ofMillis(1000), Duration.ofMillis(100)),
                         quotaBytes,
+                        false,
                         snapshotCount,
                         WatchLimits.DEFAULT,
                         false,

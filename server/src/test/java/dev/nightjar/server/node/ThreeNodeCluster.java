@@ -60,6 +60,7 @@ public final class ThreeNodeCluster implements AutoCloseable {
                         ALL,
                         TIMING,
                         1 << 30,
+                        false,
                         1_000_000,
                         WatchLimits.DEFAULT,
                         false,

@@ -21,6 +21,7 @@ import io.grpc.Context;
 import io.grpc.Metadata;
 import io.grpc.stub.MetadataUtils;
 import java.util.ArrayList;
+import java.util.EnumSet;
 import java.util.Iterator;
 import java.util.List;
 import java.util.function.UnaryOperator;
@@ -193,15 +194,35 @@ class RangeStreamTest {
 
     /** etcd sorts each chunk and resumes after its last key, which is not the greatest, so it repeats or skips keys. */
     @Test
-    void sort_target_without_an_order_loses_no_keys() {
-        for (int i = 0; i < 60; i++) {
-            fresh.api().put("k%02d".formatted(i), "%02d".formatted(i * 7 % 60));
+    void sort_target_without_an_order_matches_unary_range() {
+        for (int i = 0; i < 80; i++) {
+            fresh.api()
+                    .put(
+                            "k%02d".formatted(i * 7 % 60),
+                            "%02d".formatted(i * 11 % 30).repeat(30_000));
         }
-        RangeResponse sorted = join(chunks(allKeys(all -> all.setSortTarget(RangeRequest.SortTarget.VALUE))));
-        if (fresh.kind().isNightjar()) {
-            assertThat(sorted).isEqualTo(fresh.api().kv().range(allKeys(all -> all)));
-        } else {
-            assertThat(sorted.getKvsCount()).isNotEqualTo(60);
+        RangeRequest byValue = allKeys(all -> all.setSortTarget(RangeRequest.SortTarget.VALUE));
+        if (!fresh.kind().isNightjar()) {
+            assertThat(join(chunks(byValue))).isNotEqualTo(fresh.api().kv().range(byValue));
+            return;
+        }
+        assertThat(chunks(byValue)).hasSizeGreaterThan(2).allMatch(chunk -> chunk.getSerializedSize() < 2_000_000);
+        for (RangeRequest.SortTarget target :
+                EnumSet.range(RangeRequest.SortTarget.VERSION, RangeRequest.SortTarget.VALUE)) {
+            RangeRequest sorted = allKeys(all -> all.setSortTarget(target));
+            for (RangeRequest.Builder request : List.of(
+                    sorted.toBuilder(),
+                    sorted.toBuilder().setLimit(1),
+                    sorted.toBuilder().setLimit(59),
+                    sorted.toBuilder().setLimit(60).setRevision(70),
+                    sorted.toBuilder().setKeysOnly(true).setSerializable(true),
+                    sorted.toBuilder().setCountOnly(true).setLimit(5),
+                    sorted.toBuilder().setKey(ByteString.copyFromUtf8("k07")).clearRangeEnd(),
+                    sorted.toBuilder().setKey(ByteString.copyFromUtf8("x")))) {
+                assertThat(join(chunks(request.build())))
+                        .as("%s", request)
+                        .isEqualTo(fresh.api().kv().range(request.build()));
+            }
         }
     }
 

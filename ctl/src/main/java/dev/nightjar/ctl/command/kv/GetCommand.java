@@ -7,6 +7,7 @@ package dev.nightjar.ctl.command.kv;
 import dev.nightjar.api.etcdserverpb.RangeRequest;
 import dev.nightjar.api.etcdserverpb.RangeRequest.SortOrder;
 import dev.nightjar.api.etcdserverpb.RangeRequest.SortTarget;
+import dev.nightjar.api.etcdserverpb.RangeResponse;
 import dev.nightjar.ctl.client.Connection;
 import dev.nightjar.ctl.client.CtlException;
 import dev.nightjar.ctl.client.ExitCode;
@@ -80,13 +81,23 @@ public final class GetCommand extends CtlCommand {
     @Option(names = "--max-mod-rev", paramLabel = "REVISION", description = "Maximum modification revision.")
     private long maxModRevision;
 
+    @Option(names = "--stream", description = "Receive the result in chunks, with the RangeStream RPC.")
+    private boolean stream;
+
     @Override
     protected void run(CommandContext context) {
         RangeRequest request = request();
         Printer printer = printer(context);
         try (Connection connection = context.connect()) {
-            printer.range(connection.kv().range(request));
+            printer.range(
+                    stream ? rangeStream(connection, request) : connection.kv().range(request));
         }
+    }
+
+    private static RangeResponse rangeStream(Connection connection, RangeRequest request) {
+        RangeResponse.Builder merged = RangeResponse.newBuilder();
+        connection.kv().rangeStream(request).forEachRemaining(chunk -> merged.mergeFrom(chunk.getRangeResponse()));
+        return merged.build();
     }
 
     /** Builds the request from the arguments. */

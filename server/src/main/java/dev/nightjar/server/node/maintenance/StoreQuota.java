@@ -32,6 +32,12 @@ public final class StoreQuota implements Proposer.SpaceGuard {
     /** The heap that a member needs regardless of its state. */
     private static final long BASE_HEAP_BYTES = 32 << 20;
 
+    /** There is {@link Headroom} while at least this fraction (1/n) of a limit is unused. */
+    private static final int HEADROOM_DIVISOR = 10;
+
+    /** A defragmentation is worthwhile if at least this fraction (1/n) of the store is garbage. */
+    private static final int GARBAGE_DIVISOR = 16;
+
     private final NodeFiles files;
     private final Registries registries;
     private final ReadBarrier readBarrier;
@@ -41,6 +47,12 @@ public final class StoreQuota implements Proposer.SpaceGuard {
     private final long heapQuotaBytes;
     private long lastHeapBytes;
     private long lastAdditions;
+
+    /**
+     * The size of the latest write that exceeded the quota, capped so that an oversized one cannot deny headroom
+     * forever.
+     */
+    private volatile long rejectedBytes;
 
     /** The latest attempt to raise the alarm, shared by all callers while it is in flight. Guarded by this. */
     private CompletableFuture<ApiError> alarmProposal = CompletableFuture.completedFuture(ApiError.NO_SPACE);
@@ -75,6 +87,7 @@ public final class StoreQuota implements Proposer.SpaceGuard {
             return false;
         }
         if (files.store().sizeBytes() + costBytes >= quotaBytes) {
+            rejectedBytes = Math.min(costBytes, quotaBytes / 2);
             ensureAlarm("exceeded backend quota", eventLoop, callback);
             return true;
         }
@@ -138,6 +151,31 @@ public final class StoreQuota implements Proposer.SpaceGuard {
             ensureAlarm("leases and long keys take half of the heap", ticker, _ -> {});
         }
         lastHeapBytes = bytes;
+    }
+
+    /**
+     * Returns the size of the latest write that this member rejected for exceeding the quota, at most half of the
+     * quota.
+     */
+    long rejectedBytes() {
+        return rejectedBytes;
+    }
+
+    /** Returns whether this member could accept a write of the given size, and would then still have a margin. */
+    Headroom headroom(long writeBytes) {
+        boolean belowQuotas = isWellBelow(files.store().sizeBytes() + writeBytes, quotaBytes)
+                && isWellBelow(heapBytes(), heapQuotaBytes);
+        return new Headroom(belowQuotas, !files.reserve().isFull());
+    }
+
+    /** Returns whether a defragmentation would shrink the store noticeably. */
+    boolean needsDefragmentation() {
+        long bytes = files.store().sizeBytes();
+        return bytes - files.store().sizeInUseBytes() >= bytes / GARBAGE_DIVISOR;
+    }
+
+    private static boolean isWellBelow(long bytes, long limitBytes) {
+        return bytes <= limitBytes - limitBytes / HEADROOM_DIVISOR;
     }
 
     private long heapBytes() {

@@ -122,23 +122,25 @@ final class KvEncoder {
         return out;
     }
 
-    /** Returns a RangeStream response with only key-values. */
-    ByteBuf streamChunk(RawCall call, RangeCursor cursor) {
-        return streamChunk(call, new Envelope(EMPTY, EMPTY, cursor.bytes()), cursor);
+    /** Returns the last RangeStream response, which also carries the header and the totals of the whole range. */
+    ByteBuf lastStreamChunk(RawCall call, long revision, RangeCursor cursor, long bytes, long count) {
+        return streamChunk(
+                call, new Envelope(encodeHeader(revision), encodeTotals(cursor.more(), count), bytes), cursor);
     }
 
-    /** Returns the last RangeStream response, which also carries the header and the totals of the whole range. */
-    ByteBuf lastStreamChunk(RawCall call, long revision, RangeCursor cursor, long count) {
-        return streamChunk(
-                call, new Envelope(encodeHeader(revision), encodeTotals(cursor.more(), count), cursor.bytes()), cursor);
+    /** Returns a RangeStream response with only the next {@code bytes} of the cursor's key-values. */
+    ByteBuf streamChunk(RawCall call, RangeCursor cursor, long bytes) {
+        return streamChunk(call, new Envelope(EMPTY, EMPTY, bytes), cursor);
     }
 
     private static ByteBuf streamChunk(RawCall call, Envelope envelope, RangeCursor cursor) {
         int length = Math.toIntExact(envelope.messageBytes());
+        int bodyBytes = (int) envelope.bodyBytes();
         ByteBuf out = ProtoEncoding.beginFrame(call.buffer(FIXED_BYTES + length));
         ProtoEncoding.writeVarint(out.writeByte(TAG_STREAMED_RANGE), length);
         out.writeBytes(envelope.head());
-        releaseOnFailure(out, () -> ProtoEncoding.copy(cursor, out));
+        releaseOnFailure(out, () -> cursor.copy(out.nioBuffer(out.writerIndex(), bodyBytes)));
+        out.writerIndex(out.writerIndex() + bodyBytes);
         return ProtoEncoding.endFrame(out.writeBytes(envelope.tail()));
     }
 

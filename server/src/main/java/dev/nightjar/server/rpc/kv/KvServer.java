@@ -63,6 +63,11 @@ public final class KvServer implements ServiceRegistry.Service {
     /** The most keys that a range reads on the event loop; each takes about 100 ns. */
     private static final long MAX_INLINE_KEYS = 1024;
 
+    /**
+     * RangeStream chunks aim at the maximum request size, up to this limit, because memory is reserved for each one.
+     */
+    private static final int MAX_STREAM_CHUNK_BYTES = 4 << 20;
+
     private final Node node;
     private final RequestObserver observer;
     private final RequestSizeLimit sizeLimit;
@@ -90,7 +95,13 @@ public final class KvServer implements ServiceRegistry.Service {
         registry.serverStream(
                 KVGrpc.getRangeStreamMethod(),
                 AccessPolicy.USER,
-                (call, authorization) -> new RangeStreamCall(call, authorization, node, encoder, sizeLimit.bytes()));
+                (call, authorization) -> new RangeStreamCall(
+                        call,
+                        authorization,
+                        node,
+                        encoder,
+                        admission,
+                        Math.min(sizeLimit.bytes(), MAX_STREAM_CHUNK_BYTES)));
         registry.rawUnary(KVGrpc.getPutMethod(), AccessPolicy.USER, this::put);
         registry.rawUnary(KVGrpc.getDeleteRangeMethod(), AccessPolicy.USER, this::deleteRange);
         registry.rawUnary(KVGrpc.getTxnMethod(), AccessPolicy.ANYONE, this::txn);

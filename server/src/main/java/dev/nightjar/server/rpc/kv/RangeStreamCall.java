@@ -9,65 +9,65 @@ import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.RangeQueries;
 import dev.nightjar.core.apply.RequestChecks;
 import dev.nightjar.core.mvcc.FutureRevisionException;
-import dev.nightjar.core.mvcc.RangeCursor;
+import dev.nightjar.core.mvcc.RangeCursor.ReadTooLargeException;
 import dev.nightjar.core.mvcc.RangeQuery;
+import dev.nightjar.core.mvcc.ReadEstimate;
 import dev.nightjar.core.mvcc.RevisionCompactedException;
 import dev.nightjar.server.node.Node;
 import dev.nightjar.server.rpc.Authorization;
 import dev.nightjar.server.rpc.CallTasks;
+import dev.nightjar.server.rpc.ChunkedResponse;
+import dev.nightjar.server.rpc.ChunkedResponse.MinReadRate;
 import dev.nightjar.server.rpc.Errors;
 import dev.nightjar.server.rpc.ServerStreamCall;
 import dev.nightjar.wire.RawCall;
 import io.grpc.Status;
-import io.netty.buffer.ByteBuf;
-import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Serves {@code KV.RangeStream}: a range at one revision, as a stream of chunks. Chunks are read on a reader thread,
- * one at a time and only while the call is writable. Only the last one carries the header, {@code count} and
- * {@code more}.
- *
- * <p>The first chunk has at most ten keys, and the limit doubles while chunks stay small. A chunk also ends with the
- * key that brings it to the target size, so it exceeds that size by at most one key-value.
+ * Serves {@code KV.RangeStream}: the result of a range, as a stream of chunks. Chunks are read on a reader thread, one
+ * at a time and only while the call is writable.
  */
 final class RangeStreamCall extends ServerStreamCall<RangeRequest> {
 
     private static final Logger LOG = LoggerFactory.getLogger(RangeStreamCall.class);
 
-    static final int INITIAL_CHUNK_KEYS = 10;
-
-    /** Scanning this many keys takes milliseconds; larger chunks gain nothing. */
-    static final int MAX_CHUNK_KEYS = 4096;
-
-    /**
-     * The position of the stream.
-     *
-     * @param query the rest of the range and of the client's limit. The first read both chooses and pins its revision,
-     *     so that no compaction can come in between
-     * @param headerRevision the store's revision when the stream began; 0 until the first read has chosen it
-     * @param count the number of keys in the whole range; -1 before the first read
-     * @param maxKeys the key limit of the next chunk
-     */
-    private record Position(RangeQuery query, long headerRevision, long count, int maxKeys) {
-        boolean isFirst() {
-            return count < 0;
-        }
+    private enum State {
+        /** The call can read the next chunk once it is writable. */
+        IDLE,
+        /** Waiting for memory. */
+        RESERVING,
+        /** A reader thread is using the chunker, which is closed only when its chunk is back. */
+        READING
     }
 
     private final Node node;
     private final KvEncoder encoder;
+    private final ResponseAdmission admission;
     private final int targetBytes;
-    private Authorization.Check permission = Authorization.Check.NONE;
-    private @Nullable Position position;
-    private boolean reading;
 
-    RangeStreamCall(RawCall call, Authorization authorization, Node node, KvEncoder encoder, int targetBytes) {
+    private Authorization.Check permission = Authorization.Check.NONE;
+    private @Nullable RangeChunker chunker;
+    private State state = State.IDLE;
+
+    /** The memory that the first read needs for sorting. */
+    private long sortBytes;
+
+    private long sentBytes;
+
+    RangeStreamCall(
+            RawCall call,
+            Authorization authorization,
+            Node node,
+            KvEncoder encoder,
+            ResponseAdmission admission,
+            int targetBytes) {
         super(call, authorization, RangeRequest.parser(), "a range stream");
         this.node = node;
         this.encoder = encoder;
+        this.admission = admission;
         this.targetBytes = targetBytes;
     }
 
@@ -98,9 +98,13 @@ final class RangeStreamCall extends ServerStreamCall<RangeRequest> {
             }
             return;
         }
-        RangeQuery query = RangeQueries.of(request).withSort(RangeQuery.SortTarget.KEY, RangeQuery.SortOrder.NONE);
-        long revision = query.revision() > 0 ? node.store().publishedRevision() : 0;
-        position = new Position(query, revision, -1, INITIAL_CHUNK_KEYS);
+        RangeQuery query = RangeQueries.of(request);
+        if (query.isInKeyOrder()) {
+            chunker = new KeyOrderChunker(node.store(), query, encoder, targetBytes);
+        } else {
+            chunker = new SortedChunker(node.store(), node.responseBudget(), query, encoder, targetBytes);
+            sortBytes = ResponseAdmission.zeroIfSmall(new ReadEstimate(node.store()).sortBytes(query));
+        }
         advance();
     }
 
@@ -109,36 +113,69 @@ final class RangeStreamCall extends ServerStreamCall<RangeRequest> {
         advance();
     }
 
+    @Override
+    protected void onClose(boolean ok) {
+        if (chunker != null && state != State.READING) {
+            chunker.close();
+        }
+    }
+
     private void advance() {
-        Position current = position;
-        if (isClosed() || reading || current == null || !call.isWritable()) {
+        RangeChunker source = chunker;
+        if (isClosed() || state != State.IDLE || source == null || !call.isWritable()) {
             return;
         }
-        reading = true;
-        if (!call.hasMemoryFor(targetBytes)) {
+        state = State.RESERVING;
+        if (call.hasMemoryFor(targetBytes)) {
+            call.reserveResponse(targetBytes, () -> admit(source));
+        } else {
             CallTasks.retryLater(call, () -> {
-                reading = false;
+                state = State.IDLE;
                 advance();
             });
-            return;
         }
-        call.reserveResponse(targetBytes, () -> {
-            if (!CallTasks.tryOffload(call, node.readExecutor(), () -> readChunk(current))) {
-                fail(ApiError.TOO_MANY_REQUESTS);
-            }
-        });
+    }
+
+    private void admit(RangeChunker source) {
+        if (sortBytes == 0) {
+            read(source);
+        } else if (!admission.offer(call, sortBytes, () -> read(source))) {
+            fail(ApiError.TOO_MANY_REQUESTS);
+        }
+    }
+
+    private void read(RangeChunker source) {
+        if (!isClosed() && CallTasks.tryOffload(call, node.readExecutor(), () -> readChunk(source))) {
+            state = State.READING;
+        } else {
+            releaseAdmission();
+            fail(ApiError.TOO_MANY_REQUESTS);
+        }
     }
 
     /** Runs on a reader thread and returns the next step for the event loop. */
-    private Runnable readChunk(Position current) {
-        long limit = current.query.limit();
-        RangeQuery query = current.query.withLimit(limit > 0 ? Math.min(limit, current.maxKeys) : current.maxKeys);
-        try (RangeCursor cursor = node.store().chunkCursor(query, targetBytes, current.isFirst())) {
-            return encodeChunk(current, cursor);
+    private Runnable readChunk(RangeChunker source) {
+        Runnable step = tryReadChunk(source);
+        return () -> {
+            state = State.IDLE;
+            releaseAdmission();
+            if (isClosed()) {
+                source.close();
+            }
+            step.run();
+        };
+    }
+
+    private Runnable tryReadChunk(RangeChunker source) {
+        try {
+            RangeChunker.Chunk chunk = source.next(call);
+            return () -> send(source, chunk);
         } catch (RevisionCompactedException e) {
             return () -> fail(ApiError.COMPACTED);
         } catch (FutureRevisionException e) {
             return () -> fail(ApiError.FUTURE_REVISION);
+        } catch (ReadTooLargeException e) {
+            return () -> finish(LargeResponseSender.NO_MEMORY);
         } catch (RuntimeException | Error e) {
             LOG.atError().setCause(e).log("range stream failed");
             Status fallback = Status.INTERNAL.withDescription("range stream failed: " + e.getMessage());
@@ -146,46 +183,35 @@ final class RangeStreamCall extends ServerStreamCall<RangeRequest> {
         }
     }
 
-    private Runnable encodeChunk(Position current, RangeCursor cursor) {
-        RangeQuery query = current.query;
-        long headerRevision = Math.max(current.headerRevision, cursor.revision());
-        long count = current.isFirst() ? cursor.count() : current.count;
-        boolean limitReached = query.limit() > 0 && cursor.keys() >= query.limit();
-        if (query.countOnly() || !cursor.more() || limitReached) {
-            ByteBuf last = encoder.lastStreamChunk(call, headerRevision, cursor, count);
-            return () -> send(last, current, null);
+    private void releaseAdmission() {
+        if (sortBytes > 0) {
+            admission.release(sortBytes);
+            sortBytes = 0;
         }
-        byte[] lastKey = cursor.lastKey();
-        RangeQuery remainder =
-                query.from(Arrays.copyOf(lastKey, lastKey.length + 1)).atRevision(cursor.revision());
-        RangeQuery limited = query.limit() > 0 ? remainder.withLimit(query.limit() - cursor.keys()) : remainder;
-        int maxKeys = nextMaxKeys(current.maxKeys, (int) cursor.keys(), cursor.bytes(), targetBytes);
-        ByteBuf chunk = encoder.streamChunk(call, cursor);
-        return () -> send(chunk, current, new Position(limited, headerRevision, count, maxKeys));
     }
 
-    /** Returns the key limit of the next chunk, given the limit, key count and size of the previous one. */
-    static int nextMaxKeys(int maxKeys, int keys, long bytes, int targetBytes) {
-        if (keys < maxKeys) {
-            return keys;
-        }
-        return bytes < targetBytes / 2 ? Math.min(MAX_CHUNK_KEYS, maxKeys * 2) : maxKeys;
-    }
-
-    /** @param next null after the last chunk */
-    private void send(ByteBuf chunk, Position current, @Nullable Position next) {
-        reading = false;
+    private void send(RangeChunker source, RangeChunker.Chunk chunk) {
+        boolean first = sentBytes == 0;
         // The first chunk fixes the revision, possibly long after the request; later ones reveal nothing newer.
-        if ((current.isFirst() && !authorize(permission)) || isClosed()) {
-            chunk.release();
+        if ((first && !authorize(permission)) || isClosed()) {
+            chunk.message().release();
             return;
         }
-        position = next;
-        call.send(chunk);
-        if (next == null) {
+        sentBytes += chunk.message().readableBytes();
+        call.send(chunk.message());
+        if (chunk.last()) {
             finish(Status.OK);
-        } else {
-            advance();
+            return;
+        }
+        if (first) {
+            MinReadRate.DEFAULT.monitor(call, () -> sentBytes, this::isClosed, () -> onTooSlow(source));
+        }
+        advance();
+    }
+
+    private void onTooSlow(RangeChunker source) {
+        if (source.blocksCompaction()) {
+            finish(ChunkedResponse.TOO_SLOW);
         }
     }
 }

@@ -100,7 +100,7 @@ final class ResponseAdmission {
         return true;
     }
 
-    private synchronized void release(long bytes) {
+    synchronized void release(long bytes) {
         admittedBytes -= bytes;
         admitWaiters();
     }
@@ -210,7 +210,7 @@ final class ResponseAdmission {
                 return 0;
             }
             RangeQuery query = RangeQueries.of(request);
-            if (request.getSortOrder() != RangeRequest.SortOrder.NONE && ++lookups <= MAX_LOOKUPS) {
+            if (!query.isInKeyOrder() && ++lookups <= MAX_LOOKUPS) {
                 // Ranges are sorted one at a time.
                 maxSortBytes = Math.max(maxSortBytes, sortBytes.applyAsLong(query));
             }

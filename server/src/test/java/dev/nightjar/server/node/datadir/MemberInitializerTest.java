@@ -52,6 +52,7 @@ final class MemberInitializerTest {
                                 List.of(),
                                 new ConsensusConfig.Timing(Duration.ofMillis(1000), Duration.ofMillis(100)),
                                 1 << 30,
+                                false,
                                 10_000,
                                 WatchLimits.DEFAULT,
                                 false,

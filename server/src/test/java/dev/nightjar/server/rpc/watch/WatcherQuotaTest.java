@@ -82,6 +82,7 @@ final class WatcherQuotaTest {
                         List.of(self),
                         new ConsensusConfig.Timing(Duration.ofMillis(1000), Duration.ofMillis(100)),
                         1 << 30,
+                        false,
                         10_000,
                         limits,
                         false,

@@ -1,0 +1,68 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.rpc.kv;
+
+import dev.nightjar.core.mvcc.MvccStore;
+import dev.nightjar.core.mvcc.RangeCursor;
+import dev.nightjar.core.mvcc.RangeQuery;
+import dev.nightjar.core.mvcc.ResponseBudget;
+import dev.nightjar.wire.RawCall;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Chunks a range that is sorted by a field other than the key. The first read sorts the whole range, and its cursor
+ * stays open until the chunker is closed. A chunk ends with the key that brings it to the target size.
+ */
+final class SortedChunker implements RangeChunker {
+
+    private final MvccStore store;
+    private final ResponseBudget budget;
+    private final RangeQuery query;
+    private final KvEncoder encoder;
+    private final int targetBytes;
+
+    private volatile @Nullable RangeCursor cursor;
+    private long headerRevision;
+    private long remainingBytes;
+
+    SortedChunker(MvccStore store, ResponseBudget budget, RangeQuery query, KvEncoder encoder, int targetBytes) {
+        this.store = store;
+        this.budget = budget;
+        this.query = query;
+        this.encoder = encoder;
+        this.targetBytes = targetBytes;
+    }
+
+    @Override
+    public Chunk next(RawCall call) {
+        RangeCursor sorted = cursor;
+        if (sorted == null) {
+            sorted = store.cursor(query, budget);
+            cursor = sorted;
+            headerRevision = query.revision() > 0 ? store.publishedRevision() : sorted.revision();
+            remainingBytes = sorted.bytes();
+        }
+        long bytes = sorted.nextChunkBytes(targetBytes);
+        remainingBytes -= bytes;
+        return remainingBytes == 0
+                ? new Chunk(encoder.lastStreamChunk(call, headerRevision, sorted, bytes, sorted.count()), true)
+                : new Chunk(encoder.streamChunk(call, sorted, bytes), false);
+    }
+
+    @Override
+    public boolean blocksCompaction() {
+        RangeCursor sorted = cursor;
+        return sorted != null && sorted.blocksCompaction();
+    }
+
+    @Override
+    public void close() {
+        RangeCursor sorted = cursor;
+        if (sorted != null) {
+            cursor = null;
+            sorted.close();
+        }
+    }
+}
