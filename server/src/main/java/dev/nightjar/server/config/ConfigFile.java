@@ -6,6 +6,8 @@ package dev.nightjar.server.config;
 
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.math.BigDecimal;
+import java.math.BigInteger;
 import java.net.DatagramSocket;
 import java.net.InetSocketAddress;
 import java.net.SocketException;
@@ -16,16 +18,8 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.Optional;
 import java.util.regex.Pattern;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
-import org.snakeyaml.engine.v2.api.Load;
-import org.snakeyaml.engine.v2.api.LoadSettings;
-import org.snakeyaml.engine.v2.exceptions.MarkedYamlEngineException;
-import org.snakeyaml.engine.v2.exceptions.YamlEngineException;
-import org.snakeyaml.engine.v2.nodes.Tag;
-import org.snakeyaml.engine.v2.schema.FailsafeSchema;
 
 /**
  * Reads etcd's YAML configuration file.
@@ -34,57 +28,32 @@ import org.snakeyaml.engine.v2.schema.FailsafeSchema;
  * ignored. A list may be a comma-separated string, and a duration may be an integer number of nanoseconds.
  */
 final class ConfigFile {
-    private static final Pattern INTEGER = Pattern.compile("[+-]?\\d+");
 
     /** An address in TEST-NET-1, used to look up the default route. */
     private static final InetSocketAddress ROUTE_PROBE = new InetSocketAddress("192.0.2.1", 9);
 
+    /** The exponent is bounded so that a conversion to an integer stays cheap. */
+    private static final Pattern YAML_FLOAT =
+            Pattern.compile("[+-]?(?:\\.\\d+|\\d+(?:\\.\\d*)?)(?:[eE][+-]?\\d{1,3})?");
+
     /** The additional boolean literals of YAML 1.1. */
     private static final Map<String, String> YAML_BOOLEANS =
-            Map.of("yes", "true", "on", "true", "no", "false", "off", "false");
+            Map.of("y", "true", "yes", "true", "on", "true", "n", "false", "no", "false", "off", "false");
 
     private ConfigFile() {}
 
     static FlagValues read(String path) throws ConfigException {
-        Map<?, ?> settings = parseYaml(text(path));
+        YamlMapping settings = YamlMapping.parse(readBytes(path));
         FlagValues values = new FlagValues();
         for (Flag<?> flag : Flags.ALL) {
-            String value = flag.key().isEmpty() ? null : find(settings, flag.key());
-            if (value != null) {
-                set(values, flag, value);
+            if (!flag.key().isEmpty()) {
+                read(settings, flag, values);
             }
         }
         if (!values.isSet(Flags.ADVERTISE_CLIENT_URLS)) {
             values.set(Flags.ADVERTISE_CLIENT_URLS, defaultAdvertiseUrl(values.get(Flags.LISTEN_CLIENT_URLS)));
         }
         return values;
-    }
-
-    /** Parses a YAML or JSON mapping, leaving all scalars as strings. For duplicate keys the last value wins. */
-    static Map<?, ?> parseYaml(String text) throws ConfigException {
-        LoadSettings settings = LoadSettings.builder()
-                .setSchema(new FailsafeSchema())
-                .setTagConstructors(Map.of(Tag.NULL, _ -> ""))
-                .setAllowDuplicateKeys(true)
-                .build();
-        Object loaded;
-        try {
-            loaded = new Load(settings).loadFromString(text);
-        } catch (MarkedYamlEngineException e) {
-            Optional<Integer> line = e.getProblemMark().map(mark -> mark.getLine() + 1);
-            throw new ConfigException("yaml: line " + line.orElse(1) + ": " + e.getProblem());
-        } catch (StackOverflowError e) {
-            throw new ConfigException("yaml: nesting is too deep");
-        } catch (YamlEngineException e) {
-            throw new ConfigException("yaml: " + e.getMessage());
-        }
-        if (loaded.equals("")) {
-            return Map.of();
-        }
-        if (loaded instanceof Map<?, ?> mapping) {
-            return mapping;
-        }
-        throw new ConfigException("yaml: expected a mapping at the top level");
     }
 
     /**
@@ -105,9 +74,9 @@ final class ConfigFile {
         }
     }
 
-    private static String text(String path) throws ConfigException {
+    private static byte[] readBytes(String path) throws ConfigException {
         try {
-            return Files.readString(Path.of(path));
+            return Files.readAllBytes(Path.of(path));
         } catch (NoSuchFileException e) {
             throw new ConfigException("open " + path + ": no such file or directory");
         } catch (AccessDeniedException e) {
@@ -117,25 +86,21 @@ final class ConfigFile {
         }
     }
 
-    /** Returns the value at a dotted path, or null if it is unset. */
-    private static @Nullable String find(Map<?, ?> settings, String key) throws ConfigException {
-        int dot = key.indexOf('.');
-        Object value = settings.get(dot < 0 ? key : key.substring(0, dot));
-        if (value == null || value.equals("") || value.equals("null") || value.equals("~")) {
-            return null;
+    private static void read(YamlMapping settings, Flag<?> flag, FlagValues values) throws ConfigException {
+        List<String> path = List.of(flag.key().split("\\.", -1));
+        YamlMapping parent = settings;
+        for (String key : path.subList(0, path.size() - 1)) {
+            parent = parent.mapping(key);
         }
-        if (dot >= 0) {
-            if (value instanceof Map<?, ?> inner) {
-                return find(inner, key.substring(dot + 1));
-            }
-            throw new ConfigException("invalid " + key.substring(0, dot));
+        List<String> elements = parent.sequence(path.getLast());
+        if (elements != null && flag.type().isStringList()) {
+            values.setElements(flag, elements); // an element can contain commas
+            return;
         }
-        if (value instanceof Map) {
-            throw new ConfigException("invalid " + key);
+        String text = elements != null ? String.join(",", elements) : parent.scalar(path.getLast());
+        if (text != null && (!text.isEmpty() || flag.type() == FlagType.STRING)) {
+            set(values, flag, text);
         }
-        return value instanceof List<?> list
-                ? list.stream().map(String::valueOf).collect(Collectors.joining(","))
-                : value.toString();
     }
 
     private static void set(FlagValues values, Flag<?> flag, String text) throws ConfigException {
@@ -143,14 +108,8 @@ final class ConfigFile {
             values.set(flag, flag.defaultText()); // old files may name a phase that no longer exists
             return;
         }
-        String value = text;
-        if (flag.type() == FlagType.DURATION && INTEGER.matcher(text).matches()) {
-            value = text + "ns";
-        } else if (flag.isBool()) {
-            value = YAML_BOOLEANS.getOrDefault(text.toLowerCase(Locale.ROOT), text);
-        }
         try {
-            values.set(flag, value);
+            values.set(flag, toFlagSyntax(flag.type(), text));
         } catch (ConfigException e) {
             if (flag.type() == FlagType.URLS) {
                 throw new ConfigException("unexpected error setting up " + flag.name() + ": " + e.getMessage());
@@ -160,5 +119,30 @@ final class ConfigFile {
             }
             throw new ConfigException("invalid value \"" + text + "\" for " + flag.key() + ": " + e.getMessage());
         }
+    }
+
+    /** Converts YAML's booleans and numbers. Any other text is returned unchanged. */
+    private static String toFlagSyntax(FlagType<?> type, String text) {
+        if (type == FlagType.BOOL) {
+            return YAML_BOOLEANS.getOrDefault(text.toLowerCase(Locale.ROOT), text);
+        }
+        BigInteger number = type.isInteger() || type == FlagType.DURATION ? wholeNumber(text) : null;
+        if (number == null) {
+            return text;
+        }
+        return type == FlagType.DURATION ? number + "ns" : number.toString();
+    }
+
+    /**
+     * Returns the value of an integer or of a float without a fraction, as Helm prints large numbers; otherwise null.
+     */
+    private static @Nullable BigInteger wholeNumber(String text) {
+        String plain = text.replace("_", "");
+        BigInteger integer = FlagType.parseLiteral(plain);
+        if (integer != null || !YAML_FLOAT.matcher(plain).matches()) {
+            return integer;
+        }
+        BigDecimal decimal = new BigDecimal(plain).stripTrailingZeros();
+        return decimal.scale() <= 0 ? decimal.toBigInteger() : null;
     }
 }

@@ -7,11 +7,11 @@ package dev.nightjar.server.config;
 import dev.nightjar.server.config.ServerConfig.CompactionMode;
 import dev.nightjar.server.config.StartRequest.Notice;
 import java.math.BigInteger;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
 
@@ -347,7 +347,7 @@ final class ConfigReader {
         return nanos;
     }
 
-    private ServerConfig.Requests requests() throws ConfigException {
+    private ServerConfig.Requests requests() {
         Duration progressInterval = flags.get(Flags.WATCH_PROGRESS_NOTIFY_INTERVAL);
         return new ServerConfig.Requests(
                 intAtMost(Flags.MAX_REQUEST_BYTES, Integer.MAX_VALUE - ServerConfig.Requests.MESSAGE_OVERHEAD_BYTES),
@@ -357,12 +357,9 @@ final class ConfigReader {
                         : DEFAULT_PROGRESS_INTERVAL);
     }
 
-    private int intAtMost(Flag<Long> flag, int max) throws ConfigException {
-        long value = flags.get(flag);
-        if (value > max) {
-            throw new ConfigException("--" + flag.name() + " must be at most " + max + " (set to " + value + ")");
-        }
-        return (int) value;
+    /** Larger limits are accepted, but no request can reach them. */
+    private int intAtMost(Flag<Long> flag, int max) {
+        return (int) Math.min(flags.get(flag), max);
     }
 
     private static Duration atLeast(Duration value, Duration min) {
@@ -385,7 +382,7 @@ final class ConfigReader {
 
     private static ServerConfig.LogFormat logFormat(String text) throws ConfigException {
         return switch (text) {
-            case "json" -> ServerConfig.LogFormat.JSON;
+            case "json", "" -> ServerConfig.LogFormat.JSON;
             case "console" -> ServerConfig.LogFormat.CONSOLE;
             default -> throw new ConfigException("unknown log format: " + text + ", supported values json, console");
         };
@@ -421,9 +418,9 @@ final class ConfigReader {
             throw new ConfigException(
                     "--log-outputs requires a single file path when --log-rotate-config-json is defined");
         }
-        Map<?, ?> json;
+        YamlMapping json;
         try {
-            json = ConfigFile.parseYaml(flags.get(Flags.LOG_ROTATION_CONFIG_JSON));
+            json = YamlMapping.parse(flags.get(Flags.LOG_ROTATION_CONFIG_JSON).getBytes(StandardCharsets.UTF_8));
         } catch (ConfigException e) {
             throw new ConfigException("improperly formatted log rotation config: " + e.getMessage());
         }
@@ -435,15 +432,15 @@ final class ConfigReader {
                 rotationField(json, "compress", FlagType.BOOL, "false"));
     }
 
-    private static int rotationLimit(Map<?, ?> json, String name) throws ConfigException {
+    private static int rotationLimit(YamlMapping json, String name) throws ConfigException {
         return Math.clamp(rotationField(json, name, FlagType.UINT, "0"), 0, Integer.MAX_VALUE);
     }
 
-    private static <T> T rotationField(Map<?, ?> json, String name, FlagType<T> type, String defaultText)
+    private static <T> T rotationField(YamlMapping json, String name, FlagType<T> type, String defaultText)
             throws ConfigException {
-        Object value = json.get(name);
+        String value = json.scalar(name);
         try {
-            return type.parse(value == null ? defaultText : value.toString());
+            return type.parse(value == null ? defaultText : value);
         } catch (ConfigException e) {
             throw new ConfigException("invalid log rotation config: " + name + " is " + value);
         }

@@ -9,6 +9,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.TreeSet;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /** The type of a flag: a parser that follows Go's syntax, and a label for the reference page. */
 final class FlagType<T> {
@@ -27,12 +28,12 @@ final class FlagType<T> {
     static final FlagType<List<String>> ORIGINS = new FlagType<>(
             "origins", text -> text.equals("*") ? List.of(text) : ServerUrl.toStrings(ServerUrl.parseList(text)));
     static final FlagType<FeatureGates> GATES = new FlagType<>("gates", FeatureGates::parse);
-    static final FlagType<Long> INT64 =
-            new FlagType<>("int", text -> parseInteger(text, BigInteger.valueOf(Long.MIN_VALUE), Long.MAX_VALUE));
-    static final FlagType<Long> UINT =
-            new FlagType<>("uint", text -> parseInteger(text, BigInteger.ZERO, Long.MAX_VALUE));
-    static final FlagType<Long> UINT32 =
-            new FlagType<>("uint32", text -> parseInteger(text, BigInteger.ZERO, 0xffff_ffffL));
+    static final FlagType<Long> INT64 = new FlagType<>("int", text -> parseInteger(text, true, Long.SIZE - 1));
+
+    /** Values above {@link Long#MAX_VALUE}, which are used to mean "no limit", are reduced to it. */
+    static final FlagType<Long> UINT = new FlagType<>("uint", text -> parseInteger(text, false, Long.SIZE));
+
+    static final FlagType<Long> UINT32 = new FlagType<>("uint32", text -> parseInteger(text, false, Integer.SIZE));
 
     /** A Go integer literal, with optional base prefix and underscores. */
     private static final Pattern NUMBER =
@@ -75,6 +76,14 @@ final class FlagType<T> {
         return parser.parse(text);
     }
 
+    boolean isInteger() {
+        return this == INT64 || this == UINT || this == UINT32;
+    }
+
+    boolean isStringList() {
+        return this == LIST || this == SORTED_SET;
+    }
+
     String label() {
         return label;
     }
@@ -88,21 +97,23 @@ final class FlagType<T> {
         };
     }
 
-    private static Long parseInteger(String text, BigInteger min, long max) throws ConfigException {
-        if (!NUMBER.matcher(text).matches()) {
+    private static Long parseInteger(String text, boolean signed, int magnitudeBits) throws ConfigException {
+        BigInteger value = parseLiteral(text);
+        if (value == null || (!signed && (text.startsWith("-") || text.startsWith("+")))) {
             throw new ConfigException("parse error");
         }
-        BigInteger value = parseLiteral(text.replace("_", ""));
-        if (min.signum() == 0 && (text.startsWith("-") || text.startsWith("+"))) {
-            throw new ConfigException("parse error");
-        }
-        if (value.compareTo(min) < 0 || value.compareTo(BigInteger.valueOf(max)) > 0) {
+        if (value.bitLength() > magnitudeBits) {
             throw new ConfigException("value out of range");
         }
-        return value.longValue();
+        return value.bitLength() < Long.SIZE ? value.longValue() : Long.MAX_VALUE;
     }
 
-    private static BigInteger parseLiteral(String text) {
+    /** Returns the value of a Go integer literal, or null if the text is none. */
+    static @Nullable BigInteger parseLiteral(String literal) {
+        if (!NUMBER.matcher(literal).matches()) {
+            return null;
+        }
+        String text = literal.replace("_", "");
         boolean negative = text.startsWith("-");
         String digits = negative || text.startsWith("+") ? text.substring(1) : text;
         BigInteger value;

@@ -5,8 +5,10 @@
 package dev.nightjar.server.config;
 
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /** Parsed flag values; an unset flag has its default. Not thread-safe. */
@@ -35,6 +37,13 @@ final class FlagValues {
     void set(Flag<?> flag, String text) throws ConfigException {
         Object value = flag.type().parse(text.isEmpty() && flag.type() == FlagType.URLS ? flag.defaultText() : text);
         set.put(flag, value);
+    }
+
+    /** Stores the value of a flag whose type {@linkplain FlagType#isStringList is a list of strings}. */
+    void setElements(Flag<?> flag, List<String> elements) {
+        set.put(
+                flag,
+                flag.type() == FlagType.SORTED_SET ? List.copyOf(new TreeSet<>(elements)) : List.copyOf(elements));
     }
 
     boolean isSet(Flag<?> flag) {

@@ -238,6 +238,12 @@ final class Flags {
     static final Flag<List<String>> CLIENT_CERT_ALLOWED_HOSTNAME = define(TLS, "client-cert-allowed-hostname", LIST, "")
             .fileKey("client-transport-security.allowed-hostname")
             .help("Comma-separated host names. If set, a client certificate must be valid for one of them.");
+
+    static final Flag<List<String>> CLIENT_CERT_ALLOWED_CN = define(TLS, "client-cert-allowed-cn", LIST, "")
+            .fileKey("client-transport-security.allowed-cn")
+            .help("Comma-separated common names. If set, a client certificate must have one of them. Cannot be"
+                    + " combined with --client-cert-allowed-hostname. etcd has only the file key.");
+
     static final Flag<Boolean> AUTO_TLS = define(TLS, "auto-tls", BOOL, "false")
             .fileKey("client-transport-security.auto-tls")
             .help("Generate a self-signed certificate for client connections if none is configured. It is stored"

@@ -59,12 +59,15 @@ final class TlsConfigReader {
     }
 
     TlsConfig client() throws ConfigException {
+        List<String> commonNames = flags.get(Flags.CLIENT_CERT_ALLOWED_CN);
+        List<String> hostnames = flags.get(Flags.CLIENT_CERT_ALLOWED_HOSTNAME);
+        checkExclusive(commonNames, hostnames);
         TlsConfig.Verification clientAuth = new TlsConfig.Verification(
                 flags.get(Flags.CLIENT_CERT_AUTH),
                 flags.get(Flags.TRUSTED_CA_FILE),
                 flags.get(Flags.CLIENT_CRL_FILE),
-                flags.get(Flags.CLIENT_CERT_ALLOWED_HOSTNAME),
-                List.of(),
+                hostnames,
+                commonNames,
                 false);
         return new TlsConfig(
                 flags.get(Flags.CERT_FILE),
@@ -77,11 +80,7 @@ final class TlsConfigReader {
     TlsConfig peer() throws ConfigException {
         List<String> commonNames = flags.get(Flags.PEER_CERT_ALLOWED_CN);
         List<String> hostnames = flags.get(Flags.PEER_CERT_ALLOWED_HOSTNAME);
-        if (!commonNames.isEmpty() && !hostnames.isEmpty()) {
-            throw new ConfigException("AllowedCNs and AllowedHostnames are mutually exclusive (cns="
-                    + ConfigReader.formatGoStrings(commonNames) + ", hostnames="
-                    + ConfigReader.formatGoStrings(hostnames) + ")");
-        }
+        checkExclusive(commonNames, hostnames);
         TlsConfig.Verification clientAuth = new TlsConfig.Verification(
                 flags.get(Flags.PEER_CLIENT_CERT_AUTH),
                 flags.get(Flags.PEER_TRUSTED_CA_FILE),
@@ -95,6 +94,14 @@ final class TlsConfigReader {
                 flags.get(Flags.PEER_AUTO_TLS),
                 clientAuth,
                 options());
+    }
+
+    private static void checkExclusive(List<String> commonNames, List<String> hostnames) throws ConfigException {
+        if (!commonNames.isEmpty() && !hostnames.isEmpty()) {
+            throw new ConfigException("AllowedCNs and AllowedHostnames are mutually exclusive (cns="
+                    + ConfigReader.formatGoStrings(commonNames) + ", hostnames="
+                    + ConfigReader.formatGoStrings(hostnames) + ")");
+        }
     }
 
     /** Returns the settings for outgoing peer connections, which default to those of the peer listener. */

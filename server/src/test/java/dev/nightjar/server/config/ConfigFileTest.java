@@ -7,6 +7,7 @@ package dev.nightjar.server.config;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
+import java.nio.charset.Charset;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -16,6 +17,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class ConfigFileTest {
     private static final StartRequest.Notice LOADED = new StartRequest.Notice(
@@ -109,6 +111,72 @@ class ConfigFileTest {
                 .isEqualTo(Duration.ofSeconds(2));
     }
 
+    /** etcd reads each of these files as the flag next to it. */
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', quoteCharacter = '`', textBlock = """
+                quota-backend-bytes: 8.589934592e+09                 | quota-backend-bytes=8589934592
+                quota-backend-bytes: -1E0                            | quota-backend-bytes=-1
+                quota-backend-bytes: 2000.                           | quota-backend-bytes=2000
+                quota-backend-bytes: 0777                            | quota-backend-bytes=511
+                quota-backend-bytes: 089                             | quota-backend-bytes=89
+                quota-backend-bytes: 1__0                            | quota-backend-bytes=10
+                quota-backend-bytes: !!int "5000"                    | quota-backend-bytes=5000
+                quota-backend-bytes: NULL                            | quota-backend-bytes=0
+                snapshot-count: +7                                   | snapshot-count=7
+                snapshot-count: 1e19                                 | snapshot-count=18446744073709551615
+                max-request-bytes: 1.048576e+07                      | max-request-bytes=10485760
+                max-request-bytes: 4294967296                        | max-request-bytes=2146959359
+                max-concurrent-streams: .5e3                         | max-concurrent-streams=500
+                corrupt-check-time: 6e+11                            | corrupt-check-time=10m
+                corrupt-check-time: 60_000_000_000                   | corrupt-check-time=1m
+                corrupt-check-time: 0x10                             | corrupt-check-time=16ns
+                pre-vote: N                                          | pre-vote=false
+                name: "null"                                         | name=null
+                name: ${HOSTNAME}                                    | name=${HOSTNAME}
+                initial-cluster-token: ""                            | initial-cluster-token=
+                log-format: ""                                       | log-format=json
+                Name: a                                              | name=a
+                name: a\\nNAME: b                                    | name=a
+                Name: a\\nname:                                      | name=a
+                name: b\\nname: a                                    | name=a
+                Peer-Transport-Security: {Auto-TLS: on}              | peer-auto-tls=true
+                client-transport-security: {allowed-cn: [a, b]}      | client-cert-allowed-cn=a,b
+                x: &x a\\nname: *x                                   | name=a
+                x: &x {name: a}\\n<<: [*x, {name: b}]                | name=a
+                <<: {name: b}\\nname: a                              | name=a
+                unknown: !vault secret\\nname: a                     | name=a
+                ---\\nname: a\\n---\\nname: b                        | name=a
+                ~                                                    | name=default
+                """)
+    void yaml_value_equals_its_flag(String text, String flag) throws IOException {
+        StartRequest request = CommandLine.read(List.of("--" + flag), Map.of());
+
+        assertThat(serve(text.translateEscapes())).isEqualTo(((StartRequest.Serve) request).config());
+    }
+
+    @Test
+    void list_element_may_contain_commas() throws IOException {
+        ServerConfig config = serve("client-transport-security: {allowed-cn: ['Acme, Inc']}");
+
+        assertThat(config.client().tls().verification().allowedCommonNames()).containsExactly("Acme, Inc");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"UTF-8", "UTF-16LE", "UTF-16BE"})
+    void file_may_have_a_byte_order_mark_and_windows_line_ends(String charset) throws IOException {
+        Path file = Files.writeString(
+                directory.resolve("windows.yml"), "\ufeffname: ä\r\ndata-dir: d\r\n", Charset.forName(charset));
+
+        StartRequest request = CommandLine.read(List.of("--config-file=" + file), Map.of());
+
+        assertThat(((StartRequest.Serve) request).config().member().name()).isEqualTo("ä");
+    }
+
+    @Test
+    void mapping_that_merges_itself_is_read_once() throws IOException {
+        assertThat(serve("&a {<<: *a, name: a}").member().name()).isEqualTo("a");
+    }
+
     @Test
     void file_overrides_flags_and_environment() throws IOException {
         Path file = write("name: file");
@@ -145,6 +213,9 @@ class ConfigFileTest {
                 "grpc-keepalive-timeout: 5 s; invalid value \"5 s\" for grpc-keepalive-timeout: parse error",
                 "listen-peer-urls: foo; unexpected error setting up listen-peer-urls:"
                         + " URL scheme must be http, https, unix, or unixs: foo",
+                "snapshot-count: 1.5; invalid value \"1.5\" for snapshot-count: parse error",
+                "quota-backend-bytes: 1e19; invalid value \"1e19\" for quota-backend-bytes: value out of range",
+                "quota-backend-bytes: 1e999999999; invalid value \"1e999999999\" for quota-backend-bytes: parse error",
                 "initial-cluster-state: x; unexpected clusterState \"x\"",
                 "peer-transport-security: x; invalid peer-transport-security",
                 "'name: {a: b}'; invalid name",

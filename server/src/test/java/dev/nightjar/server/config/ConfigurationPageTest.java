@@ -62,6 +62,8 @@ class ConfigurationPageTest {
             **A configuration file** (`--config-file`) is YAML. The tables below list its keys; a dot separates the keys of nested
             mappings. When a file is used, other flags and environment variables are ignored. Unknown keys and keys without a
             value are also ignored. Durations are written as in flags, or as a number of nanoseconds.
+            Numbers may use any YAML notation for a whole number, such as `8.589934592e+09`. Keys are case-insensitive,
+            anchors and merge keys are resolved, and only the first document is read. JSON is accepted too.
 
             ```yaml
             name: one

@@ -135,7 +135,8 @@ class EtcdFlagsTest {
             "enable-grpc-reflection",
             "scrub-interval",
             "max-throttle-delay",
-            "auto-disarm-nospace");
+            "auto-disarm-nospace",
+            "client-cert-allowed-cn");
 
     @Test
     void every_etcd_flag_exists_with_the_same_default_and_file_key() throws ConfigException {

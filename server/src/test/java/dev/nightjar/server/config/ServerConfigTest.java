@@ -157,7 +157,6 @@ class ServerConfigTest {
                 "log-format=xml; unknown log format: xml, supported values json, console",
                 "log-level=loud; unrecognized level: \"loud\"",
                 "initial-cluster=a; 'error setting up initial cluster: URL scheme must be http, https, unix, or unixs: '",
-                "max-request-bytes=2146959360; --max-request-bytes must be at most 2146959359 (set to 2146959360)",
                 "nope=1; flag provided but not defined: -nope",
             })
     void invalid_settings_are_rejected_with_etcd_error_texts(String flags, String message) {
