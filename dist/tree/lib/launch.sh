@@ -23,7 +23,7 @@ use_utf8_locale() {
   if [ -e /usr/lib/locale/locale-archive ] && [ ! -d /usr/lib/locale/C.utf8 ] && [ ! -d /usr/lib/locale/C.UTF-8 ]; then
     case $(locale -a 2>/dev/null) in *en_US.utf8*) utf8_locale=en_US.UTF-8 ;; esac
   fi
-  export LC_ALL="$utf8_locale"
+  { export LC_ALL="$utf8_locale"; } 2>/dev/null # bash warns if the system lacks the locale
 }
 
 launch() {

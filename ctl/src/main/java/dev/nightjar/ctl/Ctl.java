@@ -16,7 +16,9 @@ import java.io.FileOutputStream;
 import java.io.PrintStream;
 import java.io.PrintWriter;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.InvalidPathException;
 import java.util.List;
+import java.util.Locale;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.locks.LockSupport;
@@ -41,6 +43,7 @@ public final class Ctl {
 
     /** Runs one command and exits the JVM. */
     public static void main(String[] args) {
+        Locale.setDefault(Locale.ROOT);
         SILENCED_LOGGERS.forEach(logger -> logger.setLevel(Level.OFF));
         PrintStream out = new PrintStream(
                 new BufferedOutputStream(new FileOutputStream(FileDescriptor.out)), false, StandardCharsets.UTF_8);
@@ -59,7 +62,7 @@ public final class Ctl {
                     Runtime.getRuntime().halt(exitCode.join()); // exit with the command's code, not the signal's
                 })));
         try {
-            exitCode.complete(run(args, console));
+            exitCode.complete(run(RawArguments.recover(args), console));
         } finally {
             exitCode.complete(ExitCode.ERROR.code());
         }
@@ -109,6 +112,9 @@ public final class Ctl {
     private static int failure(Exception e, CommandContext context, Console console) throws Exception {
         CtlException failure = switch (e) {
             case CtlException ctlError -> ctlError;
+            case InvalidPathException invalid ->
+                CtlException.badArguments("invalid path \"" + invalid.getInput()
+                        + "\": paths must be UTF-8, and need a locale such as C.UTF-8");
             case StatusRuntimeException rpcError -> RpcErrors.failure(rpcError);
             default -> throw e;
         };

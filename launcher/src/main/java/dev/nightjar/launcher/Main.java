@@ -6,13 +6,18 @@ package dev.nightjar.launcher;
 
 import dev.nightjar.launcher.log.Logging;
 import dev.nightjar.server.config.CommandLine;
+import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.LogLevel;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerConfig.LogFormat;
 import dev.nightjar.server.config.StartRequest;
 import dev.nightjar.server.config.Version;
+import java.io.FileDescriptor;
+import java.io.FileOutputStream;
 import java.io.IOException;
 import java.io.PrintStream;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.InvalidPathException;
 import java.security.Security;
 import java.util.List;
 import java.util.Locale;
@@ -55,9 +60,12 @@ public final class Main {
         // The JVM's DNS cache (30 s, and 10 s for failures) is too slow for a member that restarts with a new address.
         Security.setProperty("networkaddress.cache.ttl", "0");
         Security.setProperty("networkaddress.cache.negative.ttl", "0");
+        Locale.setDefault(Locale.ROOT);
+        System.setOut(new PrintStream(new FileOutputStream(FileDescriptor.out), true, StandardCharsets.UTF_8));
+        System.setErr(new PrintStream(new FileOutputStream(FileDescriptor.err), true, StandardCharsets.UTF_8));
         Main main = new Main(new ServerProcess.NightjarLauncher(), System.out, System.err);
         Logging.redirectStandardStreams();
-        int code = main.run(List.of(arguments), System.getenv());
+        int code = main.runProcess(List.of(arguments));
         if (code != KEEP_RUNNING) {
             System.exit(code);
         }
@@ -66,6 +74,18 @@ public final class Main {
         while (!forever.await(DESCRIPTOR_CHECK_INTERVAL_SECONDS, TimeUnit.SECONDS)) {
             limits.checkDescriptorUsage();
         }
+    }
+
+    private int runProcess(List<String> arguments) {
+        try {
+            ProcessInput input = ProcessInput.read(arguments);
+            return run(input.arguments(), input.environment());
+        } catch (ConfigException e) {
+            err.println(e.getMessage());
+        } catch (InvalidPathException e) {
+            err.println(ProcessInput.describe(e));
+        }
+        return EXIT_FAILURE;
     }
 
     /** Returns the exit code, or {@link #KEEP_RUNNING} if a server has started. */

@@ -17,6 +17,7 @@ import dev.nightjar.server.config.ServerUrl;
 import dev.nightjar.server.node.datadir.Identity;
 import dev.nightjar.server.node.datadir.MemberRemovedException;
 import dev.nightjar.wire.server.WireServer.ListenException;
+import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
@@ -213,13 +214,16 @@ final class ServerProcess {
     }
 
     private void logStartFailure(Exception failure) {
-        String message = String.valueOf(failure.getMessage());
+        String message = failure instanceof InvalidPathException invalid
+                ? ProcessInput.describe(invalid)
+                : String.valueOf(failure.getMessage());
         if (!message.contains("--initial-cluster ") && !message.contains("--initial-cluster=")) {
             var line = LOG.atError().addMarker(Logging.FATAL);
             // Only unexpected failures are logged with a stack trace.
             boolean expected = failure instanceof StartupException
                     || failure instanceof ConfigException
-                    || failure instanceof ListenException;
+                    || failure instanceof ListenException
+                    || failure instanceof InvalidPathException;
             (expected ? line.addKeyValue("error", message) : line.setCause(failure)).log("the server cannot start");
             return;
         }

@@ -8,6 +8,8 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintStream;
 import java.io.UncheckedIOException;
+import java.nio.charset.Charset;
+import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Map;
 
@@ -30,6 +32,11 @@ public final class Subprocess {
      */
     public static int run(List<String> arguments, Map<String, String> variables, Console console)
             throws IOException, InterruptedException {
+        Charset charset = Charset.forName(System.getProperty("sun.jnu.encoding"), StandardCharsets.UTF_8);
+        if (!charset.newEncoder().canEncode(String.join(" ", arguments))) {
+            throw new IOException(
+                    "the command cannot be encoded as " + charset); // the JDK would substitute question marks
+        }
         ProcessBuilder builder = new ProcessBuilder(arguments);
         restoreLocale(builder.environment());
         builder.environment().putAll(variables);

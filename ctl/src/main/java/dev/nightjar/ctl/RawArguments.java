@@ -1,0 +1,42 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.ctl;
+
+import com.google.protobuf.ByteString;
+import dev.nightjar.ctl.client.RawText;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Arrays;
+
+/**
+ * Recovers the bytes of command-line arguments. The JVM decodes them with the charset of the locale, which changes keys
+ * and values that are not text in that charset.
+ */
+final class RawArguments {
+
+    private static final Path COMMAND_LINE = Path.of("/proc/self/cmdline");
+
+    private RawArguments() {}
+
+    /** Returns the arguments of {@code main} as {@link RawText}, or unchanged if the system has no procfs. */
+    static String[] recover(String[] decoded) {
+        if (StandardCharsets.US_ASCII.newEncoder().canEncode(String.join("", decoded))
+                || !Files.isReadable(COMMAND_LINE)) {
+            return decoded;
+        }
+        String[] entries;
+        try {
+            entries = RawText.of(ByteString.copyFrom(Files.readAllBytes(COMMAND_LINE)))
+                    .split("\0", -1);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+        int end = entries.length - 1; // the last entry is terminated too
+        return end > decoded.length ? Arrays.copyOfRange(entries, end - decoded.length, end) : decoded;
+    }
+}
