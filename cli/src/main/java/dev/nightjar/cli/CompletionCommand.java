@@ -6,7 +6,6 @@ package dev.nightjar.cli;
 
 import java.util.Locale;
 import java.util.Objects;
-import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -34,8 +33,6 @@ public final class CompletionCommand implements Runnable {
         }
     }
 
-    private final Function<CommandLine, String> script;
-
     @Spec
     private @Nullable CommandSpec spec;
 
@@ -43,15 +40,10 @@ public final class CompletionCommand implements Runnable {
     @SuppressWarnings("UnusedVariable") // Validated by picocli.
     private @Nullable Shell shell;
 
-    /** Creates the command with a function that generates the script from the root command. */
-    public CompletionCommand(Function<CommandLine, String> script) {
-        this.script = script;
-    }
-
     @Override
     public void run() {
         CommandLine root = Objects.requireNonNull(spec).root().commandLine();
-        root.getOut().print(script.apply(root));
+        root.getOut().print(CompletionScript.generate(root.getCommandSpec()));
         root.getOut().flush();
     }
 }

@@ -36,7 +36,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Predicate;
-import picocli.AutoComplete;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -140,11 +139,7 @@ final class RootCommand extends CommandGroup {
     private static void register(CommandLine root, Predicate<String> selected) {
         for (Map.Entry<String, Class<?>> command : COMMANDS) {
             if (selected.test(command.getKey())) {
-                root.addSubcommand(
-                        command.getKey(),
-                        command.getValue() == CompletionCommand.class
-                                ? new CompletionCommand(line -> AutoComplete.bash("nightjarctl", line))
-                                : command.getValue());
+                root.addSubcommand(command.getKey(), command.getValue());
             }
         }
     }

@@ -21,7 +21,6 @@ import java.nio.file.NoSuchFileException;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import picocli.AutoComplete;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -66,27 +65,6 @@ final class RootCommand extends Subcommand {
             "watchers",
             "make-mirror");
 
-    /** Passes the words after {@code nightjar ctl} to the client's completion function. */
-    private static final String CLIENT_COMPLETION = """
-
-            # Completes the commands that the client runs. 'nightjar ctl completion' defines _complete_nightjarctl.
-            _complete_nightjar_or_ctl() {
-              if [ "$COMP_CWORD" -gt 1 ] && [ "${COMP_WORDS[1]}" = ctl ]; then
-                local -a words_after_ctl
-                words_after_ctl=("${COMP_WORDS[@]:2}")
-                local COMP_LINE="nightjarctl ${COMP_LINE#* ctl }" COMP_CWORD=$((COMP_CWORD - 1))
-                local -a COMP_WORDS
-                COMP_WORDS=(nightjarctl "${words_after_ctl[@]}")
-                _complete_nightjarctl
-              elif [ "$COMP_CWORD" -gt 2 ] && [ "${COMP_WORDS[1]} ${COMP_WORDS[2]}" = "snapshot save" ]; then
-                _complete_nightjarctl
-              else
-                _complete_nightjar
-              fi
-            }
-            complete -F _complete_nightjar_or_ctl -o default nightjar
-            """;
-
     private final PrintStream out;
     private final PrintStream err;
     private final CommandLine line;
@@ -108,7 +86,7 @@ final class RootCommand extends Subcommand {
                 .addSubcommand(DevClusterCommand.parser(out))
                 .addSubcommand(SnapshotCommand.parser(out))
                 .addSubcommand(new StoreCommand(out, environment))
-                .addSubcommand(new CompletionCommand(root -> AutoComplete.bash("nightjar", root) + CLIENT_COMPLETION))
+                .addSubcommand(new CompletionCommand())
                 .addSubcommand(new HelpCommand())
                 .addSubcommand(new VersionCommand(out))
                 .setOverwrittenOptionsAllowed(true)

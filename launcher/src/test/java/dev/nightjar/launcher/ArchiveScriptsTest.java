@@ -97,6 +97,16 @@ class ArchiveScriptsTest {
     }
 
     @Test
+    void help_is_printed_by_the_program_that_has_the_command() throws Exception {
+        Path nightjar = home.resolve("bin/nightjar");
+
+        assertThat(run(nightjar, "help", "ctl", "put")).endsWith("dev.nightjar.ctl.Ctl", "help", "put");
+        assertThat(run(nightjar, "help", "snapshot", "save"))
+                .endsWith("dev.nightjar.ctl.Ctl", "help", "snapshot", "save");
+        assertThat(run(nightjar, "help", "snapshot")).endsWith(SERVER, "help", "snapshot");
+    }
+
+    @Test
     void minimum_heap_is_set_unless_a_maximum_is_given() throws Exception {
         assertThat(run(home.resolve("bin/nightjar"))).contains("-XX:MinHeapSize=128m");
         environment.put("NIGHTJAR_JAVA_OPTS", "-Xmx64m -Da=b");

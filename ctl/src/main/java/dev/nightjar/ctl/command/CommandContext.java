@@ -119,6 +119,7 @@ public final class CommandContext {
             names = {"-w", "--write-out"},
             scope = ScopeType.INHERIT,
             paramLabel = "FORMAT",
+            completionCandidates = OutputFormat.Names.class,
             description = "Output format: simple, fields, json, protobuf or table. Default: ${DEFAULT-VALUE}.",
             defaultValue = "simple")
     private String writeOut = "simple";

@@ -6,6 +6,8 @@ package dev.nightjar.ctl.print;
 
 import dev.nightjar.ctl.client.CtlException;
 import dev.nightjar.ctl.client.ExitCode;
+import java.util.Arrays;
+import java.util.Iterator;
 import java.util.Locale;
 
 /** The values of {@code --write-out} and the kinds of response that each supports. */
@@ -15,6 +17,14 @@ public enum OutputFormat {
     JSON,
     PROTOBUF,
     TABLE;
+
+    /** The names of the formats, for shell completion. */
+    public static final class Names implements Iterable<String> {
+        @Override
+        public Iterator<String> iterator() {
+            return Arrays.stream(values()).map(OutputFormat::label).iterator();
+        }
+    }
 
     /**
      * Returns the format with the given name.

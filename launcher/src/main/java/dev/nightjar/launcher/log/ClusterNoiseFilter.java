@@ -8,6 +8,7 @@ import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.filter.Filter;
 import ch.qos.logback.core.spi.FilterReply;
+import java.util.regex.Pattern;
 
 /**
  * Drops the warnings that the members of a cluster in one process log only because they do not start and stop at the
@@ -24,6 +25,10 @@ public final class ClusterNoiseFilter extends Filter<ILoggingEvent> {
 
     private static final String BOOTSTRAP_PROBE = "failed to get cluster response";
     private static final String PEER_PROBE = "prober detected unhealthy status";
+    private static final String LATE_HEARTBEAT = "leader failed to send out heartbeat on time";
+
+    /** Other failures of the peer probe, such as a rejected certificate, explain why a cluster does not start. */
+    private static final Pattern PEER_NOT_UP = Pattern.compile("still starting|refused|timed out");
 
     private volatile Phase phase = Phase.STARTING;
 
@@ -35,22 +40,23 @@ public final class ClusterNoiseFilter extends Filter<ILoggingEvent> {
     public FilterReply decide(ILoggingEvent event) {
         boolean noise = event.getLevel().equals(Level.WARN)
                 && switch (phase) {
-                    case STARTING -> isPeerNotUp(event);
+                    case STARTING -> isElection(event) || isPeerNotUp(event);
                     case RUNNING -> false;
-                    case STOPPING -> isReplication(event.getLoggerName());
+                    case STOPPING -> isElection(event) || event.getLoggerName().startsWith("dev.nightjar.server.peer.");
                 };
         return noise ? FilterReply.DENY : FilterReply.NEUTRAL;
     }
 
-    /** Other failures of the peer probe, such as a rejected certificate, explain why a cluster does not start. */
     private static boolean isPeerNotUp(ILoggingEvent event) {
-        String fields = String.valueOf(event.getKeyValuePairs());
         return BOOTSTRAP_PROBE.equals(event.getMessage())
                 || (PEER_PROBE.equals(event.getMessage())
-                        && (fields.contains("still starting") || fields.contains("refused")));
+                        && PEER_NOT_UP
+                                .matcher(String.valueOf(event.getKeyValuePairs()))
+                                .find());
     }
 
-    private static boolean isReplication(String logger) {
-        return logger.startsWith("dev.nightjar.server.peer.") || logger.startsWith("com.alipay.sofa.jraft.");
+    private static boolean isElection(ILoggingEvent event) {
+        return event.getLoggerName().startsWith("com.alipay.sofa.jraft.")
+                || String.valueOf(event.getMessage()).startsWith(LATE_HEARTBEAT);
     }
 }
