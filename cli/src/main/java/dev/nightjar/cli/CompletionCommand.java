@@ -18,8 +18,8 @@ import picocli.CommandLine.Spec;
         name = "completion",
         description = {
             "Prints the shell completion script for bash or zsh.",
-            "To complete nightjar, nightjar ctl and nightjarctl, add this to ~/.bashrc or ~/.zshrc:",
-            "  eval \"$(nightjar completion bash)\""
+            "For nightjar, nightjar ctl and nightjarctl, save it and source the file in ~/.bashrc or ~/.zshrc:",
+            "  nightjar completion bash > ~/.nightjar-completion"
         })
 public final class CompletionCommand implements Runnable {
 
