@@ -156,6 +156,7 @@ final class InvalidConfigTest {
     private static Exit nightjar(StartRequest request) {
         return switch (request) {
             case StartRequest.Malformed malformed -> new Exit(2, malformed.message());
+            case StartRequest.UnknownFlag unknown -> new Exit(2, unknown.message());
             case StartRequest.Panic panic -> new Exit(2, "panic: " + panic.message());
             case StartRequest.Invalid unusable ->
                 new Exit(1, unusable.notices().getLast().toString());
