@@ -11,7 +11,7 @@
 
   <artifactId>nightjar-common</artifactId>
   <name>Nightjar common</name>
-  <description>Building blocks shared by the other modules: file system access and throttling.</description>
+  <description>Building blocks shared by the other modules: file system access, throttling and certificate handling.</description>
 
   <dependencies>
     <dependency>

@@ -23,6 +23,17 @@
       <artifactId>nightjar-cli</artifactId>
     </dependency>
     <dependency>
+      <groupId>dev.nightjar</groupId>
+      <artifactId>nightjar-common</artifactId>
+      <exclusions>
+        <exclusion>
+          <!-- Only the TLS package is used, which does not log. Netty would find SLF4J and warn that it has no provider. -->
+          <groupId>org.slf4j</groupId>
+          <artifactId>slf4j-api</artifactId>
+        </exclusion>
+      </exclusions>
+    </dependency>
+    <dependency>
       <groupId>io.grpc</groupId>
       <artifactId>grpc-netty</artifactId>
     </dependency>

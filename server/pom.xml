@@ -88,10 +88,9 @@
       <scope>runtime</scope>
     </dependency>
     <dependency>
-      <!-- The transport for exporting traces. -->
+      <!-- The transport for discovery and for exporting traces. -->
       <groupId>io.grpc</groupId>
       <artifactId>grpc-netty</artifactId>
-      <scope>runtime</scope>
     </dependency>
     <dependency>
       <groupId>io.netty</groupId>

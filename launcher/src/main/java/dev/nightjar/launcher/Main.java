@@ -22,6 +22,7 @@ import java.security.Security;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Properties;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
@@ -63,6 +64,7 @@ public final class Main {
         Locale.setDefault(Locale.ROOT);
         System.setOut(new PrintStream(new FileOutputStream(FileDescriptor.out), true, StandardCharsets.UTF_8));
         System.setErr(new PrintStream(new FileOutputStream(FileDescriptor.err), true, StandardCharsets.UTF_8));
+        configureJdkTls();
         Main main = new Main(new ServerProcess.NightjarLauncher(), System.out, System.err);
         Logging.redirectStandardStreams();
         int code = main.runProcess(List.of(arguments));
@@ -74,6 +76,16 @@ public final class Main {
         while (!forever.await(DESCRIPTOR_CHECK_INTERVAL_SECONDS, TimeUnit.SECONDS)) {
             limits.checkDescriptorUsage();
         }
+    }
+
+    /** Makes the JDK's TLS provider treat clients as Go does. These settings exist only as system properties. */
+    private static void configureJdkTls() {
+        Properties properties = System.getProperties();
+        // The JDK aborts the handshake if the requested name has an underscore. No certificate is selected by name.
+        properties.putIfAbsent("jdk.tls.server.disableExtensions", "server_name");
+        properties.putIfAbsent("jdk.tls.rejectClientInitiatedRenegotiation", "true");
+        // The default is 8. A handshake message remains limited to 32 KiB.
+        properties.putIfAbsent("jdk.tls.maxCertificateChainLength", "100");
     }
 
     private int runProcess(List<String> arguments) {

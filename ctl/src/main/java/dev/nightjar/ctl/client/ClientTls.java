@@ -4,6 +4,9 @@
  */
 package dev.nightjar.ctl.client;
 
+import dev.nightjar.common.tls.ChainTrustManager;
+import dev.nightjar.common.tls.KeyMaterial;
+import dev.nightjar.common.tls.TlsFilesException;
 import dev.nightjar.ctl.client.Endpoint.Security;
 import io.grpc.netty.GrpcSslContexts;
 import io.netty.handler.ssl.JdkSslContext;
@@ -11,8 +14,7 @@ import io.netty.handler.ssl.SslContext;
 import io.netty.handler.ssl.SslContextBuilder;
 import io.netty.handler.ssl.SslProvider;
 import io.netty.handler.ssl.util.InsecureTrustManagerFactory;
-import java.io.IOException;
-import java.security.GeneralSecurityException;
+import java.time.InstantSource;
 import java.util.List;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLException;
@@ -32,22 +34,24 @@ final class ClientTls {
             return null;
         }
         try {
-            return GrpcSslContexts.configure(builder(options.tls())).build();
-        } catch (SSLException | IllegalArgumentException e) {
+            return GrpcSslContexts.configure(builder(options.tls(), ""), SslProvider.JDK)
+                    .build();
+        } catch (SSLException | TlsFilesException e) {
             throw setupFailure(e);
         }
     }
 
-    /** Returns the equivalent of {@link #forGrpc} for the JDK HTTP client. */
-    static @Nullable SSLContext forHttp(ConnectionOptions options) {
-        if (!isTlsEnabled(options)) {
+    /** Returns the equivalent of {@link #forGrpc} for HTTP requests to one endpoint. */
+    static @Nullable SSLContext forHttp(ConnectionOptions options, Endpoint endpoint) {
+        if (!isTlsEnabled(options.withEndpoint(endpoint))) {
             return null;
         }
         try {
-            SslContext context =
-                    builder(options.tls()).sslProvider(SslProvider.JDK).build();
+            SslContext context = builder(options.tls(), endpoint.host())
+                    .sslProvider(SslProvider.JDK)
+                    .build();
             return ((JdkSslContext) context).context();
-        } catch (SSLException | IllegalArgumentException e) {
+        } catch (SSLException | TlsFilesException e) {
             throw setupFailure(e);
         }
     }
@@ -71,19 +75,15 @@ final class ClientTls {
         return modes.getFirst();
     }
 
-    private static SslContextBuilder builder(ConnectionOptions.Tls tls) {
+    private static SslContextBuilder builder(ConnectionOptions.Tls tls, String serverName) throws TlsFilesException {
         SslContextBuilder builder = SslContextBuilder.forClient();
         if (tls.trustAll()) {
             builder.trustManager(InsecureTrustManagerFactory.INSTANCE);
         } else {
-            try {
-                builder.trustManager(ServerChainChecker.trustManagers(tls.trustedCertificates()));
-            } catch (IOException | GeneralSecurityException e) {
-                throw setupFailure(e);
-            }
+            builder.trustManager(new ChainTrustManager(tls.trustedCertificates(), serverName, InstantSource.system()));
         }
         if (tls.certificate() != null && tls.key() != null) {
-            builder.keyManager(tls.certificate().toFile(), tls.key().toFile());
+            builder.keyManager(KeyMaterial.load(tls.certificate(), tls.key()));
         } else if (tls.certificate() != null || tls.key() != null) {
             throw new CtlException(ExitCode.BAD_ARGUMENTS, "--cert and --key must be given together");
         }

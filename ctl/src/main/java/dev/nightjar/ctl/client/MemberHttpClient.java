@@ -5,20 +5,22 @@
 package dev.nightjar.ctl.client;
 
 import java.io.IOException;
+import java.io.InputStream;
+import java.net.HttpURLConnection;
 import java.net.URI;
-import java.net.http.HttpClient;
-import java.net.http.HttpRequest;
-import java.net.http.HttpResponse;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import javax.net.ssl.HttpsURLConnection;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLException;
-import org.jspecify.annotations.Nullable;
 
 /** Queries a member's HTTP endpoints for data that the gRPC API does not expose. */
 public final class MemberHttpClient {
 
     private static final int OK = 200;
     private static final int NOT_FOUND = 404;
+
+    private record Response(int statusCode, String body) {}
 
     private MemberHttpClient() {}
 
@@ -28,7 +30,7 @@ public final class MemberHttpClient {
      * @throws CtlException if the request fails
      */
     public static String watchers(ConnectionOptions options, Endpoint endpoint, int limit) {
-        HttpResponse<String> response = get(options, endpoint, "/debug/watchers?limit=" + limit);
+        Response response = get(options, endpoint, "/debug/watchers?limit=" + limit);
         return switch (response.statusCode()) {
             case OK -> response.body().strip();
             case NOT_FOUND ->
@@ -54,34 +56,40 @@ public final class MemberHttpClient {
                 .orElseThrow(() -> new CtlException(ExitCode.ERROR, "the server does not export the metric " + name));
     }
 
-    private static HttpResponse<String> get(ConnectionOptions options, Endpoint endpoint, String path) {
-        SSLContext tls = ClientTls.forHttp(options.withEndpoint(endpoint));
-        return get(URI.create((tls == null ? "http://" : "https://") + endpoint.authority() + path), tls, options);
-    }
-
-    private static HttpResponse<String> get(URI uri, @Nullable SSLContext tls, ConnectionOptions options) {
-        HttpRequest request = HttpRequest.newBuilder(uri)
-                .timeout(positive(options.commandTimeout()))
-                .build();
-        HttpClient.Builder builder = HttpClient.newBuilder()
-                .version(HttpClient.Version.HTTP_1_1)
-                .connectTimeout(positive(options.dialTimeout()));
-        if (tls != null) {
-            builder.sslContext(tls);
-        }
-        try (HttpClient client = builder.build()) {
-            return client.send(request, HttpResponse.BodyHandlers.ofString());
+    private static Response get(ConnectionOptions options, Endpoint endpoint, String path) {
+        try {
+            HttpURLConnection connection = open(options, endpoint, path);
+            int status = connection.getResponseCode();
+            try (InputStream body = status < HttpURLConnection.HTTP_BAD_REQUEST
+                    ? connection.getInputStream()
+                    : connection.getErrorStream()) {
+                return new Response(
+                        status, body == null ? "" : new String(body.readAllBytes(), StandardCharsets.UTF_8));
+            }
         } catch (SSLException e) {
             throw new CtlException(ExitCode.ERROR, "TLS handshake failed; does this client trust its certificate?", e);
         } catch (IOException e) {
             throw new CtlException(ExitCode.ERROR, "no response; is a server running there?", e);
-        } catch (InterruptedException e) {
-            throw CtlException.interrupted(e);
         }
     }
 
-    /** HttpClient rejects a zero timeout. */
-    private static Duration positive(Duration timeout) {
-        return timeout.isPositive() ? timeout : Duration.ofMillis(1);
+    /** {@code java.net.http.HttpClient} is not used because it rejects host names with an underscore. */
+    private static HttpURLConnection open(ConnectionOptions options, Endpoint endpoint, String path)
+            throws IOException {
+        SSLContext tls = ClientTls.forHttp(options, endpoint);
+        URI uri = URI.create((tls == null ? "http://" : "https://") + endpoint.authority() + path);
+        var connection = (HttpURLConnection) uri.toURL().openConnection();
+        if (tls != null) {
+            ((HttpsURLConnection) connection).setSSLSocketFactory(tls.getSocketFactory());
+        }
+        connection.setInstanceFollowRedirects(false);
+        connection.setConnectTimeout(timeoutMillis(options.dialTimeout()));
+        connection.setReadTimeout(timeoutMillis(options.commandTimeout()));
+        return connection;
+    }
+
+    /** Zero would disable the timeout. */
+    private static int timeoutMillis(Duration timeout) {
+        return Math.clamp(timeout.toMillis(), 1, Integer.MAX_VALUE);
     }
 }

@@ -14,6 +14,7 @@ import dev.nightjar.server.config.MemberIds;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerConfig.ClusterState;
 import dev.nightjar.server.config.ServerUrl;
+import dev.nightjar.server.dns.DnsClient;
 import dev.nightjar.server.node.datadir.Identity;
 import dev.nightjar.server.node.datadir.UnusableFilesException;
 import java.nio.file.Path;
@@ -69,7 +70,7 @@ public final class Bootstrapper {
         InitialCluster initial = config.cluster().initial();
         Discovery discovery = config.cluster().discovery();
         if (!discovery.srv().isEmpty()) {
-            return new SrvDiscovery(SrvDiscovery.SYSTEM, new RetryingResolver()).discover(config);
+            return new SrvDiscovery(DnsClient.SYSTEM, new RetryingResolver()).discover(config);
         }
         if (discovery.endpoints().isEmpty()) {
             return initial;

@@ -11,13 +11,13 @@ import dev.nightjar.api.etcdserverpb.KVGrpc;
 import dev.nightjar.api.etcdserverpb.PutRequest;
 import dev.nightjar.api.etcdserverpb.RangeRequest;
 import dev.nightjar.api.mvccpb.KeyValue;
+import dev.nightjar.common.tls.TlsFilesException;
 import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.Discovery;
 import dev.nightjar.server.config.InitialCluster;
+import dev.nightjar.server.dns.GrpcChannels;
 import dev.nightjar.server.security.tls.DiscoveryTls;
-import dev.nightjar.server.security.tls.TlsFilesException;
 import io.grpc.ChannelCredentials;
-import io.grpc.Grpc;
 import io.grpc.InsecureChannelCredentials;
 import io.grpc.ManagedChannel;
 import io.grpc.Metadata;
@@ -61,7 +61,7 @@ final class DiscoveryClient implements AutoCloseable {
         this.discovery = discovery;
         this.root = "/_etcd/registry/" + discovery.token() + "/";
         for (String endpoint : discovery.endpoints()) {
-            channels.add(Grpc.newChannelBuilder(endpoint.replaceFirst("^https?://", ""), credentials(endpoint))
+            channels.add(GrpcChannels.builder(endpoint.replaceFirst("^https?://", ""), credentials(endpoint))
                     .keepAliveTime(discovery.timeouts().keepaliveTime().toMillis(), TimeUnit.MILLISECONDS)
                     .keepAliveTimeout(discovery.timeouts().keepaliveTimeout().toMillis(), TimeUnit.MILLISECONDS)
                     .build());

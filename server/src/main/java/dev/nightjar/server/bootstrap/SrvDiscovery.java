@@ -10,17 +10,12 @@ import dev.nightjar.server.config.InitialCluster.HostResolver;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerUrl;
 import dev.nightjar.server.config.ServerUrl.Scheme;
+import dev.nightjar.server.dns.DnsClient;
 import java.util.ArrayList;
-import java.util.Hashtable;
 import java.util.List;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import javax.naming.Context;
 import javax.naming.NamingException;
-import javax.naming.directory.Attribute;
-import javax.naming.directory.Attributes;
-import javax.naming.directory.DirContext;
-import javax.naming.directory.InitialDirContext;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -29,16 +24,10 @@ import org.slf4j.LoggerFactory;
  * for plaintext. The records carry no member names, so the local member is recognized by its address and the others are
  * named after theirs.
  *
- * @param servers the JNDI URL of the DNS servers
  * @param hosts resolves host names to match records against the advertised peer URLs
  */
-record SrvDiscovery(String servers, HostResolver hosts) {
+record SrvDiscovery(DnsClient dns, HostResolver hosts) {
     private static final Logger LOG = LoggerFactory.getLogger(SrvDiscovery.class);
-
-    /** The JNDI URL of the system's DNS servers. */
-    static final String SYSTEM = "dns:";
-
-    private static final String SRV = "SRV";
 
     /** An SRV record consists of priority, weight, port and target. */
     private static final int SRV_FIELDS = 4;
@@ -79,23 +68,12 @@ record SrvDiscovery(String servers, HostResolver hosts) {
                 .anyMatch(own -> listed.contains(own) ? own.equals(url) : hosts.isSameEndpoint(own, url));
     }
 
-    @SuppressWarnings({"BanJNDI", "JdkObsolete"}) // the DNS provider returns only strings, never deserialized objects
     private List<ServerUrl> urls(Scheme scheme, String name) throws NamingException {
-        Hashtable<String, String> environment = new Hashtable<>();
-        environment.put(Context.INITIAL_CONTEXT_FACTORY, "com.sun.jndi.dns.DnsContextFactory");
-        environment.put(Context.PROVIDER_URL, servers);
-        DirContext dns = new InitialDirContext(environment);
-        try {
-            Attributes attributes = dns.getAttributes(name, new String[] {SRV});
-            Attribute records = attributes.get(SRV);
-            List<ServerUrl> urls = new ArrayList<>();
-            for (int i = 0; records != null && i < records.size(); i++) {
-                urls.add(url(scheme, String.valueOf(records.get(i))));
-            }
-            return urls;
-        } finally {
-            dns.close();
+        List<ServerUrl> urls = new ArrayList<>();
+        for (String srv : dns.query(name, "SRV")) {
+            urls.add(url(scheme, srv));
         }
+        return urls;
     }
 
     private static ServerUrl url(Scheme scheme, String srv) throws NamingException {

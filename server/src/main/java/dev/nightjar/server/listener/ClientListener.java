@@ -62,7 +62,9 @@ public final class ClientListener {
 
     /** Loads the native TLS library in the background if a listener will need it. */
     public static void preloadTls(ServerConfig config) {
-        if (ServerUrl.firstSecure(ListenUrls.all(config)) != null && EventLoops.isNativeAccessEnabled()) {
+        if (ServerUrl.firstSecure(ListenUrls.all(config)) != null
+                && !config.client().tls().verification().isCertificateRequired()
+                && EventLoops.isNativeAccessEnabled()) {
             Thread.ofPlatform().daemon().name("nightjar-prepare-tls").start(() -> {
                 boolean _ = OpenSsl.isAvailable();
             });

@@ -4,13 +4,13 @@
  */
 package dev.nightjar.server.listener;
 
+import dev.nightjar.common.tls.TlsFilesException;
 import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerUrl;
 import dev.nightjar.server.config.TlsConfig;
 import dev.nightjar.server.security.tls.SelfSignedCertificates;
 import dev.nightjar.server.security.tls.TlsEndpoint;
-import dev.nightjar.server.security.tls.TlsFilesException;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;

@@ -5,10 +5,13 @@
 package dev.nightjar.server.trace;
 
 import dev.nightjar.server.config.ServerConfig;
+import dev.nightjar.server.dns.GrpcChannels;
 import dev.nightjar.server.rpc.ForwardingCall;
 import dev.nightjar.server.rpc.UnaryCall.TracedCall;
 import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.RawHandler;
+import io.grpc.InsecureChannelCredentials;
+import io.grpc.ManagedChannel;
 import io.grpc.Status;
 import io.netty.handler.codec.http2.Http2Headers;
 import io.opentelemetry.api.common.AttributeKey;
@@ -45,18 +48,23 @@ public final class Tracing implements AutoCloseable {
     private static final double MILLION = 1e6;
 
     private final SdkTracerProvider provider;
+    private final ManagedChannel channel;
     private final Tracer tracer;
 
-    private Tracing(SdkTracerProvider provider) {
+    private Tracing(SdkTracerProvider provider, ManagedChannel channel) {
+        this.channel = channel;
         this.provider = provider;
         this.tracer = provider.get("dev.nightjar.server");
     }
 
     /** Starts tracing. The collector does not have to be reachable. */
+    @SuppressWarnings("deprecation") // setEndpoint, which replaces setChannel, fails for host names with an underscore
     public static Tracing start(ServerConfig.Tracing config) {
+        ManagedChannel channel = GrpcChannels.builder(config.address(), InsecureChannelCredentials.create())
+                .build();
         SpanExporter collector = new WarningSpanExporter(
                 OtlpGrpcSpanExporter.builder()
-                        .setEndpoint("http://" + config.address())
+                        .setChannel(channel)
                         .setRetryPolicy(null) // retries would delay shutdown; failed batches are dropped
                         .build(),
                 config.address(),
@@ -65,13 +73,16 @@ public final class Tracing implements AutoCloseable {
         if (!config.instanceId().isEmpty()) {
             var _ = resource.put("service.instance.id", config.instanceId());
         }
-        return new Tracing(SdkTracerProvider.builder()
-                .setResource(Resource.getDefault().merge(Resource.create(resource.build())))
-                .setSampler(Sampler.parentBased(Sampler.traceIdRatioBased(config.samplesPerMillion() / MILLION)))
-                .addSpanProcessor(BatchSpanProcessor.builder(collector)
-                        .setMaxQueueSize(MAX_QUEUED_SPANS)
-                        .build())
-                .build());
+        return new Tracing(
+                SdkTracerProvider.builder()
+                        .setResource(Resource.getDefault().merge(Resource.create(resource.build())))
+                        .setSampler(
+                                Sampler.parentBased(Sampler.traceIdRatioBased(config.samplesPerMillion() / MILLION)))
+                        .addSpanProcessor(BatchSpanProcessor.builder(collector)
+                                .setMaxQueueSize(MAX_QUEUED_SPANS)
+                                .build())
+                        .build(),
+                channel);
     }
 
     /**
@@ -104,6 +115,7 @@ public final class Tracing implements AutoCloseable {
     @Override
     public void close() {
         var _ = provider.shutdown().join(SHUTDOWN_TIMEOUT_SECONDS, TimeUnit.SECONDS);
+        channel.shutdownNow();
     }
 
     /** Reads the trace context from request headers. */

@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.server.config.InitialCluster;
 import dev.nightjar.server.config.ServerConfig;
+import dev.nightjar.server.dns.DnsServer;
 import java.util.Map;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
@@ -29,7 +30,7 @@ final class SrvDiscoveryTest {
                 "example",
                 "discovery-srv-name",
                 srvName));
-        return new SrvDiscovery(dns.url(), host -> hosts.getOrDefault(host, Set.of())).discover(config);
+        return new SrvDiscovery(dns.client(), host -> hosts.getOrDefault(host, Set.of())).discover(config);
     }
 
     @Test
@@ -54,6 +55,14 @@ final class SrvDiscoveryTest {
                     .hasMessageStartingWith(
                             "error setting up initial cluster: error querying DNS SRV records for _etcd-server-ssl ")
                     .hasMessageContaining("; error querying DNS SRV records for _etcd-server ");
+        }
+    }
+
+    @Test
+    void names_may_have_underscores() throws Exception {
+        try (DnsServer dns = new DnsServer(Map.of("_etcd-server._tcp.example", Set.of("stack_etcd1.example:7")))) {
+            assertThat(discover(dns, "http://stack_etcd1.example:7", "").text())
+                    .isEqualTo("m=http://stack_etcd1.example:7");
         }
     }
 }

@@ -24,7 +24,6 @@ import io.grpc.Grpc;
 import io.grpc.ManagedChannel;
 import io.netty.handler.ssl.SslContext;
 import io.netty.handler.ssl.util.InsecureTrustManagerFactory;
-import io.netty.pkitesting.CertificateBuilder;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -45,7 +44,6 @@ import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
 import java.util.Map;
-import java.util.stream.Stream;
 import javax.net.ssl.KeyManager;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLException;
@@ -57,9 +55,7 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Runs {@link ChainTable} against every component that verifies certificates, and against etcd to validate the table.
@@ -72,22 +68,14 @@ class CertificateChainTest {
     @TempDir
     Path directory = Path.of("");
 
-    static Stream<Arguments> servers() {
-        return ServerKind.selected().stream()
-                .flatMap(kind -> kind.isEtcd()
-                        ? Stream.of(Arguments.of(kind, false))
-                        : Stream.of(Arguments.of(kind, false), Arguments.of(kind, true)));
-    }
-
-    @ParameterizedTest(name = "{0}, JDK provider: {1}")
-    @MethodSource("servers")
-    void client_and_peer_listeners_verify_client_chains(ServerKind kind, boolean jdkProvider) throws Exception {
+    @ParameterizedTest
+    @MethodSource("kinds")
+    void client_and_peer_listeners_verify_client_chains(ServerKind kind) throws Exception {
         CertificateFiles certificates = new CertificateFiles(directory);
         Path trusted = trustFile(CLIENT_CHAINS);
         int peerPort = Ports.free();
         String peerUrl = "https://127.0.0.1:" + peerPort;
         List<String> flags = new ArrayList<>(List.of(
-                "-Dio.netty.handler.ssl.noOpenSsl=" + jdkProvider,
                 "--listen-peer-urls=" + peerUrl,
                 "--initial-advertise-peer-urls=" + peerUrl,
                 "--initial-cluster=verify=" + peerUrl));
@@ -104,20 +92,9 @@ class CertificateChainTest {
         }
     }
 
-    /** An Ed25519 key in the trust file selects the JDK provider. */
-    @ParameterizedTest(name = "JDK provider: {0}")
-    @ValueSource(booleans = {false, true})
-    void peer_client_verifies_server_chains(boolean jdkProvider) throws Exception {
+    @Test
+    void peer_client_verifies_server_chains() throws Exception {
         Path trusted = trustFile(SERVER_CHAINS);
-        if (jdkProvider) {
-            String ed25519 = new CertificateBuilder()
-                    .subject("CN=ed25519")
-                    .setIsCertificateAuthority(true)
-                    .algorithm(CertificateBuilder.Algorithm.ed25519)
-                    .buildSelfSigned()
-                    .getCertificatePEM();
-            Files.writeString(trusted, Files.readString(trusted) + ed25519);
-        }
         ServerConfig config = ServerConfig.of(Map.of("peer-trusted-ca-file", trusted.toString()));
         SslContext tls = TlsEndpoint.openForPeerHttp(config.peer().outbound()).context();
         try (EventLoops loops = EventLoops.create(1)) {
@@ -166,9 +143,8 @@ class CertificateChainTest {
     @ParameterizedTest
     @MethodSource("kinds")
     void command_line_client_verifies_server_chains(ServerKind kind) throws Exception {
-        List<Row> rows = kind.isEtcd() ? SERVER_CHAINS : ChainTable.serverChainsForCtl();
-        Path trusted = trustFile(rows);
-        assertClientVerdicts(rows, port -> {
+        Path trusted = trustFile(SERVER_CHAINS);
+        assertClientVerdicts(SERVER_CHAINS, port -> {
             List<String> arguments = List.of(
                     "--endpoints=https://127.0.0.1:" + port,
                     "--cacert=" + trusted,
@@ -288,7 +264,7 @@ class CertificateChainTest {
 
     /** Presents a chain unvalidated; a key store would reject a broken one. */
     private record FixedChain(List<TestCertificate> chain) implements X509KeyManager {
-        private static final String ALIAS = "EC";
+        private static final String ALIAS = "key";
 
         @Override
         public String chooseClientAlias(String[] keyTypes, Principal[] issuers, Socket socket) {
@@ -297,7 +273,7 @@ class CertificateChainTest {
 
         @Override
         public @Nullable String chooseServerAlias(String keyType, Principal[] issuers, Socket socket) {
-            return keyType.equals(ALIAS) ? ALIAS : null;
+            return keyType.equals(getPrivateKey(ALIAS).getAlgorithm()) ? ALIAS : null;
         }
 
         @Override

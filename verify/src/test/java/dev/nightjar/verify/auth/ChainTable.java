@@ -10,6 +10,7 @@ import static dev.nightjar.verify.auth.TestCertificate.leaf;
 import dev.nightjar.verify.auth.TestCertificate.Template;
 import java.math.BigInteger;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.function.UnaryOperator;
 import org.bouncycastle.asn1.ASN1ObjectIdentifier;
@@ -19,6 +20,7 @@ import org.bouncycastle.asn1.x509.BasicConstraints;
 import org.bouncycastle.asn1.x509.CertificatePolicies;
 import org.bouncycastle.asn1.x509.Extension;
 import org.bouncycastle.asn1.x509.GeneralName;
+import org.bouncycastle.asn1.x509.GeneralNames;
 import org.bouncycastle.asn1.x509.GeneralSubtree;
 import org.bouncycastle.asn1.x509.KeyPurposeId;
 import org.bouncycastle.asn1.x509.KeyUsage;
@@ -43,20 +45,11 @@ final class ChainTable {
 
     /** Returns the chains that a client presents. */
     static List<Row> clientChains() {
-        return common(KeyPurposeId.id_kp_clientAuth, KeyPurposeId.id_kp_serverAuth)
-                .withGoNameMatching()
-                .rows;
+        return common(KeyPurposeId.id_kp_clientAuth, KeyPurposeId.id_kp_serverAuth).rows;
     }
 
     /** Returns the chains that a server presents. */
     static List<Row> serverChains() {
-        return common(KeyPurposeId.id_kp_serverAuth, KeyPurposeId.id_kp_clientAuth)
-                .withGoNameMatching()
-                .rows;
-    }
-
-    /** Returns the server chains for ctl, which matches name constraints by the JDK's rules instead of Go's. */
-    static List<Row> serverChainsForCtl() {
         return common(KeyPurposeId.id_kp_serverAuth, KeyPurposeId.id_kp_clientAuth).rows;
     }
 
@@ -64,7 +57,9 @@ final class ChainTable {
         ChainTable table = new ChainTable();
         table.addCertificateRules(required, other);
         table.addIssuerRules();
+        table.addLeafKeys();
         table.addNameConstraints();
+        table.addGoNameMatching();
         table.addTrustedLeaves(other);
         table.addAlternativePaths(other);
         return table;
@@ -91,6 +86,26 @@ final class ChainTable {
         addChain("leaf: RSA-PSS", true, ca().rsa(2048).pss(), leaf().pss());
         addChain("leaf: RSA-PSS with SHA-1", false, ca().rsa(1024), leaf().pss().digest("SHA1"));
         addChain("leaf: name with underscore", true, ca(), leaf().names(dns("a_b.example")));
+    }
+
+    private void addLeafKeys() {
+        addChain("leaf: RSA for keyEncipherment", true, ca(), leaf().rsa(2048).keyUsage(KeyUsage.keyEncipherment));
+        addChain("leaf: EC for keyEncipherment", true, ca(), leaf().keyUsage(KeyUsage.keyEncipherment));
+        addChain("leaf: EC for keyAgreement", true, ca(), leaf().keyUsage(KeyUsage.keyAgreement));
+        addChain("leaf: P-384", true, ca(), leaf().key("EC", 384));
+        addChain("leaf: P-521", true, ca(), leaf().key("EC", 521));
+        addChain("leaf: Ed25519", true, ca(), leaf().key("Ed25519", 255));
+        addChain(
+                "root: RSA key restricted to PSS",
+                false,
+                ca().key("RSASSA-PSS", 2048).pss(),
+                leaf().pss());
+        var spiffe = new GeneralNames(new GeneralName[] {TestCertificate.LOOPBACK, uri("spiffe://trust_domain/a")});
+        addChain(
+                "leaf: SPIFFE",
+                true,
+                ca(),
+                leaf().subject(new X500Name("")).critical(Extension.subjectAlternativeName, spiffe));
     }
 
     private void addIssuerRules() {
@@ -138,7 +153,7 @@ final class ChainTable {
         addChain("root: name of intermediate not permitted", false, root, ca().names(dns("b.example")), leaf());
     }
 
-    private ChainTable withGoNameMatching() {
+    private void addGoNameMatching() {
         addPermitted(dns("a.example"), email("x@b.example"), true); // the common name does not count as a DNS name
         addExcluded(dns("a.example"), dns("a.example."), false);
         addExcluded(dns("x.a.example"), dns("*.a.example"), false);
@@ -163,7 +178,6 @@ final class ChainTable {
                 "directory name constraint", true, c -> c.extension(Extension.nameConstraints, false, directory));
         addAtIssuerLevels(
                 "critical directory name constraint", false, c -> c.critical(Extension.nameConstraints, directory));
-        return this;
     }
 
     private void addTrustedLeaves(KeyPurposeId other) {
@@ -203,6 +217,9 @@ final class ChainTable {
         rows.add(
                 new Row("out of order", true, List.of(root), List.of(leaf().issuedBy(lower), unrelated, upper, lower)));
 
+        List<TestCertificate> repeated = new ArrayList<>(List.of(leaf().issuedBy(lower), root, upper));
+        repeated.addAll(Collections.nCopies(7, lower));
+        rows.add(new Row("root and duplicates", true, List.of(root), repeated));
         TestCertificate anchor = ca().issuedBy(unrelated);
         rows.add(new Row("trusted intermediate", true, List.of(anchor), List.of(leaf().issuedBy(anchor))));
         TestCertificate crossSigned = old.reissue().issuedBy(root);

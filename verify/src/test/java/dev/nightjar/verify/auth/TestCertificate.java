@@ -99,6 +99,11 @@ record TestCertificate(X509Certificate certificate, KeyPair keys) {
             return this;
         }
 
+        Template key(String algorithm, int bits) {
+            keys = generate(algorithm, bits);
+            return this;
+        }
+
         Template digest(String name) {
             digest = name;
             return this;

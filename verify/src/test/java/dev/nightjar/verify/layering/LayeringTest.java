@@ -83,7 +83,7 @@ class LayeringTest {
     @ParameterizedTest
     @CsvSource({
         "api, com.google.protobuf.. com.google.common.. com.google.api.. io.grpc.. javax.annotation..",
-        "common, org.slf4j.. com.google.errorprone.annotations..",
+        "common, javax.security.auth.x500.. org.slf4j.. com.google.errorprone.annotations..",
         "wire, io.netty.. io.grpc.. org.slf4j.. com.google.errorprone.annotations..",
         "consensus, com.alipay.sofa.jraft.. com.google.protobuf.. org.slf4j.. com.google.errorprone.annotations..",
         "core, com.google.protobuf.. org.slf4j.. dev.nightjar.api.. com.google.errorprone.annotations.."
@@ -138,13 +138,14 @@ class LayeringTest {
         "server, server.listener, server.config server.gateway server.metrics server.node server.peer server.rpc"
                 + " server.security",
         "server, server.gateway, ''",
-        "server, server.security, server.config server.logging",
+        "server, server.dns, ''",
+        "server, server.security, server.config server.dns server.logging",
         "server, server.peer, server.config server.logging",
         "server, server.node, server.peer",
         "server, server.integrity, server.node server.peer",
-        "server, server.bootstrap, server.config server.http server.node server.security",
+        "server, server.bootstrap, server.config server.dns server.http server.node server.security",
         "server, server.rpc, server.node server.config server.security",
-        "server, server.trace, server.config server.rpc",
+        "server, server.trace, server.config server.dns server.rpc",
         "ctl, ctl.client, ''",
         "ctl, ctl.print, ctl.client",
         "ctl, ctl.command, ctl.client ctl.print",

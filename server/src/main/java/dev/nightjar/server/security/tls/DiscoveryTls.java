@@ -4,29 +4,20 @@
  */
 package dev.nightjar.server.security.tls;
 
-import dev.nightjar.server.config.TlsConfig;
+import dev.nightjar.common.tls.ChainTrustManager;
+import dev.nightjar.common.tls.TlsFilesException;
 import io.grpc.ChannelCredentials;
-import io.grpc.TlsChannelCredentials;
+import io.grpc.netty.GrpcSslContexts;
+import io.grpc.netty.NettySslContextChannelCredentials;
+import io.netty.handler.ssl.SslContextBuilder;
+import io.netty.handler.ssl.SslProvider;
 import io.netty.handler.ssl.util.InsecureTrustManagerFactory;
-import java.io.IOException;
-import java.security.GeneralSecurityException;
-import java.security.KeyStore;
-import java.security.cert.X509Certificate;
+import java.nio.file.Path;
 import java.time.InstantSource;
-import java.util.List;
-import java.util.Set;
-import javax.net.ssl.KeyManager;
-import javax.net.ssl.KeyManagerFactory;
-import javax.net.ssl.TrustManager;
+import javax.net.ssl.SSLException;
 
 /** Builds the TLS credentials for connections to a discovery service. */
 public final class DiscoveryTls {
-    /** Required by the key store API; the store exists only in memory. */
-    private static final char[] PASSWORD = "none".toCharArray();
-
-    private static final TlsConfig.Verification ANY_NAME =
-            new TlsConfig.Verification(false, "", "", List.of(), List.of(), false);
-
     private DiscoveryTls() {}
 
     /**
@@ -36,37 +27,24 @@ public final class DiscoveryTls {
      * @param keyFile the private key of the client certificate
      * @param caFile the trusted CAs; empty for those of the Java runtime
      * @param insecureSkipVerify whether to accept any server certificate
+     * @throws TlsFilesException if the files are missing or invalid
      */
     public static ChannelCredentials credentials(
             String certFile, String keyFile, String caFile, boolean insecureSkipVerify) throws TlsFilesException {
-        var builder = TlsChannelCredentials.newBuilder();
-        try {
-            if (!certFile.isEmpty()) {
-                builder.keyManager(keyManagers(certFile, keyFile));
-            }
+        SslContextBuilder builder = GrpcSslContexts.configure(SslContextBuilder.forClient(), SslProvider.JDK);
+        if (!certFile.isEmpty() || !keyFile.isEmpty()) {
+            builder.keyManager(TlsContextFactory.keyMaterial(certFile, keyFile));
+        }
+        if (insecureSkipVerify) {
+            builder.trustManager(InsecureTrustManagerFactory.INSTANCE);
+        } else {
             builder.trustManager(
-                    insecureSkipVerify
-                            ? InsecureTrustManagerFactory.INSTANCE.getTrustManagers()[0]
-                            : trustManager(caFile));
-        } catch (IOException | GeneralSecurityException e) {
+                    new ChainTrustManager(caFile.isEmpty() ? null : Path.of(caFile), "", InstantSource.system()));
+        }
+        try {
+            return NettySslContextChannelCredentials.create(builder.build());
+        } catch (SSLException e) {
             throw TlsContextFactory.unusable(e);
         }
-        return builder.build();
-    }
-
-    private static KeyManager[] keyManagers(String certFile, String keyFile)
-            throws TlsFilesException, IOException, GeneralSecurityException {
-        X509Certificate[] chain = TlsContextFactory.readCertificates(certFile).toArray(X509Certificate[]::new);
-        KeyStore store = KeyStore.getInstance("PKCS12");
-        store.load(null, null);
-        store.setKeyEntry("client", TlsContextFactory.readPrivateKey(keyFile), PASSWORD, chain);
-        KeyManagerFactory factory = KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
-        factory.init(store, PASSWORD);
-        return factory.getKeyManagers();
-    }
-
-    private static TrustManager trustManager(String caFile) throws TlsFilesException, GeneralSecurityException {
-        List<X509Certificate> anchors = caFile.isEmpty() ? List.of() : TlsContextFactory.readCertificates(caFile);
-        return new CertificateTrustManager(anchors, Set.of(), ANY_NAME, "", InstantSource.system());
     }
 }

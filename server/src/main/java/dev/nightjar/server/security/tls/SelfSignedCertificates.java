@@ -5,7 +5,10 @@
 package dev.nightjar.server.security.tls;
 
 import dev.nightjar.common.fs.OwnerOnlyFiles;
-import dev.nightjar.server.security.tls.CertificateNames.GeneralName;
+import dev.nightjar.common.tls.Der;
+import dev.nightjar.common.tls.GeneralName;
+import dev.nightjar.common.tls.Pem;
+import dev.nightjar.common.tls.TlsFilesException;
 import java.io.IOException;
 import java.math.BigInteger;
 import java.net.InetAddress;

@@ -4,6 +4,8 @@
  */
 package dev.nightjar.server.security.tls;
 
+import dev.nightjar.common.tls.KeyMaterial;
+import dev.nightjar.common.tls.TlsFilesException;
 import dev.nightjar.server.config.TlsConfig;
 import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.WireTls;
@@ -15,39 +17,32 @@ import io.netty.handler.ssl.SslContextBuilder;
 import io.netty.handler.ssl.SslProvider;
 import io.netty.handler.ssl.SupportedCipherSuiteFilter;
 import io.netty.handler.ssl.util.InsecureTrustManagerFactory;
-import java.io.ByteArrayInputStream;
 import java.io.IOException;
-import java.math.BigInteger;
 import java.nio.file.Files;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.nio.file.attribute.FileTime;
-import java.security.GeneralSecurityException;
-import java.security.PrivateKey;
-import java.security.PublicKey;
-import java.security.Signature;
-import java.security.cert.CertificateFactory;
-import java.security.cert.X509CRL;
-import java.security.cert.X509CRLEntry;
 import java.security.cert.X509Certificate;
-import java.security.interfaces.ECPublicKey;
 import java.security.interfaces.EdECPublicKey;
 import java.time.InstantSource;
 import java.util.List;
 import java.util.Optional;
-import java.util.Set;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** Builds TLS contexts from the files named in a {@link TlsConfig}. Thread-safe. */
+/**
+ * Builds TLS contexts from the files named in a {@link TlsConfig}. Thread-safe.
+ *
+ * <p>Contexts that receive certificates use the JDK provider. BoringSSL is faster, but aborts the handshake if the
+ * other side's certificate lacks the {@code digitalSignature} key usage or has an Ed25519 or P-521 key, all of which Go
+ * accepts. That cannot be configured, and the certificate arrives after the provider has been chosen.
+ */
 final class TlsContextFactory {
     /** How long a session can be resumed. */
     private static final int SESSION_TIMEOUT_SECONDS = 60;
 
-    /** The largest curve that the native TLS library accepts for client signatures. */
-    private static final int MAX_NATIVE_CURVE_BITS = 384;
+    /** The index of {@code digitalSignature} among a certificate's key usages. */
+    private static final int DIGITAL_SIGNATURE = 0;
 
     private static final List<String> TLS13_CIPHER_SUITES =
             List.of("TLS_AES_128_GCM_SHA256", "TLS_AES_256_GCM_SHA384", "TLS_CHACHA20_POLY1305_SHA256");
@@ -89,13 +84,21 @@ final class TlsContextFactory {
 
     /** Builds the context for a listener. */
     SslContext serverContext() throws TlsFilesException {
-        KeyMaterial keyMaterial = keyMaterial();
-        List<X509Certificate> authorities = authorities();
-        SslContextBuilder builder = SslContextBuilder.forServer(keyMaterial.key(), keyMaterial.chain());
+        KeyMaterial keyMaterial = keyMaterial(config.certFile(), config.keyFile());
+        SslContextBuilder builder = SslContextBuilder.forServer(keyMaterial);
         if (config.verification().isCertificateRequired()) {
-            builder.clientAuth(ClientAuth.REQUIRE).trustManager(trustManager(authorities, ""));
+            builder.sslProvider(SslProvider.JDK)
+                    .clientAuth(ClientAuth.REQUIRE)
+                    .trustManager(new CertificateTrustManager(config.verification(), "", clock));
+        } else if (!EventLoops.isNativeAccessEnabled() || !canBoringSslPresent(keyMaterial.certificate())) {
+            builder.sslProvider(SslProvider.JDK);
         }
-        return build(builder, WireTls.alpn(), keyMaterial.chain(), authorities);
+        return build(builder, WireTls.alpn());
+    }
+
+    private static boolean canBoringSslPresent(X509Certificate certificate) {
+        boolean[] usage = certificate.getKeyUsage();
+        return !(certificate.getPublicKey() instanceof EdECPublicKey) && (usage == null || usage[DIGITAL_SIGNATURE]);
     }
 
     /**
@@ -107,60 +110,33 @@ final class TlsContextFactory {
      * @param protocols the ALPN protocols to offer
      */
     SslContext clientContext(String serverName, ApplicationProtocolConfig protocols) throws TlsFilesException {
-        SslContextBuilder client = SslContextBuilder.forClient();
-        List<X509Certificate> chain = List.of();
+        SslContextBuilder client = SslContextBuilder.forClient().sslProvider(SslProvider.JDK);
         if (config.hasFiles()) {
-            KeyMaterial keyMaterial = keyMaterial();
-            chain = keyMaterial.chain();
-            client.keyManager(keyMaterial.key(), chain);
+            client.keyManager(keyMaterial(config.certFile(), config.keyFile()));
         }
-        List<X509Certificate> authorities = authorities();
         if (config.autoTls()) {
             client.trustManager(InsecureTrustManagerFactory.INSTANCE).endpointIdentificationAlgorithm(null);
         } else {
-            client.trustManager(trustManager(authorities, serverName));
+            client.trustManager(new CertificateTrustManager(config.verification(), serverName, clock));
         }
-        return build(client, protocols, chain, authorities);
+        return build(client, protocols);
     }
 
-    private record KeyMaterial(PrivateKey key, List<X509Certificate> chain) {}
-
-    private KeyMaterial keyMaterial() throws TlsFilesException {
-        if (config.certFile().isEmpty() || config.keyFile().isEmpty()) {
-            throw new TlsFilesException("KeyFile and CertFile must both be present[key: " + config.keyFile()
-                    + ", cert: " + config.certFile() + "]");
+    static KeyMaterial keyMaterial(String certFile, String keyFile) throws TlsFilesException {
+        if (certFile.isEmpty() || keyFile.isEmpty()) {
+            throw new TlsFilesException(
+                    "KeyFile and CertFile must both be present[key: " + keyFile + ", cert: " + certFile + "]");
         }
-        List<X509Certificate> chain = readCertificates(config.certFile());
-        PrivateKey key = readPrivateKey(config.keyFile());
-        if (!keyMatchesCertificate(key, chain.getFirst())) {
-            throw new TlsFilesException("tls: private key does not match public key");
-        }
-        return new KeyMaterial(key, chain);
+        return KeyMaterial.load(Path.of(certFile), Path.of(keyFile));
     }
 
-    private List<X509Certificate> authorities() throws TlsFilesException {
-        String file = config.verification().trustedCaFile();
-        return file.isEmpty() ? List.of() : readCertificates(file);
-    }
-
-    private SslContext build(
-            SslContextBuilder builder,
-            ApplicationProtocolConfig alpn,
-            List<X509Certificate> chain,
-            List<X509Certificate> authorities)
-            throws TlsFilesException {
+    private SslContext build(SslContextBuilder builder, ApplicationProtocolConfig alpn) throws TlsFilesException {
         try {
-            builder.applicationProtocolConfig(alpn)
+            return builder.applicationProtocolConfig(alpn)
                     .protocols(config.options().protocols())
                     .ciphers(cipherSuites(), SupportedCipherSuiteFilter.INSTANCE)
-                    .sessionTimeout(SESSION_TIMEOUT_SECONDS);
-            // Peer keys are not known yet, but usually have the same type as their CA's.
-            if (!EventLoops.isNativeAccessEnabled()
-                    || Stream.concat(chain.stream(), authorities.stream())
-                            .anyMatch(TlsContextFactory::requiresJdkProvider)) {
-                builder.sslProvider(SslProvider.JDK);
-            }
-            return builder.build();
+                    .sessionTimeout(SESSION_TIMEOUT_SECONDS)
+                    .build();
         } catch (IOException | RuntimeException e) {
             throw unusable(e);
         }
@@ -178,83 +154,5 @@ final class TlsContextFactory {
                 : Stream.concat(TLS13_CIPHER_SUITES.stream(), configured.stream())
                         .distinct()
                         .toList();
-    }
-
-    private CertificateTrustManager trustManager(List<X509Certificate> authorities, String serverName)
-            throws TlsFilesException {
-        TlsConfig.Verification rules = config.verification();
-        try {
-            Set<BigInteger> revoked = rules.crlFile().isEmpty() ? Set.of() : readRevokedSerials(rules.crlFile());
-            return new CertificateTrustManager(authorities, revoked, rules, serverName, clock);
-        } catch (GeneralSecurityException | RuntimeException e) {
-            throw unusable(e);
-        }
-    }
-
-    private static Set<BigInteger> readRevokedSerials(String file) throws TlsFilesException {
-        try {
-            X509CRL crl = (X509CRL)
-                    CertificateFactory.getInstance("X.509").generateCRL(new ByteArrayInputStream(readFile(file)));
-            Set<? extends X509CRLEntry> entries = crl.getRevokedCertificates();
-            return entries == null
-                    ? Set.of()
-                    : entries.stream().map(X509CRLEntry::getSerialNumber).collect(Collectors.toUnmodifiableSet());
-        } catch (GeneralSecurityException e) {
-            throw new TlsFilesException(file + ": malformed CRL: " + e.getMessage(), e);
-        }
-    }
-
-    static List<X509Certificate> readCertificates(String file) throws TlsFilesException {
-        try {
-            return Pem.certificates(readFile(file));
-        } catch (GeneralSecurityException e) {
-            throw new TlsFilesException(file + ": " + e.getMessage(), e);
-        }
-    }
-
-    static PrivateKey readPrivateKey(String file) throws TlsFilesException {
-        try {
-            return Pem.privateKey(readFile(file), null);
-        } catch (GeneralSecurityException e) {
-            throw new TlsFilesException(file + ": " + e.getMessage(), e);
-        }
-    }
-
-    private static byte[] readFile(String file) throws TlsFilesException {
-        try {
-            return Files.readAllBytes(Path.of(file));
-        } catch (NoSuchFileException e) {
-            throw new TlsFilesException("open " + file + ": no such file or directory", e);
-        } catch (IOException e) {
-            throw new TlsFilesException("open " + file + ": " + e.getMessage(), e);
-        }
-    }
-
-    /** Returns whether the key belongs to the certificate, by signing and verifying sample data. */
-    static boolean keyMatchesCertificate(PrivateKey key, X509Certificate certificate) {
-        try {
-            Signature signature = Signature.getInstance(
-                    switch (key.getAlgorithm()) {
-                        case "RSA" -> "SHA256withRSA";
-                        case "EC" -> "SHA256withECDSA";
-                        default -> "EdDSA";
-                    });
-            byte[] sample = certificate.getSignature();
-            signature.initSign(key);
-            signature.update(sample);
-            byte[] signed = signature.sign();
-            signature.initVerify(certificate.getPublicKey());
-            signature.update(sample);
-            return signature.verify(signed);
-        } catch (GeneralSecurityException e) {
-            return false;
-        }
-    }
-
-    /** Returns whether the native TLS library lacks full support for the certificate's key: Ed25519 or P-521. */
-    private static boolean requiresJdkProvider(X509Certificate certificate) {
-        PublicKey key = certificate.getPublicKey();
-        return key instanceof EdECPublicKey
-                || (key instanceof ECPublicKey ec && ec.getParams().getOrder().bitLength() > MAX_NATIVE_CURVE_BITS);
     }
 }

@@ -4,10 +4,12 @@
  */
 package dev.nightjar.server.security.tls;
 
+import dev.nightjar.common.tls.AlternativeNames;
+import dev.nightjar.common.tls.CertificateRejectedException;
+import dev.nightjar.common.tls.TlsFilesException;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.TlsConfig;
 import dev.nightjar.server.logging.LogRateLimiter;
-import dev.nightjar.server.security.tls.CertificateTrustManager.CertificateRejectedException;
 import dev.nightjar.wire.WireTls;
 import io.netty.buffer.ByteBufAllocator;
 import io.netty.handler.ssl.ApplicationProtocolConfig;
@@ -173,8 +175,8 @@ public final class TlsEndpoint implements WireTls {
         }
         var line = LOG.atWarn().addKeyValue("remote-addr", hostAndPort(client)).addKeyValue("server-name", serverName);
         if (reason instanceof CertificateRejectedException rejected) {
-            line = line.addKeyValue("ip-addresses", CertificateNames.ipAddresses(rejected.certificate()))
-                    .addKeyValue("dns-names", CertificateNames.dnsNames(rejected.certificate()));
+            AlternativeNames names = AlternativeNames.of(rejected.certificate());
+            line = line.addKeyValue("ip-addresses", names.ipAddresses()).addKeyValue("dns-names", names.dnsNames());
         }
         // Netty's message contains the bytes received, which may include secrets.
         String error = reason instanceof NotSslRecordException

@@ -3,8 +3,8 @@
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
 /**
- * TLS for client and peer connections: loading and reloading PEM files, and verifying certificates by the rules of Go's
- * {@code crypto/x509}.
+ * TLS for client and peer connections: building and reloading contexts, and etcd's checks of revocation, names and
+ * peer addresses on top of {@link dev.nightjar.common.tls}.
  *
  * <p>Start with {@link dev.nightjar.server.security.tls.TlsEndpoint};
  * {@link dev.nightjar.server.security.tls.CertificateTrustManager} decides which certificates are accepted. Private

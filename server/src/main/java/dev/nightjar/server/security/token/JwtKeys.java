@@ -4,8 +4,8 @@
  */
 package dev.nightjar.server.security.token;
 
+import dev.nightjar.common.tls.Pem;
 import dev.nightjar.server.config.ConfigException;
-import dev.nightjar.server.security.tls.Pem;
 import dev.nightjar.server.security.token.JwtAlgorithm.KeyType;
 import java.io.IOException;
 import java.math.BigInteger;

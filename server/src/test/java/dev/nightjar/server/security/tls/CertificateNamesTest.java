@@ -6,6 +6,8 @@ package dev.nightjar.server.security.tls;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.common.tls.AlternativeNames;
+import dev.nightjar.common.tls.Pem;
 import io.netty.pkitesting.CertificateBuilder;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -54,6 +56,8 @@ final class CertificateNamesTest {
     @CsvSource({
         "etcd.example, true",
         "ETCD.example, true",
+        "etcd.example., true",
+        "1st_one.wild.example, true",
         "a.etcd.example, false",
         "one.wild.example, true",
         "one.two.wild.example, false",
@@ -69,6 +73,6 @@ final class CertificateNamesTest {
         byte[] pem = Files.readAllBytes(SelfSignedCertificates.loadOrGenerate(directory, listed, Instant.EPOCH, 1)
                 .certificate());
         X509Certificate certificate = Pem.certificates(pem).getFirst();
-        assertThat(CertificateNames.isValidFor(certificate, host)).isEqualTo(valid);
+        assertThat(AlternativeNames.of(certificate).matches(host)).isEqualTo(valid);
     }
 }

@@ -4,10 +4,13 @@
  */
 package dev.nightjar.server.security.tls;
 
+import dev.nightjar.common.tls.Der;
+import dev.nightjar.common.tls.GeneralName;
 import io.netty.pkitesting.CertificateBuilder;
 import io.netty.pkitesting.X509Bundle;
 import java.io.IOException;
 import java.math.BigInteger;
+import java.net.InetAddress;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -24,6 +27,7 @@ import org.jspecify.annotations.Nullable;
 /** Creates certificates, CRLs and client TLS contexts for tests. */
 public final class Certificates {
     private static final char[] PASSWORD = "unused".toCharArray();
+    private static final String ALTERNATIVE_NAMES = "2.5.29.17";
 
     private Certificates() {}
 
@@ -47,10 +51,15 @@ public final class Certificates {
 
     /** Issues a certificate for one IP address or DNS name. */
     public static X509Bundle of(X509Bundle authority, String host) throws Exception {
-        CertificateBuilder builder =
-                new CertificateBuilder().subject("CN=" + host).ecp256();
-        boolean isAddress = Character.isDigit(host.charAt(0));
-        return (isAddress ? builder.addSanIpAddress(host) : builder.addSanDnsName(host)).buildIssuedBy(authority);
+        // The builder's own method rejects wildcards and underscores.
+        byte[] name = Character.isDigit(host.charAt(0))
+                ? Der.value(GeneralName.IP, InetAddress.ofLiteral(host).getAddress())
+                : Der.value(GeneralName.DNS, host.getBytes(StandardCharsets.US_ASCII));
+        return new CertificateBuilder()
+                .subject("CN=" + host)
+                .addExtensionOctetString(ALTERNATIVE_NAMES, false, Der.sequence(name))
+                .ecp256()
+                .buildIssuedBy(authority);
     }
 
     static CertificateBuilder serverBuilder() {

@@ -6,6 +6,9 @@ package dev.nightjar.server.security.tls;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.common.tls.AlternativeNames;
+import dev.nightjar.common.tls.KeyMaterial;
+import dev.nightjar.common.tls.Pem;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
@@ -39,11 +42,10 @@ final class SelfSignedCertificatesTest {
         assertThat(certificate.getExtendedKeyUsage()).containsExactly("1.3.6.1.5.5.7.3.1");
         assertThat(certificate.getKeyUsage()).startsWith(true, false, false);
         for (String host : List.of("localhost", "127.0.0.1", "::1")) {
-            assertThat(CertificateNames.isValidFor(certificate, host)).as(host).isTrue();
+            assertThat(AlternativeNames.of(certificate).matches(host)).as(host).isTrue();
         }
-        assertThat(TlsContextFactory.keyMatchesCertificate(
-                        Pem.privateKey(Files.readAllBytes(pair.key()), null), certificate))
-                .isTrue();
+        assertThat(KeyMaterial.load(pair.certificate(), pair.key()).certificate())
+                .isEqualTo(certificate);
         assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(pair.key())))
                 .isEqualTo("rw-------");
     }

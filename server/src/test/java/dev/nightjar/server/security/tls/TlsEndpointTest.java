@@ -10,6 +10,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.AppenderBase;
+import dev.nightjar.common.tls.TlsFilesException;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.TlsConfig;
 import dev.nightjar.wire.EventLoops;
@@ -221,14 +222,11 @@ final class TlsEndpointTest {
         assertRejected(Certificates.client(limited, "root"), "x509: certificate specifies an incompatible key usage");
     }
 
-    /** An Ed25519 authority selects the JDK provider. */
     @ParameterizedTest
-    @CsvSource({"ecp256, TLSv1.2", "ecp256, TLSv1.3", "ed25519, TLSv1.2", "ed25519, TLSv1.3"})
-    void session_cannot_be_resumed_after_its_ca_has_expired(CertificateBuilder.Algorithm key, String protocol)
-            throws Exception {
+    @ValueSource(strings = {"TLSv1.2", "TLSv1.3"})
+    void session_cannot_be_resumed_after_its_ca_has_expired(String protocol) throws Exception {
         X509Bundle expiring = intermediate()
                 .subject("CN=expiring")
-                .algorithm(key)
                 .notAfter(Instant.now().plus(Duration.ofHours(1)))
                 .buildSelfSigned();
         flags.put("trusted-ca-file", file("ca.pem", expiring.getCertificatePEM()));
@@ -295,8 +293,75 @@ final class TlsEndpointTest {
                 .ecp256();
     }
 
+    /** Each letter is a PEM block: key, leaf, its issuer, that one's issuer, root, or an unrelated certificate. */
+    @ParameterizedTest
+    @ValueSource(strings = {"kl21", "kl12", "lr12k", "lk2211", "kll21", "klu21"})
+    void certificates_after_the_first_may_be_in_any_order(String layout) throws Exception {
+        writeCombinedFile(layout);
+        serve();
+        assertThat(request(null)).isEqualTo("null");
+        Objects.requireNonNull(server).shutdown(Duration.ZERO).join();
+        assertPeersConnect();
+    }
+
     @Test
-    void keys_unsupported_by_the_native_library_use_the_jdk_provider() throws Exception {
+    void error_says_that_the_certificate_of_the_key_must_be_first() throws Exception {
+        writeCombinedFile("k12l");
+        assertOpenFails("tls: private key does not match public key; move the key's certificate to the start of "
+                + flags.get("cert-file"));
+    }
+
+    private void writeCombinedFile(String layout) throws Exception {
+        X509Bundle upper = intermediate().subject("CN=upper").buildIssuedBy(authority);
+        X509Bundle lower = intermediate().buildIssuedBy(upper);
+        X509Bundle leaf = Certificates.server(lower);
+        Map<Character, String> blocks = Map.of(
+                'k', leaf.getPrivateKeyPEM(),
+                'l', leaf.getCertificatePEM(),
+                '2', lower.getCertificatePEM(),
+                '1', upper.getCertificatePEM(),
+                'r', authority.getCertificatePEM(),
+                'u', Certificates.authority("unrelated").getCertificatePEM());
+        String pem = layout.chars().mapToObj(block -> blocks.get((char) block)).collect(Collectors.joining("text\n"));
+        flags.put("cert-file", file("combined.pem", pem));
+        flags.put("key-file", flags.get("cert-file"));
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "rsa2048, keyEncipherment",
+        "ecp256, keyEncipherment",
+        "ecp256, keyAgreement",
+        "ecp384, digitalSignature",
+        "ed25519, digitalSignature"
+    })
+    void key_usage_of_the_leaf_is_ignored(CertificateBuilder.Algorithm key, CertificateBuilder.KeyUsage usage)
+            throws Exception {
+        writeCertificate(Certificates.serverBuilder()
+                .algorithm(key)
+                .setKeyUsage(true, usage)
+                .buildIssuedBy(authority));
+        assertPeersConnect();
+    }
+
+    /** Uses the client port's certificate on both sides of a peer connection, with each TLS version. */
+    private void assertPeersConnect() throws Exception {
+        flags.put("peer-cert-file", flags.get("cert-file"));
+        flags.put("peer-key-file", flags.get("key-file"));
+        flags.put("peer-trusted-ca-file", file("ca.pem", authority.getCertificatePEM()));
+        serve(ServerConfig.of(flags).peer().tls());
+        SimpleHttpClient client = new SimpleHttpClient(loops, Runnable::run, 1024);
+        for (String version : List.of("TLS1.2", "TLS1.3")) {
+            flags.put("tls-max-version", version);
+            SslContext tls = TlsEndpoint.openForPeerHttp(
+                            ServerConfig.of(flags).peer().outbound())
+                    .context();
+            assertThat(client.get(address(), tls, "/").get().body()).isEqualTo("server");
+        }
+    }
+
+    @Test
+    void ed25519_keys_are_supported() throws Exception {
         authority = new CertificateBuilder()
                 .subject("CN=ca")
                 .setIsCertificateAuthority(true)

@@ -2,10 +2,8 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.server.security.tls;
+package dev.nightjar.common.tls;
 
-import dev.nightjar.server.security.tls.CertificateNames.GeneralName;
-import io.netty.util.NetUtil;
 import java.security.cert.CertificateException;
 import java.security.cert.X509Certificate;
 import java.util.ArrayList;
@@ -117,6 +115,9 @@ final class NameConstraints {
 
     /** For example, {@code *.example.com} is valid for the excluded {@code db.example.com}. */
     private static boolean wildcardCovers(String domain, GeneralName base) {
+        if (!domain.startsWith("*.")) {
+            return false;
+        }
         String constraint = base.text().toLowerCase(Locale.ROOT);
         int dot = constraint.indexOf('.');
         return dot >= 0 && domain.equals("*" + constraint.substring(dot));
@@ -141,9 +142,7 @@ final class NameConstraints {
     }
 
     private static String describe(GeneralName name) {
-        return name.tag() == GeneralName.IP
-                ? "IP address " + NetUtil.bytesToIpAddress(name.value())
-                : "\"" + name.text() + "\"";
+        return name.tag() == GeneralName.IP ? "IP address " + name.text() : "\"" + name.text() + "\"";
     }
 
     private static CertificateException unauthorized(String detail) {

@@ -2,19 +2,20 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.server.security.tls;
+package dev.nightjar.common.tls;
 
-import dev.nightjar.server.security.tls.CertificateNames.GeneralName;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.security.AlgorithmParameters;
 import java.security.GeneralSecurityException;
+import java.security.PublicKey;
 import java.security.cert.CertPathValidator;
 import java.security.cert.CertificateException;
 import java.security.cert.CertificateFactory;
 import java.security.cert.PKIXParameters;
 import java.security.cert.TrustAnchor;
 import java.security.cert.X509Certificate;
+import java.security.interfaces.EdECPublicKey;
 import java.security.interfaces.RSAPublicKey;
 import java.security.spec.PSSParameterSpec;
 import java.time.Instant;
@@ -26,6 +27,7 @@ import java.util.Date;
 import java.util.Deque;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -82,7 +84,8 @@ final class ChainVerifier {
 
     private static final String RSA_PSS = "RSASSA-PSS";
 
-    private static final Set<String> PSS_DIGESTS = Set.of("SHA-256", "SHA-384", "SHA-512");
+    /** The allowed digests, each with its size in bytes, which the salt must have too. */
+    private static final Map<String, Integer> PSS_SALT_BYTES = Map.of("SHA-256", 32, "SHA-384", 48, "SHA-512", 64);
 
     private static final Set<String> SIGNATURE_ALGORITHMS = Set.of(
             "SHA256withRSA",
@@ -196,6 +199,7 @@ final class ChainVerifier {
         for (int i = 0; i <= anchor; i++) {
             checkValidity(path.get(i), now);
             checkEncoding(path.get(i));
+            checkKey(path.get(i).getPublicKey());
             checkPurpose(path.get(i), purpose);
             NameConstraints.check(path.get(i), path.subList(0, i));
         }
@@ -243,8 +247,8 @@ final class ChainVerifier {
         try {
             AlgorithmParameters parameters = AlgorithmParameters.getInstance(RSA_PSS);
             parameters.init(encoded);
-            return PSS_DIGESTS.contains(
-                    parameters.getParameterSpec(PSSParameterSpec.class).getDigestAlgorithm());
+            PSSParameterSpec pss = parameters.getParameterSpec(PSSParameterSpec.class);
+            return Objects.equals(PSS_SALT_BYTES.get(pss.getDigestAlgorithm()), pss.getSaltLength());
         } catch (GeneralSecurityException | IOException e) {
             throw new CertificateException("x509: malformed signature parameters", e);
         }
@@ -266,15 +270,24 @@ final class ChainVerifier {
             throw new CertificateException("x509: unhandled critical extension");
         }
         try {
-            var _ = GeneralName.alternativeNames(certificate);
+            GeneralName.alternativeNames(certificate).forEach(GeneralName::text);
         } catch (IllegalArgumentException e) {
             throw new CertificateException("x509: invalid subject alternative names", e);
         }
         if (certificate.getSerialNumber().signum() < 0) {
             throw new CertificateException("x509: negative serial number");
         }
-        if (certificate.getPublicKey() instanceof RSAPublicKey rsa
-                && rsa.getModulus().bitLength() < MIN_RSA_BITS) {
+    }
+
+    /** The JDK would also accept Ed448 keys, and RSA keys that are restricted to PSS. */
+    private static void checkKey(PublicKey key) throws CertificateException {
+        boolean supported = key instanceof EdECPublicKey edwards
+                ? edwards.getParams().getName().equals("Ed25519")
+                : key.getAlgorithm().equals("RSA") || key.getAlgorithm().equals("EC");
+        if (!supported) {
+            throw new CertificateException("x509: unsupported public key algorithm; use RSA, ECDSA or Ed25519");
+        }
+        if (key instanceof RSAPublicKey rsa && rsa.getModulus().bitLength() < MIN_RSA_BITS) {
             throw new CertificateException("x509: RSA keys of less than " + MIN_RSA_BITS + " bits are insecure");
         }
     }

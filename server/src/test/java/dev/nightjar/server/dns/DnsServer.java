@@ -2,7 +2,7 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.server.bootstrap;
+package dev.nightjar.server.dns;
 
 import java.io.IOException;
 import java.net.DatagramPacket;
@@ -13,28 +13,29 @@ import java.nio.charset.StandardCharsets;
 import java.util.Map;
 import java.util.Set;
 
-/** A minimal DNS server that serves SRV records on a loopback port. */
-final class DnsServer implements AutoCloseable {
+/** A minimal DNS server that serves SRV and PTR records on a loopback port. */
+public final class DnsServer implements AutoCloseable {
     private static final int HEADER_BYTES = 12;
     private static final int MAX_PACKET_BYTES = 512;
     private static final short FLAGS_NOERROR = (short) 0x8580;
     private static final short FLAGS_NXDOMAIN = (short) 0x8583;
     private static final short QUESTION_NAME_POINTER = (short) 0xc00c;
+    private static final short TYPE_PTR = 12;
     private static final short TYPE_SRV = 33;
     private static final short CLASS_IN = 1;
 
     private final DatagramSocket socket = new DatagramSocket(0, InetAddress.getLoopbackAddress());
     private final Map<String, Set<String>> records;
 
-    /** @param records the {@code host:port} targets of each service name */
-    DnsServer(Map<String, Set<String>> records) throws IOException {
+    /** @param records the targets of each name: {@code host:port} for an SRV record, or a host for a PTR record */
+    public DnsServer(Map<String, Set<String>> records) throws IOException {
         this.records = records;
         Thread.ofVirtual().start(this::serve);
     }
 
-    /** Returns the server's JNDI URL. */
-    String url() {
-        return "dns://127.0.0.1:" + socket.getLocalPort();
+    /** Returns a client that queries this server. */
+    public DnsClient client() {
+        return new DnsClient("dns://127.0.0.1:" + socket.getLocalPort());
     }
 
     private void serve() {
@@ -71,12 +72,15 @@ final class DnsServer implements AutoCloseable {
                 .put(query.slice(HEADER_BYTES, end - HEADER_BYTES));
         for (String target : targets) {
             String[] hostPort = target.split(":", -1);
+            boolean isSrv = hostPort.length > 1;
             response.putShort(QUESTION_NAME_POINTER)
-                    .putShort(TYPE_SRV)
+                    .putShort(isSrv ? TYPE_SRV : TYPE_PTR)
                     .putShort(CLASS_IN)
                     .putInt(60);
-            response.putShort((short) (3 * Short.BYTES + hostPort[0].length() + 2));
-            response.putInt(0).putShort(Short.parseShort(hostPort[1]));
+            response.putShort((short) ((isSrv ? 3 * Short.BYTES : 0) + hostPort[0].length() + 2));
+            if (isSrv) {
+                response.putInt(0).putShort(Short.parseShort(hostPort[1]));
+            }
             for (String label : hostPort[0].split("\\.", -1)) {
                 response.put((byte) label.length()).put(label.getBytes(StandardCharsets.US_ASCII));
             }

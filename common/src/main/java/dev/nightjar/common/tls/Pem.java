@@ -2,7 +2,7 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.server.security.tls;
+package dev.nightjar.common.tls;
 
 import java.io.ByteArrayInputStream;
 import java.math.BigInteger;
@@ -28,10 +28,14 @@ import org.jspecify.annotations.Nullable;
  * Reads and writes certificates and keys in PEM format. Text outside the blocks and blocks of other types are ignored.
  *
  * <p>The JDK reads only PKCS #8 private keys ({@code PRIVATE KEY}). OpenSSL, cfssl and kubeadm also write PKCS #1
- * ({@code RSA PRIVATE KEY}) and SEC 1 ({@code EC PRIVATE KEY}), which this class wraps in a PKCS #8 envelope.
+ * ({@code RSA PRIVATE KEY}) and SEC 1 ({@code EC PRIVATE KEY}), which this class wraps in a PKCS #8 envelope. As in Go,
+ * the content determines the format, because some tools write the wrong label.
  */
 public final class Pem {
-    private static final Pattern BLOCK = Pattern.compile("-----BEGIN ([A-Z0-9 ]+)-----([^-]+)-----END \\1-----");
+    /** A label, optional {@code Name: value} headers, and the content. */
+    private static final Pattern BLOCK =
+            Pattern.compile("-----BEGIN ([A-Z0-9 ]+)-----\\s*+(?:[\\w-]+:.*\\s*)*+([^-]+)-----END \\1-----");
+
     private static final List<String> KEY_ALGORITHMS = List.of("RSA", "EC", "EdDSA");
     private static final byte[] RSA_OID = Der.oid("2a864886f70d010101");
     private static final byte[] EC_OID = Der.oid("2a8648ce3d0201");
@@ -49,7 +53,7 @@ public final class Pem {
     private Pem() {}
 
     /** Returns all certificates; throws if there are none. */
-    static List<X509Certificate> certificates(byte[] pem) throws GeneralSecurityException {
+    public static List<X509Certificate> certificates(byte[] pem) throws GeneralSecurityException {
         List<X509Certificate> certificates = new ArrayList<>();
         for (Block block : blocks(pem)) {
             if (block.label().equals("CERTIFICATE")) {
@@ -70,7 +74,7 @@ public final class Pem {
      */
     public static PrivateKey privateKey(byte[] pem, @Nullable String defaultCurveOid) throws GeneralSecurityException {
         for (Block block : blocks(pem)) {
-            if (block.label().endsWith("PRIVATE KEY")) {
+            if (block.label().endsWith("PRIVATE KEY") && !block.label().startsWith("ENCRYPTED")) {
                 try {
                     var spec = new PKCS8EncodedKeySpec(toPkcs8(block, defaultCurveOid));
                     return parseKey(factory -> factory.generatePrivate(spec));
@@ -100,7 +104,7 @@ public final class Pem {
         throw new InvalidKeyException("no PEM public key found");
     }
 
-    static String encode(String label, byte[] der) {
+    public static String encode(String label, byte[] der) {
         String base64 = Base64.getMimeEncoder(64, new byte[] {'\n'}).encodeToString(der);
         return "-----BEGIN " + label + "-----\n" + base64 + "\n-----END " + label + "-----\n";
     }
@@ -136,9 +140,10 @@ public final class Pem {
 
     private static byte[] toPkcs8(Block block, @Nullable String defaultCurveOid) {
         byte[] key = block.der();
-        return switch (block.label()) {
-            case "RSA PRIVATE KEY" -> pkcs8(Der.sequence(RSA_OID, Der.NULL), key);
-            case "EC PRIVATE KEY" -> pkcs8(Der.sequence(EC_OID, curve(key, defaultCurveOid)), key);
+        // All three formats start with a version, and differ in the type of the next element.
+        return switch (Der.parse(key).children().get(1).tag()) {
+            case Der.INTEGER -> pkcs8(Der.sequence(RSA_OID, Der.NULL), key);
+            case Der.OCTET_STRING -> pkcs8(Der.sequence(EC_OID, curve(key, defaultCurveOid)), key);
             default -> key;
         };
     }

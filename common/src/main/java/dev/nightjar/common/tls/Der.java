@@ -2,7 +2,7 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.server.security.tls;
+package dev.nightjar.common.tls;
 
 import java.math.BigInteger;
 import java.nio.ByteBuffer;
@@ -13,24 +13,24 @@ import java.util.HexFormat;
 import java.util.List;
 
 /** A minimal ASN.1 DER encoder and parser for keys and certificates. */
-final class Der {
+public final class Der {
     static final int INTEGER = 0x02;
-    static final int BIT_STRING = 0x03;
-    static final int OCTET_STRING = 0x04;
-    static final int UTC_TIME = 0x17;
-    static final int GENERALIZED_TIME = 0x18;
+    public static final int BIT_STRING = 0x03;
+    public static final int OCTET_STRING = 0x04;
+    public static final int UTC_TIME = 0x17;
+    public static final int GENERALIZED_TIME = 0x18;
     private static final int OBJECT_IDENTIFIER = 0x06;
     private static final int SEQUENCE = 0x30;
 
     /** The context-specific constructed tag {@code [0]}; add n for {@code [n]}. */
-    static final int CONTEXT_TAG = 0xa0;
+    public static final int CONTEXT_TAG = 0xa0;
 
     static final byte[] NULL = {5, 0};
 
     private Der() {}
 
     /** Encodes a tag, a length and the concatenated parts. */
-    static byte[] value(int tag, byte[]... parts) {
+    public static byte[] value(int tag, byte[]... parts) {
         int length = Arrays.stream(parts).mapToInt(part -> part.length).sum();
         byte[] size = BigInteger.valueOf(length).toByteArray();
         ByteBuffer out = ByteBuffer.allocate(2 + size.length + length).put((byte) tag);
@@ -46,16 +46,16 @@ final class Der {
         return Arrays.copyOf(out.array(), out.position());
     }
 
-    static byte[] sequence(byte[]... parts) {
+    public static byte[] sequence(byte[]... parts) {
         return value(SEQUENCE, parts);
     }
 
-    static byte[] integer(BigInteger number) {
+    public static byte[] integer(BigInteger number) {
         return value(INTEGER, number.toByteArray());
     }
 
     /** Encodes an object identifier, given its content bytes in hexadecimal. */
-    static byte[] oid(String hex) {
+    public static byte[] oid(String hex) {
         return value(OBJECT_IDENTIFIER, HexFormat.of().parseHex(hex));
     }
 

@@ -2,17 +2,17 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.server.security.tls;
+package dev.nightjar.common.tls;
 
 /** Thrown if a certificate, key or CRL file is missing or invalid. */
 public final class TlsFilesException extends Exception {
     private static final long serialVersionUID = 1;
 
-    TlsFilesException(String message) {
+    public TlsFilesException(String message) {
         super(message);
     }
 
-    TlsFilesException(String message, Throwable cause) {
+    public TlsFilesException(String message, Throwable cause) {
         super(message, cause);
     }
 }

@@ -2,7 +2,7 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.server.security.tls;
+package dev.nightjar.common.tls;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -39,6 +39,7 @@ final class PemTest {
             PrivateKey key =
                     KeyPairGenerator.getInstance(algorithm).generateKeyPair().getPrivate();
             assertThat(read("PRIVATE KEY", key.getEncoded())).isEqualTo(key);
+            assertThat(read("EC PRIVATE KEY", key.getEncoded())).isEqualTo(key);
         }
     }
 
@@ -57,6 +58,7 @@ final class PemTest {
                 Der.integer(key.getPrimeExponentQ()),
                 Der.integer(key.getCrtCoefficient()));
         assertThat(read("RSA PRIVATE KEY", encoded)).isEqualTo(key);
+        assertThat(read("PRIVATE KEY", encoded)).isEqualTo(key);
     }
 
     @ParameterizedTest
@@ -83,5 +85,14 @@ final class PemTest {
         assertThatThrownBy(() -> read("CERTIFICATE", new byte[] {0x30, 0}))
                 .isInstanceOf(InvalidKeyException.class)
                 .hasMessageStartingWith("no unencrypted PEM private key");
+    }
+
+    @Test
+    void parameters_headers_and_carriage_returns_are_ignored() throws Exception {
+        PrivateKey key = ecKeyPair("secp256r1").getPrivate();
+        String pem = Pem.encode("EC PARAMETERS", Der.oid("2a8648ce3d030107"))
+                + Pem.encode("PRIVATE KEY", key.getEncoded()).replaceFirst("\n", "\nCreated-By: some-tool\n\n");
+        byte[] bytes = pem.replace("\n", "\r\n").getBytes(StandardCharsets.US_ASCII);
+        assertThat(Pem.privateKey(bytes, null)).isEqualTo(key);
     }
 }
