@@ -19,7 +19,6 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
@@ -323,10 +322,11 @@ final class PeerLink implements ClientStream.Listener {
         }
     }
 
-    /** Returns the error text, with the TLS provider's bad-certificate alert mapped to the message that etcd logs. */
+    /** Returns the error text, with the JDK's alert for a rejected certificate mapped to the message that etcd logs. */
     private static String errorText(Status reason) {
         String errorText = String.valueOf(reason.getDescription());
-        return errorText.toLowerCase(Locale.ROOT).contains("bad_certificate")
+        return errorText.contains("Received fatal alert: certificate_unknown")
+                        || errorText.contains("Received fatal alert: bad_certificate")
                 ? "remote error: tls: bad certificate"
                 : errorText;
     }
