@@ -16,6 +16,7 @@ import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerUrl;
 import dev.nightjar.server.config.Version;
 import dev.nightjar.server.http.AccessController;
+import dev.nightjar.server.http.CleanPathHandler;
 import dev.nightjar.server.http.ClientHandler;
 import dev.nightjar.server.http.DebugHandler;
 import dev.nightjar.server.http.HashKvHandler;
@@ -133,7 +134,8 @@ final class ServerStartup {
                 metrics, ClientServices.methods(), config.monitoring().extensiveMetrics()));
         MonitoringHandler monitoring = new MonitoringHandler(new NodeHealth(node), metrics, node.metricsExecutor());
         RequestBudget budget = ClientListener.newBudget(config, metrics);
-        WireServer metricsListener = ClientListener.openMetrics(config, loops, budget, monitoring);
+        WireServer metricsListener =
+                ClientListener.openMetrics(config, loops, budget, new CleanPathHandler(monitoring));
         rollback.push(metricsListener::stopListening);
         publish(node, config.client().advertiseUrls());
         addresses.enableConnections(node.handshake());
@@ -270,7 +272,7 @@ final class ServerStartup {
         HttpHandler members = new PeerHandler(
                 node.members()::all, clusterId, node.registries().version()::withPatch);
         HttpHandler http = new HashKvHandler(clusterId, node.store()::publishedRevision, corruption::hash, members);
-        PeerListener listener = PeerListener.open(config, loops, http, connections);
+        PeerListener listener = PeerListener.open(config, loops, new CleanPathHandler(http), connections);
         rollback.push(listener::close);
 
         ServerConfig.Checks checks = config.cluster().checks();
@@ -338,7 +340,7 @@ final class ServerStartup {
                 watchers,
                 node.metricsExecutor());
         HttpHandler routes = new ClientHandler(node.registries().version()::withPatch, monitoring, debug, gateway);
-        return new AccessController(http.corsOrigins(), http.hostWhitelist(), routes);
+        return new AccessController(http.corsOrigins(), http.hostWhitelist(), new CleanPathHandler(routes));
     }
 
     /** Applies {@code --bootstrap-defrag-threshold-megabytes}. Unlike etcd, the member serves while it defragments. */

@@ -16,7 +16,6 @@ import io.netty.channel.SingleThreadIoEventLoop;
 import io.netty.channel.epoll.Epoll;
 import io.netty.channel.epoll.EpollChannelOption;
 import io.netty.channel.epoll.EpollDomainSocketChannel;
-import io.netty.channel.epoll.EpollIoHandler;
 import io.netty.channel.epoll.EpollServerDomainSocketChannel;
 import io.netty.channel.epoll.EpollServerSocketChannel;
 import io.netty.channel.epoll.EpollSocketChannel;
@@ -64,7 +63,8 @@ public final class EventLoops implements AutoCloseable {
 
     private EventLoops(int loops, boolean epoll) {
         this.epoll = epoll;
-        group = new Group(loops, newThreadFactory(), epoll ? EpollIoHandler.newFactory() : NioIoHandler.newFactory());
+        group = new Group(
+                loops, newThreadFactory(), epoll ? HalfCloseEpollHandler.newFactory() : NioIoHandler.newFactory());
         List<EventLoop> members = new ArrayList<>();
         for (EventExecutor member : group) {
             members.add((EventLoop) member);

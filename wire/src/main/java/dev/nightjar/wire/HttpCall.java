@@ -69,8 +69,8 @@ public interface HttpCall extends CallConnection {
         void onEnd();
 
         /**
-         * Called if the remainder of the request cannot be read, because it is malformed or the {@link RequestBudget}
-         * is exhausted. An HTTP/1.1 connection closes after the response.
+         * Called if the remainder of the request cannot be read, because it is malformed or cut short or the
+         * {@link RequestBudget} is exhausted. An HTTP/1.1 connection closes after the response.
          *
          * @param status the error to report to the client
          */
@@ -81,5 +81,14 @@ public interface HttpCall extends CallConnection {
 
         /** Called when the call becomes writable after {@link HttpCall#isWritable} returned false. */
         void onWritable();
+
+        /**
+         * Returns whether the response ends by itself once the request has ended. If so, an HTTP/1.1 client that
+         * half-closes its connection still gets the response. Otherwise the call is cancelled, because a half-close
+         * cannot be told from a disconnect.
+         */
+        default boolean isBounded() {
+            return false;
+        }
     }
 }

@@ -22,7 +22,10 @@ public interface HttpExchange {
     /** Returns the decoded path without the query. */
     String path();
 
-    /** Returns the decoded query parameters in the order received. */
+    /** Returns the path and the query as received, with their percent-escapes. */
+    String target();
+
+    /** Returns the decoded query parameters in the order received, without those that are malformed. */
     Map<String, List<String>> query();
 
     /** Returns the first value of a request header, or null if it is absent. */

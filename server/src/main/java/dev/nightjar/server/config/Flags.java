@@ -329,7 +329,8 @@ final class Flags {
             .help("Interval between progress notifications for idle watchers that requested them. 0 means 10m;"
                     + " the minimum is 100ms.");
     static final Flag<Duration> GRPC_KEEPALIVE_MIN_TIME = define(LIMITS, "grpc-keepalive-min-time", DURATION, "5s")
-            .help("Minimum interval between client pings. A client that pings more often is disconnected.");
+            .help("Minimum interval between client pings. A client that pings more often is disconnected."
+                    + " As in etcd, applies to TLS connections only if --listen-client-http-urls is set.");
     static final Flag<Duration> GRPC_KEEPALIVE_INTERVAL = define(LIMITS, "grpc-keepalive-interval", DURATION, "2h0m0s")
             .help("Idle time after which the server pings a client. 0 disables server pings.");
     static final Flag<Duration> GRPC_KEEPALIVE_TIMEOUT = define(LIMITS, "grpc-keepalive-timeout", DURATION, "20s")

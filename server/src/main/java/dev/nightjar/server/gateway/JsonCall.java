@@ -103,9 +103,14 @@ final class JsonCall implements RawCall, HttpCall.Listener, JsonRequestReader.Si
 
     @Override
     public void onInputFailed(Status status) {
-        if (reader.isOpen()) {
+        if (reader.isOpen() || !isBounded()) {
             fail(status);
         }
+    }
+
+    @Override
+    public boolean isBounded() {
+        return !route.mayWaitForever();
     }
 
     @Override

@@ -270,7 +270,7 @@ final class JsonResponseWriter {
 
     private void respond(int status, ByteBuf body, Map<String, String> extraHeaders) {
         Map<String, String> headers = new HashMap<>(extraHeaders);
-        headers.put("content-length", Integer.toString(body.readableBytes()));
+        headers.put("Content-Length", Integer.toString(body.readableBytes()));
         http.sendHeaders(status, JSON, headers);
         http.send(body);
         http.end();

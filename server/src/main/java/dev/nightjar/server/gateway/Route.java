@@ -20,6 +20,7 @@ import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.Executor;
 
 /**
@@ -43,6 +44,12 @@ record Route(
      * class is first used by the first request.
      */
     static final Map<String, MethodDescriptor<?, ?>> METHODS = Collections.unmodifiableMap(methods());
+
+    private static final Set<MethodDescriptor<?, ?>> WAITING_METHODS = Set.of(
+            WatchGrpc.getWatchMethod(),
+            LockGrpc.getLockMethod(),
+            ElectionGrpc.getCampaignMethod(),
+            ElectionGrpc.getObserveMethod());
 
     String name() {
         return method.getFullMethodName();
@@ -72,6 +79,11 @@ record Route(
 
     boolean hasUnaryResponse() {
         return method.getType().serverSendsOneMessage();
+    }
+
+    /** Returns whether a call waits for other clients, and so has no deadline of its own. */
+    boolean mayWaitForever() {
+        return WAITING_METHODS.contains(method);
     }
 
     private static Map<String, MethodDescriptor<?, ?>> methods() {

@@ -39,6 +39,8 @@ public final class ClientHandler implements HttpHandler {
             Response.requireGet(exchange, Response.version(clusterVersion.get())::send);
         } else if (path.startsWith("/debug/")) {
             Response.requireGet(exchange, debug);
+        } else if (gateway != null && path.equals("/v3")) {
+            Response.redirect(exchange, "/v3/").send(exchange);
         } else if (gateway != null && (path.startsWith("/v3/") || path.startsWith("/v3beta/"))) {
             gateway.handle(exchange);
         } else {

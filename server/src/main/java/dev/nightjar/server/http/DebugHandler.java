@@ -85,6 +85,8 @@ public final class DebugHandler implements HttpHandler {
             watchers.handle(exchange);
         } else if (watchers != null && path.startsWith(ProfileHandler.PATH)) {
             offload(exchange, profiles);
+        } else if (watchers != null && ProfileHandler.PATH.equals(path + "/")) {
+            Response.redirect(exchange, ProfileHandler.PATH).send(exchange);
         } else if (watchers != null && REQUEST_TRACE_PATHS.contains(path)) {
             Response.text(200, REQUEST_TRACE_HINT).send(exchange);
         } else {

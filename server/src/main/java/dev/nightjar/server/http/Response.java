@@ -11,10 +11,14 @@ import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Objects;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /** A complete HTTP response. Error responses have the same form as those of Go's {@code http.Error}. */
 record Response(int status, String contentType, byte[] body, Map<String, String> headers) {
+
+    /** Includes the backslash: browsers read a location that starts with a slash and a backslash as another host. */
+    private static final Pattern NOT_IN_URL = Pattern.compile("[^\\w.~%!$&'()*+,;=:@/?\\[\\]-]");
 
     static Response text(int status, String body) {
         return new Response(status, "text/plain; charset=utf-8", body.getBytes(StandardCharsets.UTF_8), Map.of());
@@ -34,6 +38,17 @@ record Response(int status, String contentType, byte[] body, Map<String, String>
 
     static Response unavailable() {
         return error(503, "the server is overloaded or shutting down");
+    }
+
+    /** Redirects a request to another path, keeping its method, body and query. */
+    static Response redirect(HttpExchange exchange, String path) {
+        int query = exchange.target().indexOf('?');
+        String location = NOT_IN_URL
+                .matcher(query < 0 ? path : path + exchange.target().substring(query))
+                .replaceAll(match -> "%%%02X".formatted((int) match.group().charAt(0)));
+        String link = "<a href=\"" + location.replace("&", "&amp;") + "\">Temporary Redirect</a>.\n\n";
+        byte[] body = exchange.method().equals("GET") ? link.getBytes(StandardCharsets.US_ASCII) : new byte[0];
+        return new Response(307, "text/html; charset=utf-8", body, Map.of("Location", location));
     }
 
     /** Returns the body of {@code /version}; {@code clusterVersion} is null until it has been decided. */

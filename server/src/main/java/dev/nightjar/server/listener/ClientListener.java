@@ -88,6 +88,8 @@ public final class ClientListener {
         List<ServerUrl> httpUrls = config.http().listenUrls();
         WireServer.Builder grpc = builder(config, loops, budget, config.client().listenUrls())
                 .http(httpUrls.isEmpty() ? handler : GRPC_ONLY);
+        // Where gRPC shares a TLS port with HTTP, etcd serves it through Go's HTTP server, which has no ping policy.
+        grpc.tlsPingPolicy(!httpUrls.isEmpty());
         services.register(grpc);
         WireServer http = builder(config, loops, budget, httpUrls).http(handler).start();
         try {
@@ -110,8 +112,11 @@ public final class ClientListener {
 
     private static WireServer.Builder builder(
             ServerConfig config, EventLoops loops, RequestBudget budget, List<ServerUrl> urls) throws ConfigException {
-        WireServer.Builder builder =
-                WireServer.builder(loops).limits(limits(config)).budget(budget).reusePort(config.reusePort());
+        WireServer.Builder builder = WireServer.builder(loops)
+                .limits(limits(config))
+                .budget(budget)
+                .reusePort(config.reusePort())
+                .tlsPingPolicy(false);
         ListenUrls.toAddresses(urls).forEach(builder::listen);
         if (ServerUrl.firstSecure(urls) != null) {
             builder.tls(ListenerTls.forClients(config));

@@ -66,6 +66,11 @@ final class FakeExchange implements HttpExchange {
     }
 
     @Override
+    public String target() {
+        return target.toString();
+    }
+
+    @Override
     public String path() {
         return target.getPath();
     }

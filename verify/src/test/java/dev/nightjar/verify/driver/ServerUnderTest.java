@@ -220,6 +220,10 @@ public abstract class ServerUnderTest implements AutoCloseable {
         return clientPort;
     }
 
+    public int peerPort() {
+        return peerPort;
+    }
+
     public Path dataDirectory() {
         return dataDirectory;
     }

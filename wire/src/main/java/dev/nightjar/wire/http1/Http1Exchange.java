@@ -18,6 +18,7 @@ import io.netty.handler.codec.http.DefaultHttpContent;
 import io.netty.handler.codec.http.DefaultHttpHeaders;
 import io.netty.handler.codec.http.DefaultHttpResponse;
 import io.netty.handler.codec.http.HttpHeaderNames;
+import io.netty.handler.codec.http.HttpHeaderValues;
 import io.netty.handler.codec.http.HttpHeaders;
 import io.netty.handler.codec.http.HttpRequest;
 import io.netty.handler.codec.http.HttpResponse;
@@ -37,6 +38,9 @@ import org.jspecify.annotations.Nullable;
 /** An HTTP/1.1 request and its response. Confined to the event loop, except for {@link #respond}. */
 @SuppressWarnings("FutureReturnValueIgnored") // a failed write closes the channel
 final class Http1Exchange extends AbstractHttpExchange {
+    private static final Status UNEXPECTED_EOF = Status.INVALID_ARGUMENT.withDescription("unexpected EOF");
+    private static final Status HALF_CLOSED = Status.CANCELLED.withDescription("context canceled");
+
     private final Channel channel;
     private final Http1Reader reader;
     private final HttpRequest request;
@@ -72,6 +76,15 @@ final class Http1Exchange extends AbstractHttpExchange {
     /** Returns whether the handler has opened a call, and therefore reads the body itself. */
     boolean isStreaming() {
         return call != null;
+    }
+
+    boolean isRequestComplete() {
+        return requestComplete;
+    }
+
+    /** Returns whether the response may continue for as long as the client stays connected. */
+    boolean isOpenEnded() {
+        return call != null && call.isOpen() && (call instanceof WebSocketCall || !call.listener.isBounded());
     }
 
     boolean isKeepAlive() {
@@ -123,6 +136,24 @@ final class Http1Exchange extends AbstractHttpExchange {
             call.listener.onInputFailed(status);
         }
         onProgress.run();
+    }
+
+    /** Called when all input has been read and the client will send no more. */
+    void onEndOfInput() {
+        keepAlive = false;
+        if (!requestComplete) {
+            onInputFailed(UNEXPECTED_EOF);
+        }
+    }
+
+    /** Called after a half-close. Cancels a call that could otherwise wait forever for a client that is gone. */
+    void cancelIfOpenEnded() {
+        if (requestComplete && isOpenEnded()) {
+            if (call instanceof Call) {
+                onInputFailed(HALF_CLOSED);
+            }
+            channel.close();
+        }
     }
 
     void onClosed() {
@@ -190,21 +221,31 @@ final class Http1Exchange extends AbstractHttpExchange {
             return;
         }
         var response = new DefaultFullHttpResponse(
-                HttpVersion.HTTP_1_1, HttpResponseStatus.valueOf(status), Unpooled.wrappedBuffer(body));
-        response.headers().setInt(HttpHeaderNames.CONTENT_LENGTH, body.length);
+                responseVersion(), HttpResponseStatus.valueOf(status), Unpooled.wrappedBuffer(body));
+        response.headers().setInt(Http1ServerHandler.CONTENT_LENGTH, body.length);
         setHeaders(response, contentType, headers);
         channel.writeAndFlush(response).addListener(_ -> unsentBody.release()).addListener(this::onLastWrite);
     }
 
     private void setHeaders(HttpResponse response, String contentType, Map<String, String> headers) {
-        response.headers().set(HttpHeaderNames.CONTENT_TYPE, contentType).add(responseHeaders);
+        response.headers().set(Http1ServerHandler.CONTENT_TYPE, contentType).add(responseHeaders);
         headers.forEach(response.headers()::set);
-        HttpUtil.setKeepAlive(response, keepAlive);
+        if (keepAlive != response.protocolVersion().isKeepAliveDefault()) {
+            response.headers()
+                    .set(
+                            Http1ServerHandler.CONNECTION,
+                            keepAlive ? HttpHeaderValues.KEEP_ALIVE : HttpHeaderValues.CLOSE);
+        }
+    }
+
+    private HttpVersion responseVersion() {
+        return request.protocolVersion().minorVersion() == 0 ? HttpVersion.HTTP_1_0 : HttpVersion.HTTP_1_1;
     }
 
     private void onLastWrite(Future<?> write) {
         if (!write.isSuccess()) {
-            return; // the connection is closed
+            channel.close();
+            return;
         }
         responseComplete = true;
         if (!requestComplete) {
@@ -246,10 +287,13 @@ final class Http1Exchange extends AbstractHttpExchange {
             if (!isOpen()) {
                 return;
             }
-            var response = new DefaultHttpResponse(HttpVersion.HTTP_1_1, HttpResponseStatus.valueOf(status));
-            if (!headers.containsKey(HttpHeaderNames.CONTENT_LENGTH.toString())) {
-                HttpUtil.setTransferEncodingChunked(response, isChunked());
-                keepAlive &= isChunked(); // for HTTP/1.0, closing the connection ends the body
+            var response = new DefaultHttpResponse(responseVersion(), HttpResponseStatus.valueOf(status));
+            if (headers.keySet().stream().noneMatch(HttpHeaderNames.CONTENT_LENGTH::contentEqualsIgnoreCase)) {
+                if (isChunked()) {
+                    response.headers().set(Http1ServerHandler.TRANSFER_ENCODING, HttpHeaderValues.CHUNKED);
+                } else {
+                    keepAlive = false; // for HTTP/1.0, closing the connection ends the body
+                }
             }
             setHeaders(response, contentType, headers);
             channel.write(response);

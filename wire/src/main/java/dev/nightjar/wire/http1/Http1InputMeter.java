@@ -10,6 +10,7 @@ import io.netty.buffer.ByteBufHolder;
 import io.netty.channel.ChannelDuplexHandler;
 import io.netty.channel.ChannelHandler;
 import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.socket.ChannelInputShutdownEvent;
 import io.netty.handler.codec.http.HttpContent;
 import io.netty.handler.codec.http.HttpMessageDecoderResult;
 import io.netty.handler.codec.http.HttpRequest;
@@ -27,8 +28,8 @@ import io.netty.util.ReferenceCountUtil;
  * {@link #messageQueue} follows them and subtracts the encoded size of each decoded message.
  */
 final class Http1InputMeter extends ChannelDuplexHandler {
-    /** Incomplete headers are buffered in parsed form, and a header takes as few as four bytes on the wire. */
-    private static final int HTTP_EXPANSION = RequestBudget.HEADER_BYTES / 4;
+    /** Incomplete headers are buffered in parsed form, and a header takes as few as three bytes on the wire. */
+    private static final int HTTP_EXPANSION = RequestBudget.HEADER_BYTES / 3;
 
     /** The buffer of an incomplete frame grows by doubling. */
     private static final int WEBSOCKET_EXPANSION = 2;
@@ -65,7 +66,10 @@ final class Http1InputMeter extends ChannelDuplexHandler {
                 + (long) RequestBudget.HEADER_BYTES * request.headers().size();
     }
 
-    /** Returns the handler that queues decoded messages until they are read. */
+    /**
+     * Returns the handler that queues decoded messages until they are read. A {@link ChannelInputShutdownEvent} is
+     * passed on at once, and is also queued as the last message.
+     */
     ChannelHandler messageQueue() {
         return new FlowControlHandler() {
             @Override
@@ -75,7 +79,19 @@ final class Http1InputMeter extends ChannelDuplexHandler {
                 queuedBytes += retainedBytes(message);
                 super.channelRead(ctx, message);
             }
+
+            @Override
+            public void userEventTriggered(ChannelHandlerContext ctx, Object event) throws Exception {
+                if (event instanceof ChannelInputShutdownEvent) {
+                    channelRead(ctx, event);
+                }
+                super.userEventTriggered(ctx, event);
+            }
         };
+    }
+
+    boolean hasQueuedMessages() {
+        return queuedBytes > 0;
     }
 
     /** Called when a message is taken from the queue. */

@@ -11,6 +11,9 @@ import org.jspecify.annotations.Nullable;
 /**
  * Reads one decoded message at a time from an HTTP/1.1 connection, whose auto-read is off, and closes the connection if
  * an expected request does not arrive in time. Not thread-safe; confined to the event loop.
+ *
+ * <p>Between requests, the header timeout applies only while {@link IdleConnections} exceed their share. Otherwise it
+ * starts with the first bytes of the next request.
  */
 final class Http1Reader {
     private enum State {
@@ -22,21 +25,48 @@ final class Http1Reader {
     private final Connection connection;
     private State state = State.IDLE;
     private boolean suspended;
+
+    /** Whether nothing has arrived since the last response. */
+    private boolean betweenRequests;
+
     private @Nullable Future<?> timeout;
 
     Http1Reader(Connection connection) {
         this.connection = connection;
     }
 
-    /** Reads the next request, or the remainder of the current one, under the header timeout. */
+    /** Reads the first request of the connection. */
+    void readFirstRequest() {
+        readWithTimeout();
+        connection.config().idle().add(connection.channel());
+    }
+
+    /** Reads the next request after a response. */
+    void readNextRequest() {
+        readFirstRequest();
+        betweenRequests = true;
+    }
+
+    /** Reads the remainder of the current request under the header timeout. */
     void readWithTimeout() {
-        cancelTimeout();
-        long timeoutNanos = connection.config().tuning().headerTimeout().toNanos();
-        timeout = connection.schedule(this::close, timeoutNanos);
+        startTimeout();
         readAfterPoll();
     }
 
-    void cancelTimeout() {
+    /** Called when the awaited input has arrived, or the connection has closed. */
+    void stopWaiting() {
+        betweenRequests = false;
+        cancelTimeout();
+        connection.config().idle().remove(connection.channel());
+    }
+
+    private void startTimeout() {
+        cancelTimeout();
+        long timeoutNanos = connection.config().tuning().headerTimeout().toNanos();
+        timeout = connection.schedule(this::onTimeout, timeoutNanos);
+    }
+
+    private void cancelTimeout() {
         if (timeout != null) {
             timeout.cancel(false);
             timeout = null;
@@ -68,9 +98,14 @@ final class Http1Reader {
 
     /** Continues reading if the bytes so far did not complete a message. */
     void onReadComplete() {
-        if (state == State.READING) {
-            read();
+        if (state != State.READING) {
+            return;
         }
+        if (betweenRequests) {
+            betweenRequests = false;
+            startTimeout();
+        }
+        read();
     }
 
     private boolean trySchedule() {
@@ -86,7 +121,10 @@ final class Http1Reader {
         connection.channel().read();
     }
 
-    private void close() {
-        var _ = connection.channel().close();
+    private void onTimeout() {
+        if (!betweenRequests || connection.config().idle().exceedsShare()) {
+            stopWaiting();
+            var _ = connection.channel().close();
+        }
     }
 }

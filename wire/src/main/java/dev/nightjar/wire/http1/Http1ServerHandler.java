@@ -4,6 +4,7 @@
  */
 package dev.nightjar.wire.http1;
 
+import dev.nightjar.wire.HttpCall;
 import dev.nightjar.wire.RequestBudget;
 import dev.nightjar.wire.transport.AbstractHttpExchange;
 import dev.nightjar.wire.transport.Connection;
@@ -12,7 +13,9 @@ import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFutureListener;
 import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelOption;
 import io.netty.channel.SimpleChannelInboundHandler;
+import io.netty.channel.socket.ChannelInputShutdownEvent;
 import io.netty.handler.codec.TooLongFrameException;
 import io.netty.handler.codec.http.DefaultFullHttpResponse;
 import io.netty.handler.codec.http.HttpContent;
@@ -28,7 +31,11 @@ import io.netty.handler.codec.http.LastHttpContent;
 import io.netty.handler.codec.http.TooLongHttpHeaderException;
 import io.netty.handler.codec.http.TooLongHttpLineException;
 import io.netty.handler.codec.http.websocketx.WebSocketFrame;
+import io.netty.handler.ssl.SslCloseCompletionEvent;
+import io.netty.util.AsciiString;
 import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -39,9 +46,18 @@ import org.slf4j.LoggerFactory;
  * <p>Requests are served one at a time: the next starts when the previous response has been written, so pipelined
  * requests wait in order under TCP backpressure. Input is read only on demand, except that one read stays outstanding
  * while a response is produced, in order to detect a disconnect.
+ *
+ * <p>A client may half-close the connection after its requests. They are still served, unless they could wait forever;
+ * see {@link HttpCall.Listener#isBounded}.
  */
 @SuppressWarnings("FutureReturnValueIgnored") // a failed write closes the channel
 public final class Http1ServerHandler extends SimpleChannelInboundHandler<Object> {
+    // Netty's names are in lower case, but shell scripts search responses for the spelling that etcd uses.
+    static final AsciiString CONNECTION = AsciiString.cached("Connection");
+    static final AsciiString CONTENT_LENGTH = AsciiString.cached("Content-Length");
+    static final AsciiString CONTENT_TYPE = AsciiString.cached("Content-Type");
+    static final AsciiString TRANSFER_ENCODING = AsciiString.cached("Transfer-Encoding");
+
     private static final Logger LOG = LoggerFactory.getLogger(Http1ServerHandler.class);
 
     private static final int MAX_REQUEST_LINE_BYTES = 8 * 1024;
@@ -49,11 +65,18 @@ public final class Http1ServerHandler extends SimpleChannelInboundHandler<Object
     /** More than one read can contain; nothing further is read while requests are queued. */
     private static final int MAX_PIPELINED_REQUESTS = 8 * 1024;
 
+    /** The characters of a host and port (RFC 3986, section 3.2). */
+    private static final Pattern HOST = Pattern.compile("[\\w.~%!$&'()*+,;=:\\[\\]-]*");
+
     private final Connection connection;
     private final Channel channel;
     private final Http1InputMeter meter;
     private final Http1Reader reader;
+    private final @Nullable CloseNotifyHandler closeNotify;
     private @Nullable Http1Exchange current;
+
+    /** Whether the client has half-closed or closed the connection; its last messages may still be queued. */
+    private boolean inputShutdown;
 
     /** A WebSocket upgrade request, which is served once it has been read completely. */
     private @Nullable HttpRequest pendingUpgrade;
@@ -74,11 +97,14 @@ public final class Http1ServerHandler extends SimpleChannelInboundHandler<Object
         channel = connection.channel();
         meter = new Http1InputMeter(connection.account(), () -> evict(RequestBudget.TOO_MANY_BYTES));
         reader = new Http1Reader(connection);
+        closeNotify = channel.pipeline().get(CloseNotifyHandler.class);
     }
 
     /** Adds the HTTP/1.1 codec and this handler to the end of a connection's pipeline. */
     public static void install(Connection connection) {
         var decoderConfig = new HttpDecoderConfig()
+                .setStrictLineParsing(false) // permits a bare LF in the head, but not in chunk framing
+                .setHeadersFactory(new RequestHeadersFactory())
                 .setMaxInitialLineLength(MAX_REQUEST_LINE_BYTES)
                 .setMaxHeaderSize(connection.config().limits().maxHeaderListBytes());
         var handler = new Http1ServerHandler(connection);
@@ -93,13 +119,16 @@ public final class Http1ServerHandler extends SimpleChannelInboundHandler<Object
 
     @Override
     public void handlerAdded(ChannelHandlerContext ctx) {
-        channel.config().setAutoRead(false);
-        reader.readWithTimeout();
+        channel.config().setAutoRead(false).setOption(ChannelOption.ALLOW_HALF_CLOSURE, true);
+        if (closeNotify != null) {
+            closeNotify.delayWhile(this::isResponsePending);
+        }
+        reader.readFirstRequest();
     }
 
     @Override
     public void handlerRemoved(ChannelHandlerContext ctx) {
-        reader.cancelTimeout();
+        reader.stopWaiting();
         Http1Exchange exchange = current;
         if (exchange != null) {
             current = null;
@@ -120,8 +149,27 @@ public final class Http1ServerHandler extends SimpleChannelInboundHandler<Object
             case HttpRequest request -> onRequest(request);
             case HttpContent content -> onContent(content);
             case WebSocketFrame frame when current != null -> current.onFrame(frame);
-            default -> channel.close(); // bytes sent before the WebSocket handshake was complete
+            case ChannelInputShutdownEvent _ when current != null -> current.onEndOfInput();
+            default -> channel.close(); // the end of input, or bytes sent before a WebSocket handshake was complete
         }
+        checkHalfClose();
+    }
+
+    private void checkHalfClose() {
+        if (inputShutdown && current != null) {
+            current.cancelIfOpenEnded();
+        }
+        if (closeNotify != null) {
+            closeNotify.recheck();
+        }
+    }
+
+    /** Returns whether the input so far may lead to a response that a half-close must not cut off. */
+    private boolean isResponsePending() {
+        if (current != null && current.isRequestComplete()) {
+            return !current.isOpenEnded();
+        }
+        return meter.hasQueuedMessages();
     }
 
     private void onRequest(HttpRequest request) {
@@ -144,11 +192,13 @@ public final class Http1ServerHandler extends SimpleChannelInboundHandler<Object
     }
 
     private void start(HttpRequest request) {
-        reader.cancelTimeout();
+        reader.stopWaiting();
         if (!hasSupportedEncoding(request)) {
             rejectMalformed(HttpResponseStatus.NOT_IMPLEMENTED);
         } else if (request.decoderResult().isFailure()) {
             rejectMalformed(statusFor(request.decoderResult().cause()));
+        } else if (request.protocolVersion().majorVersion() != 1) {
+            rejectMalformed(HttpResponseStatus.HTTP_VERSION_NOT_SUPPORTED);
         } else if (!hasValidHost(request)) {
             rejectMalformed(HttpResponseStatus.BAD_REQUEST);
         } else if (WebSocketCall.isUpgrade(request)) {
@@ -164,7 +214,7 @@ public final class Http1ServerHandler extends SimpleChannelInboundHandler<Object
         HttpRequest upgrade = pendingUpgrade;
         if (upgrade != null && last) {
             pendingUpgrade = null;
-            reader.cancelTimeout();
+            reader.stopWaiting();
             serve(upgrade);
         }
         if (current == null) {
@@ -211,14 +261,17 @@ public final class Http1ServerHandler extends SimpleChannelInboundHandler<Object
             reader.setSuspended(false);
             start(next);
         } else {
-            reader.readWithTimeout();
+            reader.readNextRequest();
         }
+        checkHalfClose();
     }
 
     /** Requires one Host header, which HTTP/1.0 may omit. With several, a proxy might have used a different one. */
     private static boolean hasValidHost(HttpRequest request) {
-        int hosts = request.headers().getAll(HttpHeaderNames.HOST).size();
-        return hosts == 1 || (hosts == 0 && request.protocolVersion().compareTo(HttpVersion.HTTP_1_1) < 0);
+        List<String> hosts = request.headers().getAll(HttpHeaderNames.HOST);
+        return hosts.isEmpty()
+                ? request.protocolVersion().minorVersion() == 0
+                : hosts.size() == 1 && HOST.matcher(hosts.getFirst()).matches();
     }
 
     private static boolean hasSupportedEncoding(HttpRequest request) {
@@ -252,9 +305,9 @@ public final class Http1ServerHandler extends SimpleChannelInboundHandler<Object
     private static void respondAndClose(Channel channel, HttpResponseStatus status, String contentType, byte[] body) {
         var response = new DefaultFullHttpResponse(HttpVersion.HTTP_1_1, status, Unpooled.wrappedBuffer(body));
         response.headers()
-                .set(HttpHeaderNames.CONTENT_TYPE, contentType)
-                .setInt(HttpHeaderNames.CONTENT_LENGTH, body.length);
-        HttpUtil.setKeepAlive(response, false);
+                .set(CONTENT_TYPE, contentType)
+                .setInt(CONTENT_LENGTH, body.length)
+                .set(CONNECTION, HttpHeaderValues.CLOSE);
         channel.writeAndFlush(response).addListener(ChannelFutureListener.CLOSE);
     }
 
@@ -274,6 +327,11 @@ public final class Http1ServerHandler extends SimpleChannelInboundHandler<Object
             if (current != null) {
                 current.onInputFailed(RequestBudget.TOO_MANY_CALLS);
             }
+        } else if (event instanceof ChannelInputShutdownEvent) {
+            inputShutdown = true;
+            checkHalfClose();
+        } else if (closeNotify != null && event instanceof SslCloseCompletionEvent) {
+            channel.close(); // the TLS engine accepts no more output
         } else if (event != Connection.Event.DRAIN) {
             super.userEventTriggered(ctx, event);
         } else if (current != null) {

@@ -122,8 +122,10 @@ public final class Http2ServerHandler extends Http2ConnectionHandler {
         blockedStreams = new ServerStream.BlockedStreams(connection);
         limiter = new ResponseLimiter(connection, blockedStreams::recheckAll);
         keepAlive = new KeepAliveManager(connection, this::sendPing, () -> ctx().close());
-        enforcer = new KeepAliveManager.Enforcer(
-                connection.config().limits().keepaliveMinTime().toNanos());
+        enforcer = connection.config().tlsPingPolicy() || connection.tlsSession() == null
+                ? KeepAliveManager.Enforcer.withPolicy(
+                        connection.config().limits().keepaliveMinTime())
+                : KeepAliveManager.Enforcer.withoutPolicy();
         writer = new ConnectionWriter(connection, this, this::ctx, distributor, limiter, enforcer);
         timeSlices = TIME_SLICES.newGroup(connection.eventLoop(), stream -> {
             stream.listener().onTimeSlice();

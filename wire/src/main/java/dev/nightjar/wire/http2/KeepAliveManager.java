@@ -6,6 +6,7 @@ package dev.nightjar.wire.http2;
 
 import dev.nightjar.wire.transport.Connection;
 import io.netty.util.concurrent.Future;
+import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
@@ -87,22 +88,41 @@ final class KeepAliveManager {
     }
 
     /**
-     * Enforces gRPC's keepalive policy on the client's pings (gRFC A8). A ping that follows the previous one too
-     * closely is a strike, and the third strike is a violation. Sending headers or data clears the strikes.
+     * Limits the client's pings. Under gRPC's keepalive policy (gRFC A8), a ping that follows the previous one too
+     * closely is a strike, and the third strike is a violation. A flood is a violation even without that policy.
+     * Sending headers or data clears both counts, because clients measure the bandwidth with pings.
      */
     static final class Enforcer {
+        /** Far more than any keepalive needs: one ping every 5 ms. */
+        static final int MAX_PINGS_PER_PERIOD = 2000;
+
+        static final long PERIOD_NANOS = TimeUnit.SECONDS.toNanos(10);
+
         private static final int MAX_STRIKES = 2;
         private static final long MIN_IDLE_INTERVAL_NANOS = TimeUnit.HOURS.toNanos(2);
 
         private final long minIntervalNanos;
+        private final long minIdleIntervalNanos;
+        private long periodStartNanos;
+        private int pingsInPeriod;
         private long lastPingNanos;
         private boolean pingReceived;
         private boolean resetPending;
         private int strikes;
 
-        /** @param minIntervalNanos applies while a stream is open; the minimum is two hours otherwise */
-        Enforcer(long minIntervalNanos) {
+        private Enforcer(long minIntervalNanos, long minIdleIntervalNanos) {
             this.minIntervalNanos = minIntervalNanos;
+            this.minIdleIntervalNanos = minIdleIntervalNanos;
+        }
+
+        /** @param minInterval applies while a stream is open; the minimum is two hours otherwise */
+        static Enforcer withPolicy(Duration minInterval) {
+            return new Enforcer(minInterval.toNanos(), MIN_IDLE_INTERVAL_NANOS);
+        }
+
+        /** Returns an enforcer that rejects only floods. */
+        static Enforcer withoutPolicy() {
+            return new Enforcer(0, 0);
         }
 
         /** Clears the strikes and exempts the next ping. */
@@ -116,15 +136,20 @@ final class KeepAliveManager {
             long elapsedNanos = nowNanos - lastPingNanos;
             pingReceived = true;
             lastPingNanos = nowNanos;
+            if (first || resetPending || nowNanos - periodStartNanos >= PERIOD_NANOS) {
+                periodStartNanos = nowNanos;
+                pingsInPeriod = 0;
+            }
+            pingsInPeriod++;
             if (resetPending) {
                 resetPending = false;
                 strikes = 0;
                 return false;
             }
-            if (!first && elapsedNanos < (hasOpenStreams ? minIntervalNanos : MIN_IDLE_INTERVAL_NANOS)) {
+            if (!first && elapsedNanos < (hasOpenStreams ? minIntervalNanos : minIdleIntervalNanos)) {
                 strikes++;
             }
-            return strikes > MAX_STRIKES;
+            return strikes > MAX_STRIKES || pingsInPeriod > MAX_PINGS_PER_PERIOD;
         }
     }
 }

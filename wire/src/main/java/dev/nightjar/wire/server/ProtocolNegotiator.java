@@ -6,6 +6,7 @@ package dev.nightjar.wire.server;
 
 import dev.nightjar.wire.WireTls;
 import dev.nightjar.wire.grpc.GrpcRouter;
+import dev.nightjar.wire.http1.CloseNotifyHandler;
 import dev.nightjar.wire.http1.Http1ServerHandler;
 import dev.nightjar.wire.http2.Http2ServerHandler;
 import dev.nightjar.wire.server.WireServer.Encryption;
@@ -108,6 +109,7 @@ final class ProtocolNegotiator extends ByteToMessageDecoder {
     /** Runs the TLS handshake and installs the protocol that ALPN selects. */
     private final class TlsNegotiator extends ApplicationProtocolNegotiationHandler {
         private final WireTls tlsConfig;
+        private final CloseNotifyHandler closeNotify = new CloseNotifyHandler();
         private String serverName = "";
         private boolean handshakeFailed;
 
@@ -121,6 +123,7 @@ final class ProtocolNegotiator extends ByteToMessageDecoder {
                 connection
                         .channel()
                         .pipeline()
+                        .addLast(closeNotify)
                         .addLast(new ClientHelloHandler())
                         .addLast(this);
             } else {
@@ -130,7 +133,11 @@ final class ProtocolNegotiator extends ByteToMessageDecoder {
 
         @Override
         protected void configurePipeline(ChannelHandlerContext ctx, String protocol) {
-            installHttp(protocol.equals(ApplicationProtocolNames.HTTP_2));
+            boolean http2 = protocol.equals(ApplicationProtocolNames.HTTP_2);
+            installHttp(http2);
+            if (http2) {
+                ctx.pipeline().remove(closeNotify);
+            }
         }
 
         @Override

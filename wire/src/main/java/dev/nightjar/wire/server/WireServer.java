@@ -17,6 +17,7 @@ import dev.nightjar.wire.grpc.ServerCallAdapter;
 import dev.nightjar.wire.http2.Http2ServerHandler;
 import dev.nightjar.wire.transport.AbstractHttpExchange;
 import dev.nightjar.wire.transport.Connection;
+import dev.nightjar.wire.transport.IdleConnections;
 import dev.nightjar.wire.transport.PortConfig;
 import dev.nightjar.wire.transport.ResponseLimiter;
 import io.grpc.ServerMethodDefinition;
@@ -216,7 +217,8 @@ public final class WireServer {
 
     /** Returns false if there are too many connections or the server is shutting down. */
     private boolean tryRegister(Channel channel) {
-        if (connectionCount.incrementAndGet() > config.limits().maxConnections()) {
+        if (connectionCount.incrementAndGet() > config.limits().maxConnections()
+                && !config.idle().tryEvict()) {
             connectionCount.decrementAndGet();
             return false;
         }
@@ -262,6 +264,7 @@ public final class WireServer {
         private @Nullable WireTls tls;
         private @Nullable RequestBudget budget;
         private boolean reusePort;
+        private boolean tlsPingPolicy = true;
 
         private Builder(EventLoops loops) {
             this.loops = loops;
@@ -356,6 +359,15 @@ public final class WireServer {
             return this;
         }
 
+        /**
+         * Sets whether gRPC's keepalive policy applies to TLS connections, which is the default. Otherwise their
+         * clients may ping at any rate short of a flood, with or without an open stream.
+         */
+        public Builder tlsPingPolicy(boolean value) {
+            tlsPingPolicy = value;
+            return this;
+        }
+
         /** Overrides the internal limits, for tests. */
         Builder tuning(PortConfig.Tuning value) {
             tuning = value;
@@ -375,7 +387,8 @@ public final class WireServer {
             var backlog = new ResponseLimiter.Backlog(limits.backlogBytes(), PlatformDependent.maxDirectMemory());
             long requestBytes = (long) limits.maxMessageBytes() + MessageDeframer.PREFIX_BYTES;
             RequestBudget requestBudget = budget == null ? RequestBudget.ofHeap(requestBytes) : budget;
-            var config = new PortConfig(http, limits, observer, tuning, backlog, requestBudget);
+            var idle = new IdleConnections(limits.maxConnections());
+            var config = new PortConfig(http, limits, observer, tuning, backlog, requestBudget, idle, tlsPingPolicy);
             var server = new WireServer(loops, config, new GrpcRouter(methods), tls, reusePort);
             try {
                 for (Map.Entry<SocketAddress, Encryption> entry : listen.entrySet()) {

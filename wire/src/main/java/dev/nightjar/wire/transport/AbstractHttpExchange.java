@@ -10,6 +10,8 @@ import dev.nightjar.wire.HttpHandler;
 import io.netty.handler.codec.http.HttpResponseStatus;
 import io.netty.handler.codec.http.QueryStringDecoder;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -27,6 +29,8 @@ public abstract class AbstractHttpExchange implements HttpExchange {
     public static final String PLAIN_TEXT = "text/plain; charset=utf-8";
 
     private static final Logger LOG = LoggerFactory.getLogger(AbstractHttpExchange.class);
+
+    private static final int MAX_QUERY_PARAMETERS = 1024;
 
     protected final Connection connection;
     private final AtomicBoolean responded = new AtomicBoolean();
@@ -54,11 +58,10 @@ public abstract class AbstractHttpExchange implements HttpExchange {
     /** Decodes a target in origin form or absolute form, whose host is ignored. Returns false if it is malformed. */
     public final boolean tryParseTarget(String target) {
         try {
-            var decoder = new QueryStringDecoder(target.substring(pathStart(target)));
-            var _ = decoder.parameters(); // validates the escapes
-            path = decoder.path();
-            pathAndQuery = decoder.uri();
-            return true;
+            int start = pathStart(target);
+            pathAndQuery = target.substring(start);
+            path = new QueryStringDecoder(pathAndQuery).path();
+            return start > 0 || target.startsWith("/") || isServerWideOptions();
         } catch (IllegalArgumentException e) {
             return false;
         }
@@ -76,8 +79,17 @@ public abstract class AbstractHttpExchange implements HttpExchange {
         return index;
     }
 
+    /** Returns whether this is {@code OPTIONS *}, which load balancers send as a health check. */
+    private boolean isServerWideOptions() {
+        return pathAndQuery.equals("*") && method().equals("OPTIONS");
+    }
+
     /** Passes the exchange to the port's {@link HttpHandler}. */
     public final void invokeHandler() {
+        if (isServerWideOptions()) {
+            respond(HttpResponseStatus.OK.code(), PLAIN_TEXT, new byte[0], Map.of());
+            return;
+        }
         try {
             connection.config().http().handle(this);
         } catch (RuntimeException e) {
@@ -107,7 +119,25 @@ public abstract class AbstractHttpExchange implements HttpExchange {
     @Override
     public final Map<String, List<String>> query() {
         // Not cached: decoded parameters can take forty times the memory of the query string.
-        return new QueryStringDecoder(pathAndQuery).parameters();
+        Map<String, List<String>> parameters = new LinkedHashMap<>();
+        for (String pair : new QueryStringDecoder(pathAndQuery).rawQuery().split("&", MAX_QUERY_PARAMETERS)) {
+            int equals = pair.indexOf('=');
+            try {
+                String name = QueryStringDecoder.decodeComponent(equals < 0 ? pair : pair.substring(0, equals));
+                String value = equals < 0 ? "" : QueryStringDecoder.decodeComponent(pair.substring(equals + 1));
+                if (!name.isEmpty()) {
+                    parameters.computeIfAbsent(name, _ -> new ArrayList<>()).add(value);
+                }
+            } catch (IllegalArgumentException e) {
+                LOG.debug("ignoring a query parameter with a malformed escape, as etcd does", e);
+            }
+        }
+        return parameters;
+    }
+
+    @Override
+    public final String target() {
+        return pathAndQuery;
     }
 
     @Override

@@ -15,6 +15,7 @@ import java.time.Duration;
  * The configuration and the budgets that all connections of a port share.
  *
  * @param http serves the requests that are not gRPC
+ * @param tlsPingPolicy whether {@link WireLimits#keepaliveMinTime} also applies to TLS connections
  */
 public record PortConfig(
         HttpHandler http,
@@ -22,15 +23,17 @@ public record PortConfig(
         WireObserver observer,
         Tuning tuning,
         ResponseLimiter.Backlog backlog,
-        RequestBudget budget) {
+        RequestBudget budget,
+        IdleConnections idle,
+        boolean tlsPingPolicy) {
 
     /**
      * Protective limits that have no flag. Tests lower them in order to reach them.
      *
      * @param handshakeTimeout how long a client may take to send its first bytes and complete the TLS handshake
      * @param maxPendingHandshakes the maximum number of connections in that stage, on all event loops together
-     * @param headerTimeout how long a client may take to complete the HTTP/2 preface, to send an HTTP/1.1 request, or
-     *     to start the next one
+     * @param headerTimeout how long a client may take to complete the HTTP/2 preface or to send the headers of an
+     *     HTTP/1.1 request
      * @param maxRstFrames the number of RST_STREAM frames that a client may send or provoke in 30 seconds
      */
     public record Tuning(

@@ -6,6 +6,7 @@ package dev.nightjar.wire.http2;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
@@ -13,8 +14,7 @@ class KeepAliveEnforcerTest {
 
     @Test
     void third_early_ping_is_a_violation() {
-        long min = 100;
-        var rule = new KeepAliveManager.Enforcer(min);
+        var rule = KeepAliveManager.Enforcer.withPolicy(Duration.ofNanos(100));
         assertThat(rule.isViolation(0, true)).isFalse();
         assertThat(rule.isViolation(100, true)).as("in time").isFalse();
         assertThat(rule.isViolation(199, true)).as("first strike").isFalse();
@@ -27,7 +27,7 @@ class KeepAliveEnforcerTest {
 
     @Test
     void minimum_interval_without_streams_is_two_hours() {
-        var rule = new KeepAliveManager.Enforcer(100);
+        var rule = KeepAliveManager.Enforcer.withPolicy(Duration.ofNanos(100));
         long hour = TimeUnit.HOURS.toNanos(1);
         assertThat(rule.isViolation(0, false)).isFalse();
         assertThat(rule.isViolation(2 * hour, false)).isFalse();
@@ -38,7 +38,7 @@ class KeepAliveEnforcerTest {
 
     @Test
     void reset_clears_strikes_and_exempts_the_next_ping() {
-        var rule = new KeepAliveManager.Enforcer(100);
+        var rule = KeepAliveManager.Enforcer.withPolicy(Duration.ofNanos(100));
         for (int i = 0; i < 3; i++) {
             assertThat(rule.isViolation(i, true)).isFalse();
         }
@@ -47,5 +47,27 @@ class KeepAliveEnforcerTest {
             assertThat(rule.isViolation(i, true)).isFalse();
         }
         assertThat(rule.isViolation(6, true)).isTrue();
+    }
+
+    @Test
+    void without_the_policy_only_a_flood_is_a_violation() {
+        var rule = KeepAliveManager.Enforcer.withoutPolicy();
+        long now = 0;
+        for (int period = 0; period < 3; period++) {
+            now += KeepAliveManager.Enforcer.PERIOD_NANOS;
+            for (int i = 0; i < KeepAliveManager.Enforcer.MAX_PINGS_PER_PERIOD; i++) {
+                assertThat(rule.isViolation(now, i % 2 == 0)).isFalse();
+            }
+        }
+        assertThat(rule.isViolation(now, true)).isTrue();
+    }
+
+    @Test
+    void pings_that_follow_responses_are_not_a_flood() {
+        var rule = KeepAliveManager.Enforcer.withoutPolicy();
+        for (int i = 0; i < 2 * KeepAliveManager.Enforcer.MAX_PINGS_PER_PERIOD; i++) {
+            rule.reset();
+            assertThat(rule.isViolation(0, true)).isFalse();
+        }
     }
 }

@@ -14,6 +14,7 @@ import dev.nightjar.wire.testing.Bytes;
 import dev.nightjar.wire.testing.EchoHandlers;
 import dev.nightjar.wire.testing.H2Client;
 import dev.nightjar.wire.transport.Connection;
+import dev.nightjar.wire.transport.IdleConnections;
 import dev.nightjar.wire.transport.PortConfig;
 import dev.nightjar.wire.transport.ResponseLimiter;
 import io.netty.buffer.ByteBuf;
@@ -48,7 +49,9 @@ class PingAcknowledgerTest {
                 new WireObserver() {},
                 PortConfig.Tuning.defaults(),
                 new ResponseLimiter.Backlog(1 << 20, Long.MAX_VALUE),
-                RequestBudget.ofHeap(1 << 20));
+                RequestBudget.ofHeap(1 << 20),
+                new IdleConnections(1),
+                true);
         var router = new GrpcRouter(Map.of("test.Echo/Unary", new EchoHandlers()::unary));
         channel.pipeline().addLast(Http2ServerHandler.create(Connection.open(channel, config), router));
         client.sendPreface(INITIAL_WINDOW, 1000);

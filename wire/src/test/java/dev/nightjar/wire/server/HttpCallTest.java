@@ -77,7 +77,7 @@ class HttpCallTest {
 
         @Override
         public void onInputFailed(Status status) {
-            events.add("malformed");
+            events.add("input failed");
         }
 
         @Override
@@ -221,7 +221,7 @@ class HttpCallTest {
         try (Socket socket = connect()) {
             var in = new DataInputStream(socket.getInputStream());
             send(socket, "GET /long HTTP/1.0\r\nhost: x\r\n\r\n");
-            assertThat(status(in)).isEqualTo("HTTP/1.1 200 OK");
+            assertThat(status(in)).isEqualTo("HTTP/1.0 200 OK");
             assertBackpressure(call());
             in.skipNBytes(LONG_RESPONSE_BYTES);
             assertThat(in.read()).as("an HTTP/1.0 body ends at EOF").isNegative();
@@ -307,6 +307,7 @@ class HttpCallTest {
             call.eventLoop().submit(call::read).get();
             assertThat(event()).isEqualTo("end");
         }
+        assertThat(event()).isEqualTo("input failed");
         assertThat(event()).isEqualTo("closed");
 
         request("/record", false).reset(1);

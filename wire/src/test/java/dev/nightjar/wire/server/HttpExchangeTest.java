@@ -277,7 +277,7 @@ class HttpExchangeTest {
     void http10_request_needs_no_host() throws Exception {
         try (var client = text()) {
             client.send("GET /old HTTP/1.0\r\n\r\n");
-            assertThat(client.response(true)).startsWith("HTTP/1.1 200 ");
+            assertThat(client.response(true)).startsWith("HTTP/1.0 200 ");
         }
     }
 
@@ -295,6 +295,7 @@ class HttpExchangeTest {
             "what is this?\r\n\r\n",
             "GET / HTTP/1.1\r\nbad header\r\n\r\n",
             "GET / HTTP/1.1\r\n\r\n",
+            "POST / HTTP/1.1\r\nhost: x\r\ncontent-length: 5\r\ntransfer-encoding: chunked\r\n\r\n0\r\n\r\n",
             "GET / HTTP/1.1\r\nhost: x\r\nhost: y\r\n\r\n"
         }) {
             try (var client = text()) {
@@ -399,18 +400,64 @@ class HttpExchangeTest {
     }
 
     @Test
-    void header_timeout_closes_incomplete_requests_and_idle_connections() throws Exception {
-        try (var other =
-                TestServer.open(Tunings.headerTimeout(Duration.ofSeconds(2)), builder -> builder.http(this::handle))) {
-            try (var slow = new TextClient(other.address())) {
-                slow.send("GET /1 HTTP/1.1\r\nhos");
-                assertThat(slow.isEof()).isTrue();
+    void header_timeout_closes_incomplete_requests_but_not_idle_connections() throws Exception {
+        try (var other = TestServer.open(
+                        Tunings.headerTimeout(Duration.ofSeconds(2)), builder -> builder.http(this::handle));
+                var idle = served(other);
+                var slowNext = served(other).send("GET /1 HTTP/1.1\r\nhos");
+                var slowFirst = new TextClient(other.address()).send("GET /1 HTTP/1.1\r\nhos")) {
+            assertThat(slowFirst.isEof()).isTrue();
+            assertThat(slowNext.isEof()).isTrue();
+            assertServed(idle);
+        }
+    }
+
+    @Test
+    void header_timeout_closes_idle_connections_beyond_their_share() throws Exception {
+        try (var other = TestServer.open(
+                        Tunings.headerTimeout(Duration.ofSeconds(2)),
+                        builder -> builder.http(this::handle).limits(Limits.with(limits -> limits.maxConnections(3))));
+                var idle = served(other)) {
+            assertThat(idle.isEof()).isTrue();
+        }
+    }
+
+    @Test
+    void connection_beyond_the_limit_replaces_the_one_that_is_idle_longest() throws Exception {
+        try (var other = TestServer.open(
+                        builder -> builder.http(this::handle).limits(Limits.with(limits -> limits.maxConnections(3))));
+                var busy = new TextClient(other.address()).send("GET /later HTTP/1.1\r\nhost: x\r\n\r\n")) {
+            HttpExchange exchange = pendingExchanges.take();
+            try (var reused = served(other);
+                    var idle = served(other)) {
+                assertServed(reused);
+                try (var _ = served(other)) {
+                    assertThat(idle.isEof()).isTrue();
+                    assertServed(reused);
+                }
             }
-            try (var idle = new TextClient(other.address())) {
-                idle.send("GET /2 HTTP/1.1\r\nhost: x\r\n\r\n");
-                assertThat(idle.response(true)).startsWith("HTTP/1.1 200 ");
-                assertThat(idle.isEof()).isTrue();
-            }
+            exchange.respond(200, "text/plain", Bytes.of("done"), Map.of());
+            assertThat(busy.response(true)).endsWith("|done");
+        }
+    }
+
+    /** Returns a connection that is idle after one request. */
+    private static TextClient served(TestServer server) throws IOException {
+        var client = new TextClient(server.address());
+        assertServed(client);
+        return client;
+    }
+
+    private static void assertServed(TextClient client) throws IOException {
+        assertThat(client.send("GET /static HTTP/1.1\r\nhost: x\r\n\r\n").response(true))
+                .isEqualTo("HTTP/1.1 200 OK|static");
+    }
+
+    @Test
+    void malformed_query_parameters_are_ignored() throws Exception {
+        try (var client = text()) {
+            client.send("GET /q?a=%zz&b=c+d&e&&f=100% HTTP/1.1\r\nhost: x\r\n\r\n");
+            assertThat(client.response(true)).isEqualTo("HTTP/1.1 200 OK|GET /q {b=[c d], e=[]} null ");
         }
     }
 

@@ -17,6 +17,7 @@ import dev.nightjar.wire.WireTls;
 import dev.nightjar.wire.server.WireServer.Encryption;
 import dev.nightjar.wire.testing.Bytes;
 import dev.nightjar.wire.testing.EchoHandlers;
+import dev.nightjar.wire.testing.H2Client;
 import dev.nightjar.wire.testing.LeakCheck;
 import dev.nightjar.wire.testing.Limits;
 import dev.nightjar.wire.testing.Tunings;
@@ -35,6 +36,7 @@ import io.netty.handler.ssl.SslProvider;
 import io.netty.handler.ssl.SupportedCipherSuiteFilter;
 import io.netty.pkitesting.CertificateBuilder;
 import io.netty.pkitesting.X509Bundle;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.net.Socket;
 import java.net.SocketAddress;
@@ -56,7 +58,9 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLEngine;
+import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLSession;
+import javax.net.ssl.SSLSocket;
 import javax.net.ssl.TrustManagerFactory;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
@@ -146,6 +150,46 @@ class TlsTest {
                 }
             }
         }
+    }
+
+    @Test
+    void without_the_ping_policy_only_a_flood_closes_a_tls_connection() throws Exception {
+        try (var port = TestServer.open(
+                        Encryption.OPTIONAL, this::serverContext, builder -> builder.tlsPingPolicy(false));
+                var socket = (SSLSocket) jdkTrusting(certificate.getCertificate())
+                        .getSocketFactory()
+                        .createSocket(
+                                port.address().getAddress(), port.address().getPort())) {
+            SSLParameters parameters = socket.getSSLParameters();
+            parameters.setApplicationProtocols(new String[] {"h2"});
+            socket.setSSLParameters(parameters);
+            var client = new H2Client(socket).sendPreface().headers(1, H2Client.grpc("/test.Echo/Hang"), false);
+            assertThat(countPingsUntilGoaway(client)).isGreaterThan(1000);
+            assertThat(countPingsUntilGoaway(port.rawClient().sendPreface()))
+                    .as("in plaintext")
+                    .isEqualTo(3);
+        }
+    }
+
+    /** Sends the pings in batches, so that their rate does not depend on the round-trip time. */
+    private static int countPingsUntilGoaway(H2Client client) throws IOException {
+        int batchSize = 50;
+        var batch = new ByteArrayOutputStream();
+        var frames = new H2Client.FrameWriter(batch);
+        for (int i = 0; i < batchSize; i++) {
+            frames.frame(H2Client.PING, 0, 0, new byte[Long.BYTES]);
+        }
+        int acknowledged = 0;
+        client.bytes(batch.toByteArray());
+        for (var frame = client.read();
+                Objects.requireNonNull(frame).type() != H2Client.GOAWAY;
+                frame = client.read()) {
+            if (frame.type() == H2Client.PING && ++acknowledged % batchSize == 0) {
+                assertThat(acknowledged).isLessThan(100_000);
+                client.bytes(batch.toByteArray());
+            }
+        }
+        return acknowledged;
     }
 
     @Test
