@@ -25,6 +25,9 @@ public interface LogObserver {
     /** Called on any thread when the leader sends a heartbeat more than one interval late, by {@code nanos}. */
     default void onLateHeartbeat(MemberId follower, long nanos) {}
 
+    /** Called on any thread when this member has failed to save a snapshot, so that its log was not truncated. */
+    default void onSnapshotSaveFailure() {}
+
     /** Called on any thread when this member starts sending a snapshot. */
     default Transfer onSnapshotSend(MemberId follower) {
         return installed -> {};

@@ -45,7 +45,7 @@ final class RestoreCommand extends Subcommand {
     @Option(
             names = "--data-dir",
             paramLabel = "DIR",
-            description = "Directory to create; must be empty or absent. Default: NAME.etcd.")
+            description = "Directory to create; must not hold a member. Default: NAME.etcd.")
     private String dataDir = "";
 
     @Option(

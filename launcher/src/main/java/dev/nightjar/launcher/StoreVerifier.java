@@ -66,7 +66,10 @@ final class StoreVerifier {
                     .map(repair ->
                             new Finding(Finding.Kind.REPAIRABLE, repair.file(), repair.offset(), repair.description()))
                     .toList();
-            report(new CheckResult(subject, "entries " + log.firstIndex() + " to " + log.lastIndex(), findings));
+            String entries = log.lastIndex() < log.firstIndex()
+                    ? "empty, the next entry is " + log.firstIndex()
+                    : "entries " + log.firstIndex() + " to " + log.lastIndex();
+            report(new CheckResult(subject, entries, findings));
             return log;
         } catch (LogCorruptException e) {
             reportDamage(subject, new Finding(Finding.Kind.DAMAGE, e.file(), e.offset(), e.reason()));

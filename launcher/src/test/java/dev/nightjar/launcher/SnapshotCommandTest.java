@@ -101,8 +101,45 @@ class SnapshotCommandTest {
         assertThat(run("store", "verify", "--data-dir=" + directory.resolve("data")))
                 .as(out.toString(StandardCharsets.UTF_8))
                 .isZero();
+        assertThat(out.toString(StandardCharsets.UTF_8)).contains("Raft log: empty, the next entry is 2");
         assertThat(restore()).isEqualTo(1);
         assertThat(errors()).contains("\" not empty or could not be read");
+    }
+
+    @Test
+    void foreign_files_survive_a_failed_and_a_successful_restore() throws IOException {
+        Path data = directory.resolve("data");
+        Path log = directory.resolve("log");
+        List<Path> foreign = List.of(
+                Files.createDirectories(data.resolve("member/snap")),
+                Files.createDirectories(data.resolve("store/lost+found")),
+                Files.createFile(data.resolve(".gitkeep")),
+                Files.createFile(Files.createDirectory(log).resolve("0000000000000000-0000000000000000.wal")));
+
+        assertThat(restore("--wal-dir=" + log, "--bump-revision=" + Long.MAX_VALUE, "--mark-compacted"))
+                .isEqualTo(1);
+        assertThat(data.toFile().list()).containsExactlyInAnyOrder("member", "store", ".gitkeep");
+        assertThat(restore("--wal-dir=" + log)).as(errors()).isZero();
+        Files.createFile(data.resolve("snap/snapshot_1/notes.tmp"));
+        Files.createFile(data.resolve("snap/snapshot_1.tar"));
+        Files.createFile(log.resolve("log-copy"));
+
+        assertThat(run("store", "verify", "--data-dir=" + data))
+                .as(out.toString(StandardCharsets.UTF_8))
+                .isZero();
+        assertThat(out.toString(StandardCharsets.UTF_8)).doesNotContain("repaired");
+        assertThat(foreign).allMatch(Files::exists);
+    }
+
+    @Test
+    void restore_rejects_a_directory_with_etcd_data() throws IOException {
+        Files.copy(
+                file,
+                Files.createDirectories(directory.resolve("data/member/snap")).resolve("db"));
+
+        assertThat(restore()).isEqualTo(1);
+
+        assertThat(errors()).contains("it holds etcd's data");
     }
 
     @Test

@@ -138,7 +138,7 @@ class StoreCommandTest {
         Files.writeString(data.resolve("letter"), "private");
         assertThat(run(Map.of("ETCD_DATA_DIR", data.toString()), "store", command))
                 .isEqualTo(1);
-        assertThat(text(err)).contains("not Nightjar's");
+        assertThat(text(err)).contains("no server has ever written");
     }
 
     @Test

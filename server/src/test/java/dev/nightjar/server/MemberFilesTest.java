@@ -17,6 +17,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -150,6 +151,86 @@ final class MemberFilesTest {
         Files.createDirectories(data.resolve("wal/lost+found"));
 
         assertThat(put(data, data.resolve("wal"))).isEqualTo(1);
+    }
+
+    /** Adds what operators, editors and file servers leave in a directory. */
+    private static List<Path> litter(Path target) throws IOException {
+        List<Path> files = new ArrayList<>();
+        for (String name : List.of(
+                ".gitkeep",
+                ".DS_Store",
+                ".nfs000000000012345600000001",
+                ".snapshot/hourly.0/format",
+                "lost+found/#12",
+                "member_id",
+                "member/snap/.keep",
+                "notes.tmp",
+                "format~",
+                "log-backup.tar",
+                "log-0000000000000000-0000000000000001.bak",
+                "00000001-0000000000000002-00000001.seg.orig",
+                "data-00000001.bak/index")) {
+            Path file = target.resolve(name);
+            Files.createDirectories(file.resolveSibling(""));
+            files.add(Files.writeString(file, "foreign"));
+        }
+        Path link = target.resolve("dangling");
+        Files.deleteIfExists(link);
+        files.add(Files.createSymbolicLink(link, Path.of("nowhere")));
+        return files;
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void foreign_files_are_kept_and_do_not_prevent_a_start(boolean logElsewhere) throws Exception {
+        Path walDir = logElsewhere ? wal : null;
+        List<Path> foreign = new ArrayList<>();
+        for (Path target :
+                List.of(data, logElsewhere ? wal : data.resolve("wal"), data.resolve("store"), data.resolve("snap"))) {
+            foreign.addAll(litter(target));
+        }
+        assertThat(put(data, walDir)).isEqualTo(1);
+        foreign.addAll(litter(data.resolve("store/data-00000001")));
+        Files.createDirectory(data.resolve("snap/snapshot_7.bak"));
+        Files.writeString(data.resolve("snap/snapshot_20260131"), "foreign");
+
+        assertThat(put(data, walDir)).isEqualTo(2);
+
+        assertThat(foreign).allMatch(file -> Files.exists(file, LinkOption.NOFOLLOW_LINKS));
+        assertThat(data.resolve("snap/ignored-snapshot_7.bak")).isDirectory();
+        assertThat(data.resolve("snap/ignored-snapshot_20260131")).hasContent("foreign");
+    }
+
+    @Test
+    void data_directory_and_its_subdirectories_can_be_links() throws Exception {
+        Files.createSymbolicLink(data, Files.createDirectory(directory.resolve("volume")));
+        for (String name : List.of("wal", "store", "snap")) {
+            Files.createSymbolicLink(data.resolve(name), Files.createDirectory(directory.resolve(name)));
+        }
+
+        assertThat(put(data, null)).isEqualTo(1);
+        assertThat(put(data, null)).isEqualTo(2);
+    }
+
+    @Test
+    void data_directory_can_be_inside_the_log_directory() throws Exception {
+        assertThat(put(wal.resolve("data"), wal)).isEqualTo(1);
+        assertThat(put(wal.resolve("data"), wal)).isEqualTo(2);
+    }
+
+    @Test
+    void data_directory_of_another_member_cannot_hold_the_log() throws Exception {
+        assertThat(put(data, null)).isEqualTo(1);
+
+        assertRejected(copy, data, "must not be the data directory of another member");
+    }
+
+    @Test
+    void member_without_its_format_file_does_not_start_empty() throws Exception {
+        assertThat(put(data, null)).isEqualTo(1);
+        Files.delete(data.resolve("format"));
+
+        assertRejected(data, null, "its format file is lost");
     }
 
     @Test

@@ -88,7 +88,11 @@ final class RealFileSystem implements FileSystem {
     @Override
     public void syncDirectory(Path directory) throws IOException {
         try (FileChannel channel = FileChannel.open(directory, READ)) {
-            channel.force(true);
+            try {
+                channel.force(true);
+            } catch (IOException e) {
+                throw new IOException(directory + ": sync directory: " + e.getMessage(), e);
+            }
         }
     }
 

@@ -296,7 +296,7 @@ public final class JraftConsensus implements Consensus {
         try {
             node.snapshot(status -> completeSnapshot(result, status));
         } catch (ConsensusException e) {
-            result.completeExceptionally(e);
+            failSnapshot(result, e);
         }
     }
 
@@ -306,8 +306,15 @@ public final class JraftConsensus implements Consensus {
         } else {
             ProposalFailure failure =
                     status.getRaftError() == RaftError.EBUSY ? ProposalFailure.OVERLOADED : ProposalFailure.STOPPED;
-            result.completeExceptionally(new ConsensusException(failure, "snapshot failed: " + status.getErrorMsg()));
+            failSnapshot(result, new ConsensusException(failure, "snapshot failed: " + status.getErrorMsg()));
         }
+    }
+
+    private void failSnapshot(CompletableFuture<Long> result, ConsensusException cause) {
+        if (cause.failure() != ProposalFailure.OVERLOADED) { // otherwise another snapshot is in progress
+            config.environment().logObserver().onSnapshotSaveFailure();
+        }
+        result.completeExceptionally(cause);
     }
 
     @Override

@@ -133,6 +133,11 @@ public final class RaftFiles {
         return SnapshotFiles.list(directory);
     }
 
+    /** Returns whether a member creates an entry of this name in its snapshot directory. */
+    public static boolean isOwnSnapshotName(String name) {
+        return SnapshotDirectory.isOwnName(name);
+    }
+
     /**
      * Checks that the latest snapshot is complete and covers all entries before the log. Modifies nothing.
      *

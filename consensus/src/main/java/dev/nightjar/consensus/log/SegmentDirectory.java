@@ -64,6 +64,14 @@ final class SegmentDirectory {
         return name.equals(FIRST) || SegmentHeader.isSegmentName(name);
     }
 
+    static boolean isOwnName(String name) {
+        return SegmentHeader.isSegmentName(name)
+                || StateFile.isOwnName(name, FIRST)
+                || StateFile.isOwnName(name, LAST)
+                || name.equals(TEMPORARY)
+                || name.equals(SegmentPreallocator.PREALLOCATED);
+    }
+
     long firstIndex() {
         return firstIndex;
     }

@@ -9,6 +9,7 @@ import dev.nightjar.consensus.LogCorruptException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.HexFormat;
+import java.util.regex.Pattern;
 import java.util.zip.CRC32C;
 
 /**
@@ -23,6 +24,7 @@ record SegmentHeader(long generation, long firstIndex) {
     private static final long MAGIC = 0x4e4a_5241_4654_4c47L; // "NJRAFTLG"
     private static final int VERSION = 1;
     private static final String PREFIX = "log-";
+    private static final Pattern NAME = Pattern.compile(PREFIX + "[0-9a-f]{16}-[0-9a-f]{16}");
 
     String fileName() {
         HexFormat hex = HexFormat.of();
@@ -30,7 +32,7 @@ record SegmentHeader(long generation, long firstIndex) {
     }
 
     static boolean isSegmentName(String name) {
-        return name.startsWith(PREFIX);
+        return NAME.matcher(name).matches();
     }
 
     ByteBuffer encode() {

@@ -99,6 +99,11 @@ public final class SegmentedLog implements Closeable {
         return names.stream().anyMatch(SegmentDirectory::isLogFile);
     }
 
+    /** Returns whether a log creates a file of this name in its directory. It ignores all other files. */
+    public static boolean isOwnName(String name) {
+        return SegmentDirectory.isOwnName(name);
+    }
+
     /**
      * Opens an existing log read-only. The repairs that {@link #open} would make are passed to {@code repairs} instead.
      */

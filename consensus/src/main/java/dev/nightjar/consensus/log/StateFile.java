@@ -23,6 +23,7 @@ public final class StateFile {
     private static final int MAGIC = 0x4e4a_5346; // "NJSF"
     private static final int VERSION = 1;
     private static final int HEADER_BYTES = 16;
+    private static final String TEMPORARY_SUFFIX = ".tmp";
 
     static final int MAX_CONTENT_BYTES = 4096;
 
@@ -80,7 +81,7 @@ public final class StateFile {
         ByteBuffer bytes = ByteBuffer.allocate(HEADER_BYTES + content.length);
         bytes.putInt(MAGIC).putInt(VERSION).putInt(content.length).putInt(checksum(content));
         bytes.put(content).flip();
-        Path temporary = path.resolveSibling(path.getFileName() + ".tmp");
+        Path temporary = path.resolveSibling(path.getFileName() + TEMPORARY_SUFFIX);
         try (FileHandle file = files.open(temporary, OpenMode.OVERWRITE)) {
             files.writeWithRetry(file, bytes, 0);
             if (fsync) {
@@ -97,5 +98,10 @@ public final class StateFile {
         CRC32C crc = new CRC32C();
         crc.update(content);
         return (int) crc.getValue();
+    }
+
+    /** Returns whether {@code name} is that of the state file {@code stateFile} or of its temporary file. */
+    public static boolean isOwnName(String name, String stateFile) {
+        return name.equals(stateFile) || name.equals(stateFile + TEMPORARY_SUFFIX);
     }
 }

@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.consensus.Consensus;
 import dev.nightjar.consensus.ConsensusConfig;
+import dev.nightjar.consensus.LogObserver;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.Proposal;
 import dev.nightjar.consensus.RecordingStateMachine;
@@ -36,11 +37,37 @@ class SnapshotTest {
     private final FaultyLogFileSystem logFiles = new FaultyLogFileSystem();
     private final FaultyLogFileSystem voteFiles = new FaultyLogFileSystem();
 
+    private final FailureCounter failures = new FailureCounter();
+
+    private static final class FailureCounter implements LogObserver {
+        final AtomicInteger count = new AtomicInteger();
+
+        @Override
+        public void onWrite(long bytes, long nanos) {}
+
+        @Override
+        public void onSync(long nanos) {}
+
+        @Override
+        public void onSnapshotSaveFailure() {
+            count.incrementAndGet();
+        }
+    }
+
     private Consensus start(RecordingStateMachine machine) throws IOException {
         ConsensusConfig config = ConsensusConfig.of(
                         SELF, List.of(SELF), directory.resolve("wal"), directory.resolve("snap"), System::nanoTime)
                 .withLimits(new ConsensusConfig.Limits(4096, 4096, 100, 1 << 20, 1 << 20));
-        return JraftConsensus.start(MemberDisks.mount(config, logFiles, voteFiles), machine, Transport.none());
+        ConsensusConfig observed = new ConsensusConfig(
+                SELF,
+                config.initialVoters(),
+                config.logDirectory(),
+                config.snapshotDirectory(),
+                config.timing(),
+                config.limits(),
+                config.fsync(),
+                new ConsensusConfig.Environment(System::nanoTime, failures, logFiles));
+        return JraftConsensus.start(MemberDisks.mount(observed, logFiles, voteFiles), machine, Transport.none());
     }
 
     private static void write(Consensus consensus, String prefix, int count) throws Exception {
@@ -165,6 +192,7 @@ class SnapshotTest {
                         .hasMessageContaining("snapshot failed");
             }
             assertThat(consensus.snapshot().get(60, TimeUnit.SECONDS)).isEqualTo(first + 40);
+            assertThat(failures.count).hasValue(4);
             write(consensus, "c", 10);
         }
         RecordingStateMachine after = new RecordingStateMachine();

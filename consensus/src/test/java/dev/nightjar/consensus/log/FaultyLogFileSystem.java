@@ -220,8 +220,8 @@ public final class FaultyLogFileSystem implements FileSystem {
     }
 
     @Override
-    public void link(Path link, Path existing) {
-        throw new UnsupportedOperationException();
+    public void link(Path link, Path existing) throws IOException {
+        throw new IOException("hard links are not supported");
     }
 
     @Override

@@ -316,7 +316,7 @@ public final class MvccStore implements AutoCloseable {
     }
 
     /**
-     * Hard-links a durable copy of the store into an empty directory on the same file system. The copy contains at
+     * Writes a durable copy of the store into an empty directory, with hard links if possible. The copy contains at
      * least everything committed before the last {@link #rollSegment}. Maintenance thread only.
      */
     public void checkpoint(Path directory) throws IOException {

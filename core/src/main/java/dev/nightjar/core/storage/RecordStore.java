@@ -81,23 +81,38 @@ public interface RecordStore extends AutoCloseable {
     IndexSnapshotWriter beginIndexSnapshot(long indexCompactedRevision) throws IOException;
 
     /**
-     * Writes a durable copy of the log, at least up to the last {@link #rollSegment}, into an empty directory on the
-     * same file system.
+     * Writes a durable copy of the log, at least up to the last {@link #rollSegment}, into an empty directory.
      */
     default void checkpoint(Path directory) throws IOException {
-        beginCheckpoint(directory).complete();
+        try (PendingCheckpoint checkpoint = beginCheckpoint(directory)) {
+            boolean unfinished = true;
+            while (unfinished) {
+                unfinished = checkpoint.step();
+            }
+        }
     }
 
     /**
-     * Like {@link #checkpoint}, but only fixes the content and leaves the fsyncs to the result. If the apply thread
-     * calls it right after {@link #rollSegment}, the checkpoint ends exactly there.
+     * Like {@link #checkpoint}, but only fixes the content and leaves copying and fsyncs to the result. If the apply
+     * thread calls it right after {@link #rollSegment}, the checkpoint ends exactly there.
      */
     PendingCheckpoint beginCheckpoint(Path directory) throws IOException;
 
-    /** A checkpoint whose content is fixed. */
-    interface PendingCheckpoint {
-        /** Makes the checkpoint durable and valid. May be called on any thread. */
-        void complete() throws IOException;
+    /** A checkpoint whose content is fixed. May be used by any thread, but only by one at a time. */
+    interface PendingCheckpoint extends AutoCloseable {
+        /** Returns the total size of the files that are copied because they could not be hard-linked. */
+        long bytesToCopy();
+
+        /**
+         * Does a bounded part of the work.
+         *
+         * @return whether work remains; if not, the checkpoint is durable and valid
+         */
+        boolean step() throws IOException;
+
+        /** Releases the source files. The caller deletes the directory of an unfinished checkpoint. Idempotent. */
+        @Override
+        void close();
     }
 
     // ---- startup, before the first frame

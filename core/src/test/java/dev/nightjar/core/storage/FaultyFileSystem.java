@@ -36,6 +36,7 @@ public final class FaultyFileSystem implements FileSystem {
     private final Map<Path, Inode> durableNames = new TreeMap<>();
     private final Set<Path> directories = new HashSet<>();
     private final Set<Path> locked = new HashSet<>();
+    private long linksLeft = Long.MAX_VALUE;
     private long freeBytes = Long.MAX_VALUE;
     private int reclaimsLeft;
     private long reclaimBytes;
@@ -68,9 +69,19 @@ public final class FaultyFileSystem implements FileSystem {
         return true;
     }
 
+    @Override
+    public synchronized long usableBytes(Path directory) {
+        return freeBytes;
+    }
+
     /** Makes the next {@code count} fsyncs fail. */
     public synchronized void failSyncs(int count) {
         failingSyncs = count;
+    }
+
+    /** Refuses hard links after the next {@code count}. */
+    public synchronized void limitLinks(long count) {
+        linksLeft = count;
     }
 
     /** Makes all later reads and writes randomly short. */
@@ -240,7 +251,7 @@ public final class FaultyFileSystem implements FileSystem {
     public synchronized void link(Path link, Path existing) throws IOException {
         countOperation();
         Inode inode = names.get(existing);
-        if (inode == null || names.containsKey(link)) {
+        if (linksLeft-- <= 0 || inode == null || names.containsKey(link)) {
             throw new IOException("cannot link " + link + " to " + existing);
         }
         names.put(link, inode);

@@ -65,6 +65,11 @@ public final class LogMetrics implements LogObserver {
     }
 
     @Override
+    public void onSnapshotSaveFailure() {
+        metrics.snapshotSaveFailures.inc();
+    }
+
+    @Override
     public Transfer onSnapshotSend(MemberId follower) {
         Transfer transfer = startTransfer(metrics.snapshotSends, "sent database snapshot", follower);
         return new Transfer() {

@@ -97,6 +97,9 @@ public final class Metrics {
             "etcd_disk_backend_snapshot_duration_seconds", "Duration of snapshot downloads by clients.", 0.01, 17);
     final Histogram snapshotSaveDuration = registry.histogram(
             "etcd_debugging_snap_save_total_duration_seconds", "Time to save a Raft snapshot.", 0.001, 14);
+    final Counter snapshotSaveFailures = registry.counter(
+            "nightjar_server_snapshot_save_failures_total",
+            "Raft snapshots that could not be saved. The Raft log grows until one succeeds.");
     final Histogram snapshotInstallDuration = registry.histogram(
             "etcd_snap_db_save_total_duration_seconds", "Time to install a received snapshot.", 0.1, 10);
     final Histogram defragDuration =

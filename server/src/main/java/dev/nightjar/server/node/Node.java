@@ -114,6 +114,7 @@ public final class Node implements AutoCloseable {
     private final StoreMaintenance maintenance;
     private final NodeEvents events;
     private final OperationCounts counts;
+    private final NodeStateMachine stateMachine;
     private final Consensus consensus;
     private final IdentityCheck identityCheck;
     private final Watchdog watchdog;
@@ -225,7 +226,7 @@ public final class Node implements AutoCloseable {
         Applier applier = new Applier(store, watches, registries, responseBudget, observers.apply());
         counts = applier.counts();
         var pending = new PendingProposals(self, ThreadLocalRandom.current().nextLong(), responseBudget);
-        var stateMachine = new NodeStateMachine(store, applier, pending, events, threads.maintenance, observer);
+        stateMachine = new NodeStateMachine(store, applier, pending, events, threads.maintenance, observer);
 
         // Raft. Entries are applied from here on, so the state machine must not depend on anything that is created
         // below.
@@ -260,6 +261,7 @@ public final class Node implements AutoCloseable {
                 settings.snapshotCount(),
                 status().snapshotIndex(),
                 reconciler::isLogNeededByFollower,
+                stateMachine::snapshotCopyBytes,
                 consensus::snapshot));
         maintenance.start();
         new SpaceReclaimer(
@@ -362,6 +364,7 @@ public final class Node implements AutoCloseable {
         maintenance.close();
         membership.close();
         proposer.stopAccepting();
+        stateMachine.abortSnapshots();
         consensus.close();
         proposer.close();
         threads.close();

@@ -18,11 +18,12 @@ import dev.nightjar.server.node.datadir.PeerIdentities;
 import dev.nightjar.server.node.maintenance.MaintenanceObserver;
 import dev.nightjar.server.node.proposal.PendingProposals;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Consumer;
 import java.util.zip.CRC32C;
 import org.slf4j.Logger;
@@ -66,7 +67,9 @@ final class NodeStateMachine implements StateMachine {
     private final Executor maintenance;
     private final MaintenanceObserver observer;
     private long entryBytes;
+    private long snapshotCopyBytes;
     private volatile Applied lastApplied;
+    private volatile boolean stopping;
 
     /** @param maintenance completes snapshots in the background, so that writes do not wait for them */
     NodeStateMachine(
@@ -146,17 +149,49 @@ final class NodeStateMachine implements StateMachine {
     @Override
     public CompletableFuture<Void> saveSnapshot(Path directory) throws IOException {
         PendingCheckpoint checkpoint = store.beginCheckpoint(directory);
-        return CompletableFuture.runAsync(
-                () -> {
-                    long startNanos = System.nanoTime();
-                    try {
-                        checkpoint.complete();
-                        observer.onSnapshotSaved(System.nanoTime() - startNanos);
-                    } catch (IOException e) {
-                        throw new UncheckedIOException(e);
-                    }
-                },
-                maintenance);
+        long startNanos = System.nanoTime();
+        snapshotCopyBytes = checkpoint.bytesToCopy();
+        CompletableFuture<Void> saved = new CompletableFuture<>();
+        scheduleStep(checkpoint, saved);
+        return saved.whenComplete((_, failure) -> {
+            checkpoint.close();
+            if (failure == null) {
+                observer.onSnapshotSaved(System.nanoTime() - startNanos);
+            }
+        });
+    }
+
+    /** Each step is a task of its own, so that other maintenance continues while the store is being copied. */
+    private void scheduleStep(PendingCheckpoint checkpoint, CompletableFuture<Void> saved) {
+        try {
+            maintenance.execute(() -> runStep(checkpoint, saved));
+        } catch (RejectedExecutionException e) {
+            saved.completeExceptionally(e);
+        }
+    }
+
+    private void runStep(PendingCheckpoint checkpoint, CompletableFuture<Void> saved) {
+        try {
+            if (!checkpoint.step()) {
+                saved.complete(null);
+            } else if (stopping) {
+                saved.completeExceptionally(new CancellationException("the member is stopping"));
+            } else {
+                scheduleStep(checkpoint, saved);
+            }
+        } catch (IOException | RuntimeException | Error e) {
+            saved.completeExceptionally(e);
+        }
+    }
+
+    /** Returns the number of bytes that the last snapshot had to copy for lack of hard links. */
+    long snapshotCopyBytes() {
+        return snapshotCopyBytes;
+    }
+
+    /** Fails a snapshot that is still copying, because JRaft's shutdown would wait for it. Thread-safe. */
+    void abortSnapshots() {
+        stopping = true;
     }
 
     @Override

@@ -10,6 +10,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.google.protobuf.ByteString;
 import dev.nightjar.api.etcdserverpb.PutRequest;
 import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.common.fs.ForwardingFileSystem;
 import dev.nightjar.consensus.ConsensusStatus;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.Proposal;
@@ -23,6 +24,7 @@ import dev.nightjar.core.lease.LeaseTable;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.ResponseBudget;
 import dev.nightjar.core.storage.log.Checkpoint;
+import dev.nightjar.core.storage.log.SegmentLog;
 import dev.nightjar.core.watch.WatchObserver;
 import dev.nightjar.core.watch.WatchableStore;
 import dev.nightjar.core.watch.model.WatchLimits;
@@ -35,9 +37,11 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.stream.Stream;
@@ -69,7 +73,11 @@ final class NodeStateMachineTest {
     }
 
     private void open(Path root) throws IOException {
-        store = TestStore.open(root);
+        open(TestStore.open(root));
+    }
+
+    private void open(MvccStore opened) {
+        store = opened;
         WatchableStore watches = new WatchableStore(store.changes(), WatchLimits.DEFAULT, WatchObserver.NONE);
         machine = new NodeStateMachine(
                 store,
@@ -323,6 +331,30 @@ final class NodeStateMachineTest {
         assertThat(saved).isCompleted();
         assertThat(Checkpoint.endOf(FileSystem.real(), snapshot).appliedIndex()).isEqualTo(4);
         Checkpoint.check(FileSystem.real(), snapshot);
+    }
+
+    @Test
+    void stopping_aborts_a_snapshot_that_is_being_copied() throws IOException {
+        store.close();
+        FileSystem noLinks = new ForwardingFileSystem(FileSystem.real()) {
+            @Override
+            public void link(Path link, Path existing) throws IOException {
+                throw new IOException("Operation not supported");
+            }
+        };
+        open(MvccStore.open(
+                SegmentLog.open(new SegmentLog.Options(noLinks, directory.resolve("smb"), 4096, 1, Runnable::run))));
+        machine.apply(new Committed(replayed(4, put("a", 1))));
+        Queue<Runnable> steps = new ArrayDeque<>();
+        maintenance = steps::add;
+        CompletableFuture<Void> saved = machine.saveSnapshot(Files.createDirectory(directory.resolve("copy")));
+        assertThat(machine.snapshotCopyBytes()).isPositive();
+
+        machine.abortSnapshots();
+        steps.remove().run();
+
+        assertThat(saved).isCompletedExceptionally();
+        assertThat(steps).isEmpty();
     }
 
     @Test

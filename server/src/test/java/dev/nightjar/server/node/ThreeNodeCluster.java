@@ -37,11 +37,17 @@ public final class ThreeNodeCluster implements AutoCloseable {
 
     final LoopbackNetwork network = new LoopbackNetwork();
     private final Path directory;
+    private final MemberDisk disk;
     private final EventLoops loops = EventLoops.create(ALL.size());
     private final Map<MemberId, Node> running = new ConcurrentSkipListMap<>();
 
     public ThreeNodeCluster(Path directory) throws UnusableFilesException {
+        this(directory, MemberDisk.REAL);
+    }
+
+    ThreeNodeCluster(Path directory, MemberDisk disk) throws UnusableFilesException {
         this.directory = directory;
+        this.disk = disk;
         for (MemberId member : ALL) {
             start(member);
         }
@@ -67,7 +73,7 @@ public final class ThreeNodeCluster implements AutoCloseable {
                         TestNodes.DEFAULT_COMPACTION),
                 List.of(loop(member)),
                 network.connect(member),
-                MemberDisk.REAL,
+                disk,
                 TestNodes.NO_OBSERVERS);
         running.put(member, node);
     }

@@ -9,6 +9,7 @@ import dev.nightjar.consensus.jraft.rpc.PeerMessages;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
+import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -17,7 +18,6 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.UUID;
-import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -30,8 +30,13 @@ import org.slf4j.LoggerFactory;
  * means that a power failure can tear only the last chunk.
  */
 final class IncomingFiles {
+    static final String DIRECTORY = "incoming";
+
     private static final Logger LOG = LoggerFactory.getLogger(IncomingFiles.class);
     private static final String PARTIAL_SUFFIX = ".part";
+
+    /** Matches the names of complete and partial downloads. */
+    private static final String GLOB = "????????-????-????-????-????????????{," + PARTIAL_SUFFIX + "}";
 
     private final Path directory;
     private final boolean fsync;
@@ -52,7 +57,7 @@ final class IncomingFiles {
     }
 
     IncomingFiles(Path snapshotDirectory, boolean fsync) {
-        this.directory = snapshotDirectory.resolve("incoming");
+        this.directory = snapshotDirectory.resolve(DIRECTORY);
         this.fsync = fsync;
     }
 
@@ -130,9 +135,11 @@ final class IncomingFiles {
     }
 
     private void deleteAllExcept(Set<Path> kept) throws IOException {
-        try (Stream<Path> all = Files.list(directory)) {
-            for (Path other : all.filter(path -> !kept.contains(path)).toList()) {
-                Files.delete(other);
+        try (DirectoryStream<Path> downloads = Files.newDirectoryStream(directory, GLOB)) {
+            for (Path download : downloads) {
+                if (!kept.contains(download)) {
+                    Files.delete(download);
+                }
             }
         }
     }

@@ -8,6 +8,7 @@ import com.alipay.sofa.jraft.entity.RaftOutter.SnapshotMeta;
 import com.alipay.sofa.jraft.error.RaftError;
 import com.alipay.sofa.jraft.option.RaftOptions;
 import com.alipay.sofa.jraft.option.SnapshotCopierOptions;
+import com.alipay.sofa.jraft.storage.snapshot.Snapshot;
 import com.alipay.sofa.jraft.storage.snapshot.SnapshotCopier;
 import com.alipay.sofa.jraft.storage.snapshot.SnapshotReader;
 import com.alipay.sofa.jraft.storage.snapshot.SnapshotWriter;
@@ -23,10 +24,14 @@ import dev.nightjar.consensus.Proposal.ProposalFailure;
 import dev.nightjar.consensus.StateMachine;
 import dev.nightjar.consensus.Transport;
 import dev.nightjar.consensus.jraft.storage.IncomingFiles.RemoteFile;
+import dev.nightjar.consensus.log.StateFile;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.Comparator;
@@ -55,6 +60,8 @@ import org.slf4j.LoggerFactory;
  *   <li>It never closes the reader of a downloaded snapshot, which keeps that snapshot on disk until the next restart.
  *   <li>It creates directories and metadata files with the process's umask. {@link Writer} creates them first, for the
  *       owner only.
+ *   <li>It does not start if it cannot parse a name that begins like a snapshot's, or cannot delete an obsolete
+ *       snapshot. {@link #init} renames those first.
  * </ul>
  *
  * <p>Thread-safe, given that JRaft saves, downloads or loads one snapshot at a time.
@@ -65,6 +72,9 @@ public final class SnapshotDirectory extends LocalSnapshotStorage {
     /** JRaft's name for an unfinished snapshot, which it deletes on startup. */
     private static final String TEMP_DIRECTORY = "temp";
 
+    /** Hides a file from JRaft. */
+    private static final String IGNORED_PREFIX = "ignored-";
+
     /** Delays the report of a failed download, because the leader retries immediately. */
     private static final Duration TRANSIENT_FAILURE_DELAY = Duration.ofSeconds(1);
 
@@ -72,6 +82,7 @@ public final class SnapshotDirectory extends LocalSnapshotStorage {
     private static final Duration PERSISTENT_FAILURE_DELAY = Duration.ofSeconds(10);
 
     private final Path directory;
+    private final FileSystem fileSystem;
     private final RaftOptions raftOptions;
     private final Transport transport;
     private final LongSupplier nanoClock;
@@ -86,6 +97,7 @@ public final class SnapshotDirectory extends LocalSnapshotStorage {
             ConsensusConfig config, RaftOptions raftOptions, Transport transport, StateMachine stateMachine) {
         super(config.snapshotDirectory().toString(), null, raftOptions);
         this.directory = config.snapshotDirectory();
+        this.fileSystem = config.environment().fileSystem();
         this.raftOptions = raftOptions;
         this.transport = transport;
         this.stateMachine = stateMachine;
@@ -109,7 +121,8 @@ public final class SnapshotDirectory extends LocalSnapshotStorage {
             for (Path path : paths.toList()) {
                 if (Files.isDirectory(path)) {
                     FileSystem.real().syncDirectory(path);
-                } else if (!writer.addFile(snapshot.relativize(path).toString(), SnapshotFiles.describe(path, meta))) {
+                } else if (!Files.isHidden(path) // left by other software, such as .DS_Store
+                        && !writer.addFile(snapshot.relativize(path).toString(), SnapshotFiles.describe(path, meta))) {
                     throw new IOException("cannot add " + path + " to the snapshot");
                 }
             }
@@ -117,6 +130,64 @@ public final class SnapshotDirectory extends LocalSnapshotStorage {
         if (!writer.saveMeta(meta) || !((LocalSnapshotWriter) writer).sync()) {
             throw new IOException("cannot write to " + snapshot);
         }
+    }
+
+    /** Returns whether a member creates an entry of this name in its snapshot directory. */
+    public static boolean isOwnName(String name) {
+        return SnapshotFiles.isSnapshotName(name)
+                || StateFile.isOwnName(name, VoteStorage.FILE)
+                || name.equals(TEMP_DIRECTORY)
+                || name.equals(IncomingFiles.DIRECTORY);
+    }
+
+    @Override
+    public boolean init(@Nullable Void unused) {
+        try {
+            OwnerOnlyFiles.createDirectories(directory);
+            List<Path> snapshots = SnapshotFiles.list(directory);
+            try (DirectoryStream<Path> entries =
+                    Files.newDirectoryStream(directory, Snapshot.JRAFT_SNAPSHOT_PREFIX + "*")) {
+                for (Path entry : entries) {
+                    if (!snapshots.contains(entry)) {
+                        setAside(entry, "the name is reserved for Raft snapshots");
+                    } else if (!entry.equals(snapshots.getLast())) {
+                        discard(entry);
+                    }
+                }
+            }
+            discard(directory.resolve(TEMP_DIRECTORY));
+        } catch (IOException e) {
+            LOG.atError().addKeyValue("error", e.toString()).log("failed to clean up the snapshot directory");
+            return false;
+        }
+        return super.init(unused);
+    }
+
+    /** Deletes an obsolete or unfinished snapshot if it exists, or renames it if that fails. */
+    private static void discard(Path snapshot) throws IOException {
+        if (!Files.exists(snapshot)) {
+            return;
+        }
+        try (Stream<Path> paths = Files.walk(snapshot)) {
+            for (Path path : paths.sorted(Comparator.reverseOrder()).toList()) {
+                Files.delete(path);
+            }
+        } catch (IOException | UncheckedIOException e) {
+            setAside(snapshot, "cannot delete it: " + e);
+        }
+    }
+
+    private static void setAside(Path path, String reason) throws IOException {
+        Path target = path;
+        do {
+            target = target.resolveSibling(IGNORED_PREFIX + target.getFileName());
+        } while (Files.exists(target, LinkOption.NOFOLLOW_LINKS));
+        Files.move(path, target);
+        LOG.atWarn()
+                .addKeyValue("from", path)
+                .addKeyValue("to", target)
+                .addKeyValue("reason", reason)
+                .log("renamed a file in the snapshot directory");
     }
 
     /** Starts a local snapshot. The member is evidently following the log, so partial downloads are deleted. */
@@ -156,14 +227,14 @@ public final class SnapshotDirectory extends LocalSnapshotStorage {
         }
     }
 
-    /** Validates downloaded files and makes them the latest snapshot, by hard-linking them under the given names. */
+    /** Validates downloaded files and makes them the latest snapshot, under the given names. */
     private void install(SnapshotMeta meta, Map<String, Path> files) throws IOException {
         try (SnapshotWriter writer = newWriter()) {
             writer.setError(RaftError.ECANCELED, "not complete"); // makes close() delete the snapshot
             for (Map.Entry<String, Path> file : files.entrySet()) {
-                Path link = Path.of(writer.getPath(), file.getKey());
-                OwnerOnlyFiles.createDirectories(Objects.requireNonNull(link.getParent()));
-                Files.createLink(link, file.getValue());
+                Path target = Path.of(writer.getPath(), file.getKey());
+                OwnerOnlyFiles.createDirectories(Objects.requireNonNull(target.getParent()));
+                linkOrMove(file.getValue(), target);
             }
             validate(Path.of(writer.getPath()));
             writeMetadata(writer, meta);
@@ -171,6 +242,16 @@ public final class SnapshotDirectory extends LocalSnapshotStorage {
         }
         if (getLastSnapshotIndex() != meta.getLastIncludedIndex()) { // close() does not throw for every failure
             throw new IOException("cannot write to " + directory);
+        }
+    }
+
+    /** A link keeps the download, which saves fetching it again if the leader's next snapshot is needed too. */
+    private void linkOrMove(Path download, Path target) throws IOException {
+        try {
+            fileSystem.link(target, download);
+        } catch (IOException e) {
+            LOG.debug("cannot create a hard link; moving the downloaded file: {}", e.toString());
+            Files.move(download, target, StandardCopyOption.ATOMIC_MOVE);
         }
     }
 
@@ -288,13 +369,7 @@ public final class SnapshotDirectory extends LocalSnapshotStorage {
 
         /** Starts a snapshot in a directory, deleting the remains of an unfinished one. */
         static Writer create(Path directory, LocalSnapshotStorage storage, RaftOptions options) throws IOException {
-            if (Files.exists(directory)) {
-                try (Stream<Path> paths = Files.walk(directory)) {
-                    for (Path path : paths.sorted(Comparator.reverseOrder()).toList()) {
-                        Files.delete(path);
-                    }
-                }
-            }
+            discard(directory);
             OwnerOnlyFiles.createDirectories(directory);
             return new Writer(directory, storage, options);
         }

@@ -23,6 +23,7 @@ import java.util.List;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
+import java.util.regex.Pattern;
 import java.util.zip.CRC32C;
 
 /**
@@ -35,6 +36,8 @@ public final class SnapshotFiles {
     /** An additional field in JRaft's {@code LocalFileMeta}. JRaft preserves unknown fields. */
     private static final int CHECKSUM_FIELD = 100;
 
+    private static final Pattern NAME = Pattern.compile(Snapshot.JRAFT_SNAPSHOT_PREFIX + "[1-9][0-9]{0,17}");
+
     private SnapshotFiles() {}
 
     /**
@@ -43,7 +46,7 @@ public final class SnapshotFiles {
      * <ul>
      *   <li>its size;
      *   <li>for a multi-chunk file, a content tag that lets a follower resume its download in a later snapshot.
-     *       Snapshots share files through hard links, so the inode and modification time suffice;
+     *       The inode and modification time identify the files that snapshots share through hard links;
      *   <li>a checksum of the snapshot's index, term and configuration, for which JRaft has no field.
      * </ul>
      */
@@ -120,15 +123,16 @@ public final class SnapshotFiles {
         return indexes(directory).stream().map(index -> path(directory, index)).toList();
     }
 
+    /** Returns whether a name has the form of a snapshot's, unlike for example {@code snapshot_7.bak}. */
+    static boolean isSnapshotName(String name) {
+        return NAME.matcher(name).matches();
+    }
+
     private static SortedSet<Long> indexes(Path directory) throws IOException {
         SortedSet<Long> indexes = new TreeSet<>();
         for (String name : Files.isDirectory(directory) ? FileSystem.real().list(directory) : List.<String>of()) {
-            if (name.startsWith(Snapshot.JRAFT_SNAPSHOT_PREFIX)) {
-                try {
-                    indexes.add(Long.parseLong(name.substring(Snapshot.JRAFT_SNAPSHOT_PREFIX.length())));
-                } catch (NumberFormatException e) {
-                    throw new IOException(directory.resolve(name) + ": invalid snapshot name", e);
-                }
+            if (isSnapshotName(name) && Files.isDirectory(directory.resolve(name))) {
+                indexes.add(Long.parseLong(name.substring(Snapshot.JRAFT_SNAPSHOT_PREFIX.length())));
             }
         }
         return indexes;

@@ -30,6 +30,8 @@ import org.slf4j.LoggerFactory;
  * failed write stops the member, which might otherwise vote twice in one term.
  */
 public final class VoteStorage implements RaftMetaStorage {
+    static final String FILE = "vote";
+
     private static final Logger LOG = LoggerFactory.getLogger(VoteStorage.class);
 
     private final StateFile file;
@@ -46,7 +48,7 @@ public final class VoteStorage implements RaftMetaStorage {
 
     /** Reads the vote file in a snapshot directory, if it exists. */
     public static VoteStorage open(FileSystem files, Path snapshotDirectory, boolean fsync) throws IOException {
-        StateFile file = new StateFile(files, snapshotDirectory.resolve("vote"), fsync);
+        StateFile file = new StateFile(files, snapshotDirectory.resolve(FILE), fsync);
         VoteStorage storage = new VoteStorage(file);
         byte @Nullable [] content = file.read();
         storage.fileExists = content != null;

@@ -4,7 +4,9 @@
  */
 package dev.nightjar.core.storage.log;
 
+import dev.nightjar.common.fs.FileHandle;
 import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.common.fs.FileSystem.OpenMode;
 import dev.nightjar.common.fs.ReadOnlyFileSystem;
 import dev.nightjar.core.storage.CorruptStoreException;
 import dev.nightjar.core.storage.FrameInfo;
@@ -12,17 +14,18 @@ import dev.nightjar.core.storage.log.CheckResult.Finding;
 import dev.nightjar.core.storage.segment.Segment;
 import dev.nightjar.core.storage.segment.SegmentHeader;
 import dev.nightjar.core.storage.segment.SegmentName;
-import dev.nightjar.core.storage.segment.SegmentTable;
 import java.io.IOException;
+import java.lang.foreign.Arena;
+import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.HexFormat;
 import java.util.LinkedHashMap;
 import java.util.Map;
 
 /**
- * A consistent copy of the log made of hard links, which serves as the Raft snapshot. This record is its manifest, the
- * file {@code checkpoint}. The manifest is written last and records where the log ends, so a missing or truncated
- * segment is detected.
+ * A consistent copy of the log, which serves as the Raft snapshot. It shares the log's files through hard links where
+ * the file system allows it. This record is its manifest, the file {@code checkpoint}. The manifest is written last and
+ * records where the log ends, so a missing or truncated segment is detected.
  *
  * @param endPosition log position of the end of the last segment
  * @param last the state after the last frame
@@ -35,26 +38,9 @@ public record Checkpoint(long endPosition, FrameInfo last) {
     private static final String APPLIED_TERM = "applied-term";
     private static final String REVISION = "revision";
     private static final String COMPACTED = "compacted-revision";
+    private static final int COPY_BUFFER_BYTES = 1 << 20;
 
-    /**
-     * Hard-links the index snapshot and all segments but the active one. The copy is valid only after
-     * {@link #complete}.
-     *
-     * @param target an empty directory
-     */
-    static Checkpoint link(FileSystem files, SegmentTable table, IndexSnapshotManager indexSnapshots, Path target)
-            throws IOException {
-        int lastLinked = table.count() - 2;
-        for (int i = 0; i <= lastLinked; i++) {
-            Path path = table.get(i).path();
-            files.link(target.resolve(String.valueOf(path.getFileName())), path);
-        }
-        indexSnapshots.link(target);
-        FrameInfo last = table.get(lastLinked + 1).header().before();
-        return new Checkpoint(table.get(lastLinked).endPosition(), last);
-    }
-
-    /** Writes the manifest. The linked segments must be sealed and durable. */
+    /** Writes the manifest. The checkpoint's segments must be sealed and durable. */
     void complete(FileSystem files, Path directory) throws IOException {
         files.syncDirectory(directory);
         Map<String, String> values = new LinkedHashMap<>();
@@ -120,22 +106,51 @@ public record Checkpoint(long endPosition, FrameInfo last) {
         return inspection;
     }
 
-    /** Verifies a checkpoint and hard-links its files into a new data directory, which is not yet current. */
+    /** Verifies a checkpoint and links or copies its files into a new data directory, which is not yet current. */
     static Path linkInto(FileSystem files, Path checkpoint, StoreDirectory store) throws IOException {
         Recovery.Result source = verify(files, checkpoint);
         Segment last = source.segments().getLast();
         Path data = store.createNext();
         for (Segment segment : source.segments()) {
-            files.link(SegmentName.of(segment.header()).in(data), segment.path());
+            linkOrCopy(files, SegmentName.of(segment.header()).in(data), segment.path());
         }
         Path indexSnapshot = checkpoint.resolve(IndexSnapshotManager.NAME);
         if (files.exists(indexSnapshot)) {
-            files.link(data.resolve(IndexSnapshotManager.NAME), indexSnapshot);
+            linkOrCopy(files, data.resolve(IndexSnapshotManager.NAME), indexSnapshot);
         }
         // Add an active segment, since shared files must never be appended to.
         SegmentHeader next = SegmentHeader.after(last, source.nextFileId(), source.last(), last.endPosition());
         Segment.create(files, data, next).seal();
         return data;
+    }
+
+    private static void linkOrCopy(FileSystem files, Path target, Path source) throws IOException {
+        try {
+            files.link(target, source);
+        } catch (IOException linkFailure) {
+            try {
+                copy(files, target, source);
+            } catch (IOException e) {
+                e.addSuppressed(linkFailure);
+                throw e;
+            }
+        }
+    }
+
+    /**
+     * Durably copies a file. Waits for space on a full disk, since a member cannot skip a snapshot that it has
+     * accepted.
+     */
+    private static void copy(FileSystem files, Path target, Path source) throws IOException {
+        try (FileHandle in = files.open(source, OpenMode.READ);
+                FileHandle out = files.open(target, OpenMode.CREATE_NEW);
+                Arena arena = Arena.ofConfined()) {
+            ByteBuffer buffer = arena.allocate(COPY_BUFFER_BYTES).asByteBuffer();
+            for (long offset = 0; in.readFully(buffer.clear(), offset) > 0; offset += buffer.limit()) {
+                files.writeWithRetry(out, buffer.flip(), offset);
+            }
+            out.sync();
+        }
     }
 
     private static String required(Map<String, String> values, String name) {

@@ -4,6 +4,8 @@
  */
 package dev.nightjar.core.storage.log;
 
+import static dev.nightjar.core.storage.log.StoreDirectory.CORRUPTION_MARKER;
+
 import dev.nightjar.common.fs.FileHandle;
 import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.common.fs.FileSystem.OpenMode;
@@ -51,7 +53,6 @@ final class Recovery {
 
     private static final Logger LOG = LoggerFactory.getLogger(Recovery.class);
 
-    private static final String CORRUPTION_MARKER = "corrupt";
     private static final String MARKER_SYNCED = "synced";
 
     private final FileSystem files;
@@ -129,10 +130,8 @@ final class Recovery {
         for (SegmentName name : replaced) {
             files.delete(name.in(directory));
         }
-        for (String name : files.list(directory)) {
-            if (name.endsWith(SegmentName.TEMPORARY_SUFFIX)) {
-                files.delete(directory.resolve(name));
-            }
+        for (String name : StoreDirectory.temporaryFiles(files, directory)) {
+            files.delete(directory.resolve(name));
         }
     }
 
@@ -152,7 +151,6 @@ final class Recovery {
      */
     static Result inspect(FileSystem files, Path directory, long syncedPosition, boolean isCheckpoint)
             throws IOException {
-        List<String> names = files.list(directory);
         Recovery recovery = new Recovery(files, directory, syncedPosition, false);
         Result result = recovery.run(null, Runnable::run);
         if (!isCheckpoint) {
@@ -166,10 +164,8 @@ final class Recovery {
         for (SegmentName name : recovery.replaced) {
             findings.add(Finding.repairable(name.in(directory), 0, "obsolete segment, replaced by a merged one"));
         }
-        for (String name : names) {
-            if (name.endsWith(SegmentName.TEMPORARY_SUFFIX)) {
-                findings.add(Finding.repairable(directory.resolve(name), 0, "incomplete temporary file"));
-            }
+        for (String name : StoreDirectory.temporaryFiles(files, directory)) {
+            findings.add(Finding.repairable(directory.resolve(name), 0, "incomplete temporary file"));
         }
         return new Result(result.segments, result.last, result.nextFileId, List.copyOf(findings));
     }

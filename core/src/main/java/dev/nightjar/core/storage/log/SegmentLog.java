@@ -26,6 +26,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * A {@link RecordStore} in append-only segment files. The apply thread appends, any thread may read, and a background
@@ -41,6 +43,8 @@ public final class SegmentLog implements RecordStore {
 
     /** Large enough to keep the file count low, small enough for garbage to be reclaimed soon. */
     public static final long SEGMENT_BYTES = 64L << 20;
+
+    private static final Logger LOG = LoggerFactory.getLogger(SegmentLog.class);
 
     private final Options options;
     private final StoreDirectory directory;
@@ -59,6 +63,9 @@ public final class SegmentLog implements RecordStore {
 
     /** Keeps a merge from replacing segments while a checkpoint links them, without waiting for a running sync. */
     private final Object fileNamesLock = new Object();
+
+    /** Guarded by {@link #fileNamesLock}. */
+    private boolean linkFailureLogged;
 
     private final CompletableFuture<CorruptStoreException> corruption;
     private @Nullable ScrubPass scrub;
@@ -170,11 +177,16 @@ public final class SegmentLog implements RecordStore {
         }
     }
 
-    /** Verifies a checkpoint and atomically replaces a closed log with hard links to its files. */
+    /** Verifies a checkpoint and atomically replaces a closed log with its content. */
     public static void restore(Options options, Path checkpoint) throws IOException {
         try (StoreDirectory directory = StoreDirectory.open(options.files, options.directory)) {
             directory.switchTo(Checkpoint.linkInto(options.files, checkpoint, directory));
         }
+    }
+
+    /** Returns whether a log creates an entry of this name in {@link Options#directory}. */
+    public static boolean isOwnName(String name) {
+        return StoreDirectory.isOwnName(name);
     }
 
     // ---- any thread
@@ -297,17 +309,19 @@ public final class SegmentLog implements RecordStore {
     }
 
     @Override
-    public PendingCheckpoint beginCheckpoint(Path target) throws IOException {
-        Checkpoint checkpoint;
+    public PendingCheckpoint beginCheckpoint(Path target) {
         synchronized (fileNamesLock) {
-            checkpoint = Checkpoint.link(options.files, table(), indexSnapshots, target);
+            CheckpointWriter writer = new CheckpointWriter(options.files, acquire(), indexSnapshots, syncer, target);
+            IOException linkFailure = writer.linkFailure();
+            if (linkFailure != null && !linkFailureLogged) {
+                linkFailureLogged = true;
+                LOG.atWarn()
+                        .addKeyValue("error", linkFailure.toString())
+                        .log(
+                                "cannot create hard links; Raft snapshots are copies of the store and need more disk space");
+            }
+            return writer;
         }
-        return () -> {
-            // Seals the linked segments. The active one must be durable too, or a crash would make a linked segment
-            // active again.
-            sync();
-            checkpoint.complete(options.files, target);
-        };
     }
 
     // ---- startup, before the first frame

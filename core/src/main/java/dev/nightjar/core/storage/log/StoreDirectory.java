@@ -10,8 +10,10 @@ import dev.nightjar.common.fs.FileSystem.OpenMode;
 import dev.nightjar.core.storage.CorruptStoreException;
 import dev.nightjar.core.storage.log.CheckResult.Finding;
 import dev.nightjar.core.storage.segment.SegmentHeader;
+import dev.nightjar.core.storage.segment.SegmentName;
 import java.io.Closeable;
 import java.io.IOException;
+import java.nio.file.DirectoryNotEmptyException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -19,6 +21,8 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The locked directory of a store. Not thread-safe.
@@ -30,9 +34,15 @@ import org.jspecify.annotations.Nullable;
  * </pre>
  *
  * <p>A Raft snapshot is installed atomically by building a second data directory and then replacing {@code format}.
+ * Files with other names are ignored and never deleted.
  */
 final class StoreDirectory implements AutoCloseable {
 
+    /** See {@link Recovery#writeCorruptionMarker}. */
+    static final String CORRUPTION_MARKER = "corrupt";
+
+    private static final Logger LOG = LoggerFactory.getLogger(StoreDirectory.class);
+    private static final String LOCK = "LOCK";
     private static final String FORMAT = "format";
     private static final String KIND = "store";
     private static final String DATA = "data";
@@ -52,7 +62,7 @@ final class StoreDirectory implements AutoCloseable {
     /** Creates the directory if needed, locks it, and deletes stale data directories. */
     static StoreDirectory open(FileSystem files, Path root) throws IOException {
         files.createDirectories(root);
-        StoreDirectory directory = new StoreDirectory(files, root, files.lock(root.resolve("LOCK")));
+        StoreDirectory directory = new StoreDirectory(files, root, files.lock(root.resolve(LOCK)));
         try {
             directory.load();
             return directory;
@@ -103,7 +113,9 @@ final class StoreDirectory implements AutoCloseable {
         List<Finding> findings = new ArrayList<>();
         for (String name : files.exists(root) ? files.list(root) : List.<String>of()) {
             Path path = root.resolve(name);
-            if (DATA_NAME.matcher(name).matches() && !path.equals(data)) {
+            if (DATA_NAME.matcher(name).matches()
+                    && !path.equals(data)
+                    && !dataFiles(files, path).isEmpty()) {
                 if (data == null) {
                     requireNoData(files, root, path);
                 }
@@ -121,20 +133,61 @@ final class StoreDirectory implements AutoCloseable {
         }
     }
 
-    /** Deletes a data directory that is not current. */
+    /**
+     * Deletes a data directory that is not current. It remains, until a later start, if it holds other files, such as
+     * the {@code .nfsXXXX} names that NFS gives to deleted files that are still mapped.
+     */
     void deleteStale(Path directory) throws IOException {
         if (data == null) {
             requireNoData(files, root, directory);
         }
-        for (String name : files.list(directory)) {
+        for (String name : dataFiles(files, directory)) {
             files.delete(directory.resolve(name));
         }
-        files.delete(directory);
+        try {
+            files.delete(directory);
+        } catch (DirectoryNotEmptyException e) {
+            LOG.atWarn().addKeyValue("path", directory).log("kept an obsolete store directory that holds other files");
+        }
+    }
+
+    /** Returns whether a store creates an entry of this name in its root. */
+    static boolean isOwnName(String name) {
+        return name.equals(LOCK)
+                || withoutTemporarySuffix(name).equals(FORMAT)
+                || DATA_NAME.matcher(name).matches();
+    }
+
+    /** Returns the names of the store's unfinished files in a data directory. */
+    static List<String> temporaryFiles(FileSystem files, Path directory) throws IOException {
+        List<String> names = dataFiles(files, directory);
+        names.removeIf(name -> !name.endsWith(SegmentName.TEMPORARY_SUFFIX));
+        return names;
+    }
+
+    /** Returns the names of the store's files in a data directory, finished or not. */
+    private static List<String> dataFiles(FileSystem files, Path directory) throws IOException {
+        List<String> names = new ArrayList<>();
+        for (String name : files.list(directory)) {
+            String finalName = withoutTemporarySuffix(name);
+            if (SegmentName.parse(finalName) != null
+                    || finalName.equals(IndexSnapshotManager.NAME)
+                    || finalName.equals(CORRUPTION_MARKER)) {
+                names.add(name);
+            }
+        }
+        return names;
+    }
+
+    private static String withoutTemporarySuffix(String name) {
+        return name.endsWith(SegmentName.TEMPORARY_SUFFIX)
+                ? name.substring(0, name.length() - SegmentName.TEMPORARY_SUFFIX.length())
+                : name;
     }
 
     /** An interrupted creation leaves at most one segment, without frames. */
     private static boolean holdsData(FileSystem files, Path directory) throws IOException {
-        List<String> names = files.list(directory);
+        List<String> names = dataFiles(files, directory);
         if (names.size() > 1) {
             return true;
         }

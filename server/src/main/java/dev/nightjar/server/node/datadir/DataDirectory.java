@@ -8,29 +8,30 @@ import dev.nightjar.common.fs.FileHandle;
 import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.common.fs.OwnerOnlyFiles;
 import dev.nightjar.consensus.MemberId;
-import dev.nightjar.server.node.datadir.Ownership.OwnerFile;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
-import java.util.Set;
-import java.util.TreeSet;
+import java.util.ArrayList;
+import java.util.EnumMap;
+import java.util.List;
+import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The locked data directory of a member. A directory with foreign content is rejected and left unchanged. Not
- * thread-safe.
+ * The locked data directory of a member. It may hold foreign files, see {@link DirectoryKind}. Not thread-safe.
  *
  * <pre>
  *   wal/      the Raft log, unless --wal-dir is set
  *   store/    the segments of the key-value store
- *   snap/     Raft snapshots, which are hard links to segments
+ *   snap/     Raft snapshots, which are hard links to segments or copies of them
  *   fixtures/ self-signed certificates
  *   reserve   space reserved for a full disk, see {@link DiskReserve}
  *   LOCK      locked while a process uses the directory
@@ -45,12 +46,10 @@ public final class DataDirectory implements AutoCloseable {
     private static final Pattern VERSION = Pattern.compile("nightjar (\\d+)\n");
     private static final Pattern FORMAT =
             Pattern.compile("nightjar 1\ncluster ([0-9a-f]{1,16})\nmember ([0-9a-f]{1,16})\n");
-    /** The number of foreign files that an error message lists. */
+    /** The number of files that a message lists. */
     private static final int MAX_NAMES_LISTED = 5;
 
     private static final String FORMAT_TEMP_FILE = "format.tmp";
-    private static final Set<String> TEMPORARY_NAMES =
-            Set.of(FORMAT_TEMP_FILE, OwnerFile.NAME + ".tmp", PeerIdentities.NAME + ".tmp");
     static final String FORMAT_FILE = "format";
     static final String LOCK = "LOCK";
     static final String WAL = "wal";
@@ -58,23 +57,11 @@ public final class DataDirectory implements AutoCloseable {
     static final String SNAP = "snap";
     static final String RESERVE = "reserve";
     static final String BOOTSTRAP_MARKER = "founding";
-    private static final String FIXTURES = "fixtures";
+    static final String FIXTURES = "fixtures";
+    static final List<String> SUBDIRECTORIES = List.of(WAL, STORE, SNAP);
 
     /** Exists in the root of a fresh volume, which is often mounted directly at the data directory. */
-    static final String LOST_AND_FOUND = "lost+found";
-
-    private static final Set<String> KNOWN_NAMES = Set.of(
-            WAL,
-            STORE,
-            SNAP,
-            RESERVE,
-            BOOTSTRAP_MARKER,
-            FIXTURES,
-            LOCK,
-            FORMAT_FILE,
-            LOST_AND_FOUND,
-            OwnerFile.NAME,
-            PeerIdentities.NAME);
+    private static final String LOST_AND_FOUND = "lost+found";
 
     private final Path root;
 
@@ -90,7 +77,8 @@ public final class DataDirectory implements AutoCloseable {
             Ownership.requireUnused(root, logDirectory);
             writeFormat(root, initialIdentity);
         }
-        warnAboutUnknownFiles(root, listExceptLog(root, logDirectory));
+        Path wal = logDirectory == null ? root.resolve(WAL) : logDirectory;
+        warnAboutForeignFiles(root, wal);
         this.root = root;
         this.logDirectory = logDirectory;
         this.lock = lock;
@@ -104,13 +92,15 @@ public final class DataDirectory implements AutoCloseable {
      *
      * @param logDirectory {@code --wal-dir}, or null for the default
      * @param initialIdentity the identity to record if the directory is new
-     * @throws UnusableFilesException if the directory has foreign content or is in use
+     * @throws UnusableFilesException if the directory holds etcd's data, is incomplete or is in use
      */
     public static DataDirectory open(Path root, @Nullable Path logDirectory, Identity initialIdentity)
             throws UnusableFilesException {
         try {
             create(root);
-            rejectForeignFiles(root, listExceptLog(root, logDirectory));
+            if (!Identity.existsIn(root)) {
+                requireNoData(root, logDirectory);
+            }
             DirectoryLock lock = lock(root);
             try {
                 return new DataDirectory(root, logDirectory, initialIdentity, lock);
@@ -130,23 +120,28 @@ public final class DataDirectory implements AutoCloseable {
         }
     }
 
+    /** Returns the directories of a member whose log is in {@code wal}. */
+    static Map<DirectoryKind, Path> directories(Path root, Path wal) {
+        return new EnumMap<>(Map.of(
+                DirectoryKind.DATA,
+                root,
+                DirectoryKind.LOG,
+                wal,
+                DirectoryKind.STORE,
+                root.resolve(STORE),
+                DirectoryKind.SNAPSHOTS,
+                root.resolve(SNAP)));
+    }
+
     /**
-     * Restricts files to their owner if an older version or a copy left them accessible to others. The data directory
-     * itself, {@code --wal-dir} and link targets belong to the operator and keep their modes.
+     * Restricts Nightjar's files to their owner if an older version or a copy left them accessible to others. The data
+     * directory itself, {@code --wal-dir} and link targets belong to the operator and keep their modes.
      */
     private static void restrictExisting(Path root, Path wal) {
         IOException failure = null;
-        try {
-            restrictChildren(wal);
-        } catch (IOException e) {
-            failure = e;
-        }
-        for (String name : KNOWN_NAMES) {
-            Path entry = root.resolve(name);
+        for (Map.Entry<DirectoryKind, Path> directory : directories(root, wal).entrySet()) {
             try {
-                if (Files.exists(entry)) {
-                    restrictTree(entry);
-                }
+                restrictOwnFiles(directory.getKey(), directory.getValue());
             } catch (IOException e) {
                 failure = e;
             }
@@ -159,21 +154,26 @@ public final class DataDirectory implements AutoCloseable {
         }
     }
 
-    private static void restrictTree(Path path) throws IOException {
-        if (path.endsWith(LOST_AND_FOUND)) {
-            return;
-        }
-        OwnerOnlyFiles.restrict(path);
-        if (Files.isDirectory(path)) {
-            restrictChildren(path);
+    private static void restrictOwnFiles(DirectoryKind kind, Path directory) throws IOException {
+        for (String name : kind.ownNames(directory)) {
+            if (SUBDIRECTORIES.contains(name)) {
+                OwnerOnlyFiles.restrict(directory.resolve(name));
+            } else {
+                restrictTree(directory.resolve(name));
+            }
         }
     }
 
-    private static void restrictChildren(Path directory) throws IOException {
-        for (String name : names(directory)) {
-            Path child = directory.resolve(name);
-            if (!Files.isSymbolicLink(child)) {
-                restrictTree(child);
+    /** Skips hidden entries, which are not Nightjar's and may be as large as the {@code .snapshot} of an NFS server. */
+    private static void restrictTree(Path path) throws IOException {
+        OwnerOnlyFiles.restrict(path);
+        if (Files.isDirectory(path, LinkOption.NOFOLLOW_LINKS)) {
+            try (DirectoryStream<Path> children = Files.newDirectoryStream(path)) {
+                for (Path child : children) {
+                    if (!Files.isHidden(child)) {
+                        restrictTree(child);
+                    }
+                }
             }
         }
     }
@@ -182,29 +182,38 @@ public final class DataDirectory implements AutoCloseable {
         return DirectoryLock.acquire(root, "data", "");
     }
 
-    static void rejectForeignFiles(Path root, Set<String> names) throws UnusableFilesException {
-        if (names.contains(FORMAT_FILE)) {
-            return;
-        }
-        Set<String> foreign = new TreeSet<>(names);
-        foreign.removeAll(Set.of(LOCK, FIXTURES, LOST_AND_FOUND));
-        if (foreign.contains("member")) {
-            throw new UnusableFilesException("the data directory " + root
-                    + " belongs to an etcd server. To migrate its data, stop etcd and restore into a new directory: "
-                    + "nightjar snapshot restore " + root.resolve("member/snap/db")
-                    + " --skip-hash-check --data-dir=DIRECTORY");
-        }
-        if (!foreign.isEmpty() && KNOWN_NAMES.containsAll(foreign)) {
-            throw new UnusableFilesException("the data directory " + root
-                    + " is incomplete: a restore into it was interrupted. Remove it and restore again");
-        }
-        if (!foreign.isEmpty()) {
-            throw new UnusableFilesException(
-                    "the data directory " + root + " is not empty and not Nightjar's: it holds " + abbreviate(foreign));
+    /** Rejects a directory without a {@code format} file that holds the data of etcd or of an incomplete member. */
+    static void requireNoData(Path root, @Nullable Path logDirectory) throws IOException, UnusableFilesException {
+        EtcdData.requireAbsent(root, logDirectory, List.of());
+        List<String> found = memberFiles(root);
+        if (!found.isEmpty()) {
+            throw new UnusableFilesException("the data directory " + root + " is incomplete: a restore into it was"
+                    + " interrupted, or its format file is lost. Remove it and restore again or, if these files are not"
+                    + " Nightjar's, move them away: " + abbreviate(found));
         }
     }
 
-    private static String abbreviate(Set<String> names) {
+    /**
+     * Returns the relative paths of the entries that a new member would overwrite or mistake for its own.
+     * Subdirectories count only by their content, since they may have been prepared as mount points or links.
+     */
+    static List<String> memberFiles(Path root) throws IOException {
+        List<String> found = new ArrayList<>();
+        for (Map.Entry<DirectoryKind, Path> directory :
+                directories(root, root.resolve(WAL)).entrySet()) {
+            for (String name : directory.getKey().ownNames(directory.getValue())) {
+                Path entry = directory.getValue().resolve(name);
+                boolean prepared = SUBDIRECTORIES.contains(name) && Files.isDirectory(entry);
+                boolean holdsNoData = name.equals(LOCK) || name.equals(FIXTURES) || name.endsWith(".tmp");
+                if (!prepared && !holdsNoData) {
+                    found.add(root.relativize(entry).toString());
+                }
+            }
+        }
+        return found;
+    }
+
+    static String abbreviate(List<String> names) {
         String listed = names.stream().limit(MAX_NAMES_LISTED).collect(Collectors.joining(", "));
         return names.size() <= MAX_NAMES_LISTED
                 ? listed
@@ -241,34 +250,26 @@ public final class DataDirectory implements AutoCloseable {
         return new Identity(Long.parseUnsignedLong(matcher.group(1), 16), MemberId.parse(matcher.group(2)));
     }
 
-    private static void warnAboutUnknownFiles(Path root, Set<String> names) {
-        for (String name : names) {
-            if (!KNOWN_NAMES.contains(name)) {
+    /** Logs one line for each directory that holds foreign files, however many they are. */
+    private static void warnAboutForeignFiles(Path root, Path wal) throws IOException {
+        for (Map.Entry<DirectoryKind, Path> directory : directories(root, wal).entrySet()) {
+            Path path = directory.getValue();
+            List<String> names = directory.getKey().foreignNames(path);
+            names.removeAll(List.of(LOST_AND_FOUND, childTowards(path, wal), childTowards(path, root)));
+            if (!names.isEmpty()) {
                 LOG.atWarn()
-                        .addKeyValue("filename", name)
-                        .addKeyValue("data-dir", root)
+                        .addKeyValue("filename", abbreviate(names))
+                        .addKeyValue("data-dir", path)
                         .log("found invalid file under data directory");
             }
         }
     }
 
-    /** Lists a data directory, omitting a {@code --wal-dir} that is inside it. */
-    static Set<String> listExceptLog(Path root, @Nullable Path logDirectory) throws IOException {
-        Set<String> names = names(root);
-        if (logDirectory != null) {
-            Path log = logDirectory.toAbsolutePath().normalize();
-            names.removeIf(
-                    name -> log.startsWith(root.resolve(name).toAbsolutePath().normalize()));
-        }
-        return names;
-    }
-
-    static Set<String> names(Path root) throws IOException {
-        try (Stream<Path> entries = Files.list(root)) {
-            return entries.map(entry -> entry.getFileName().toString())
-                    .filter(name -> !TEMPORARY_NAMES.contains(name))
-                    .collect(Collectors.toCollection(TreeSet::new));
-        }
+    /** Returns the name of the entry of {@code directory} that is or contains {@code path}, or "" if there is none. */
+    private static String childTowards(Path directory, Path path) {
+        Path parent = directory.toAbsolutePath().normalize();
+        Path child = path.toAbsolutePath().normalize();
+        return child.startsWith(parent) ? parent.relativize(child).getName(0).toString() : "";
     }
 
     public Identity identity() {

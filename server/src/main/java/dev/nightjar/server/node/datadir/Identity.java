@@ -5,11 +5,10 @@
 package dev.nightjar.server.node.datadir;
 
 import dev.nightjar.consensus.MemberId;
+import dev.nightjar.consensus.jraft.RaftFiles;
 import java.io.IOException;
 import java.nio.file.Files;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.util.stream.Stream;
 
 /** The IDs of a member and its cluster, fixed when its data directory is initialized. */
 public record Identity(long clusterId, MemberId memberId) {
@@ -20,10 +19,9 @@ public record Identity(long clusterId, MemberId memberId) {
 
     /** Returns whether the data directory has a Raft snapshot, and hence a record of the cluster's members. */
     public static boolean hasSnapshot(Path directory) throws UnusableFilesException {
-        try (Stream<Path> files = Files.list(directory.resolve(DataDirectory.SNAP))) {
-            return files.anyMatch(file -> file.getFileName().toString().startsWith("snapshot_"));
-        } catch (NoSuchFileException e) {
-            return false;
+        try {
+            return !RaftFiles.listSnapshots(directory.resolve(DataDirectory.SNAP))
+                    .isEmpty();
         } catch (IOException e) {
             throw UnusableFilesException.of(directory, e);
         }

@@ -29,7 +29,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Set;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ThreadLocalRandom;
@@ -72,7 +71,7 @@ public final class MemberInitializer {
      * Creates the files of an initial member of a new cluster, so that the membership is known from the first entry on.
      * A marker file exists meanwhile; if an interrupted attempt has left it behind, that attempt's files are discarded.
      *
-     * @throws UnusableFilesException if the directory holds anything else
+     * @throws UnusableFilesException if the directory holds other data of Nightjar or etcd
      */
     public void bootstrap() throws UnusableFilesException {
         try {
@@ -92,12 +91,11 @@ public final class MemberInitializer {
     }
 
     private void beginBootstrap() throws IOException, UnusableFilesException {
-        Set<String> names = DataDirectory.listExceptLog(root, logDirectory);
-        if (names.contains(DataDirectory.FORMAT_FILE)) {
+        if (Identity.existsIn(root)) {
             throw new UnusableFilesException("the data directory " + root + " is already initialized");
         }
-        if (!names.contains(DataDirectory.BOOTSTRAP_MARKER)) {
-            DataDirectory.rejectForeignFiles(root, names);
+        if (!Files.exists(root.resolve(DataDirectory.BOOTSTRAP_MARKER))) {
+            DataDirectory.requireNoData(root, logDirectory);
             OwnerOnlyFiles.createFile(root.resolve(DataDirectory.BOOTSTRAP_MARKER));
             FileSystem.real().syncDirectory(root);
             return;
@@ -106,27 +104,25 @@ public final class MemberInitializer {
         if (owner != null && logDirectory != null) {
             OwnerFile logOwner = OwnerFile.read(logDirectory);
             if (logOwner != null && logOwner.isSameOwner(owner)) {
-                deleteContents(logDirectory.toRealPath());
+                deleteOwnFiles(DirectoryKind.LOG, logDirectory);
             }
         }
-        for (String name : List.of(DataDirectory.STORE, DataDirectory.SNAP, DataDirectory.WAL)) {
-            Path directory = root.resolve(name);
-            if (Files.exists(directory)) {
-                deleteContents(directory.toRealPath());
-            }
-        }
-        Files.deleteIfExists(root.resolve(OwnerFile.NAME));
+        deleteInitialState();
     }
 
     /**
      * Creates the member's files from a backup. If that fails, the files created so far are deleted.
      *
      * @param revisionBump see {@link StoreRestore#writeHistory}
-     * @throws UnusableFilesException if the data directory or the log directory is not empty
+     * @throws UnusableFilesException if the data directory or the log directory already holds data
      */
     public Restored restore(StoreRestore backup, long revisionBump) throws IOException, UnusableFilesException {
         requireEmpty();
         DataDirectory.create(root);
+        List<Path> created = DataDirectory.SUBDIRECTORIES.stream()
+                .map(root::resolve)
+                .filter(Files::notExists)
+                .toList();
         boolean ownsLog = false;
         boolean needsCleanup = false;
         try (DirectoryLock _ = DataDirectory.lock(root)) {
@@ -144,23 +140,33 @@ public final class MemberInitializer {
             return restored;
         } finally {
             if (needsCleanup) {
-                deleteContents(root);
                 if (ownsLog && logDirectory != null) {
-                    deleteContents(logDirectory);
+                    deleteOwnFiles(DirectoryKind.LOG, logDirectory);
+                }
+                deleteInitialState();
+                for (Path directory : created) {
+                    deleteTree(directory);
+                }
+                for (String name : List.of(PeerIdentities.NAME, DataDirectory.FORMAT_FILE, DataDirectory.LOCK)) {
+                    Files.deleteIfExists(root.resolve(name));
                 }
             }
         }
     }
 
+    /** Accepts foreign files, and also etcd's WAL in {@code --wal-dir}, so that a migration can keep that flag. */
     private void requireEmpty() throws UnusableFilesException {
         String message = "data-dir \"" + root + "\" not empty or could not be read";
-        Set<String> allowed = Set.of(DataDirectory.LOST_AND_FOUND, DataDirectory.LOCK);
         try {
-            if (Files.exists(root) && !allowed.containsAll(DataDirectory.listExceptLog(root, logDirectory))) {
-                throw new UnusableFilesException(message);
+            List<String> found = DataDirectory.memberFiles(root);
+            if (!found.isEmpty()) {
+                throw new UnusableFilesException(message + ": it holds " + DataDirectory.abbreviate(found));
+            }
+            if (EtcdData.existsIn(root)) {
+                throw new UnusableFilesException(message + ": it holds etcd's data. Restore into another directory");
             }
         } catch (IOException e) {
-            throw new UnusableFilesException(message, e);
+            throw new UnusableFilesException(message + ": " + e, e);
         }
     }
 
@@ -243,13 +249,24 @@ public final class MemberInitializer {
         return entry.flip();
     }
 
-    private static void deleteContents(Path directory) throws IOException {
-        if (!Files.isDirectory(directory)) {
-            return;
+    /** Deletes what {@link #writeInitialState} has written to the data directory. */
+    private void deleteInitialState() throws IOException {
+        deleteOwnFiles(DirectoryKind.STORE, root.resolve(DataDirectory.STORE));
+        deleteOwnFiles(DirectoryKind.SNAPSHOTS, root.resolve(DataDirectory.SNAP));
+        deleteOwnFiles(DirectoryKind.LOG, root.resolve(DataDirectory.WAL));
+        Files.deleteIfExists(root.resolve(OwnerFile.NAME));
+    }
+
+    private static void deleteOwnFiles(DirectoryKind kind, Path directory) throws IOException {
+        for (String name : kind.ownNames(directory)) {
+            deleteTree(directory.resolve(name));
         }
-        try (Stream<Path> paths = Files.walk(directory)) {
-            for (Path path : paths.sorted(Comparator.reverseOrder()).toList()) {
-                if (!path.equals(directory) && !path.endsWith(DataDirectory.LOST_AND_FOUND)) {
+    }
+
+    private static void deleteTree(Path tree) throws IOException {
+        if (Files.exists(tree)) {
+            try (Stream<Path> paths = Files.walk(tree)) {
+                for (Path path : paths.sorted(Comparator.reverseOrder()).toList()) {
                     Files.delete(path);
                 }
             }

@@ -11,8 +11,6 @@ import java.nio.channels.OverlappingFileLockException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import java.util.List;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -45,8 +43,8 @@ public final class OfflineDataDirectory implements AutoCloseable {
             if (!Files.isDirectory(root)) {
                 throw new UnusableFilesException("there is no data directory " + root);
             }
-            DataDirectory.rejectForeignFiles(root, DataDirectory.names(root));
-            if (!Files.exists(root.resolve(DataDirectory.FORMAT_FILE))) {
+            if (!Identity.existsIn(root)) {
+                DataDirectory.requireNoData(root, logDirectory);
                 throw new UnusableFilesException("no server has ever written to the data directory " + root);
             }
             if (logDirectory != null) {
@@ -129,15 +127,9 @@ public final class OfflineDataDirectory implements AutoCloseable {
     /** Returns the total size of the Raft log's files. */
     public long walBytes() throws IOException {
         Path wal = wal();
-        if (!Files.isDirectory(wal)) {
-            return 0;
-        }
         long bytes = 0;
-        try (Stream<Path> entries = Files.walk(wal)) {
-            List<Path> files = entries.filter(Files::isRegularFile).toList();
-            for (Path file : files) {
-                bytes += Files.size(file);
-            }
+        for (String name : DirectoryKind.LOG.ownNames(wal)) {
+            bytes += Files.size(wal.resolve(name));
         }
         return bytes;
     }

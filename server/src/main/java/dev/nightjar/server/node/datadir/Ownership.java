@@ -16,8 +16,6 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.Set;
-import java.util.TreeSet;
 import java.util.concurrent.ThreadLocalRandom;
 import org.jspecify.annotations.Nullable;
 
@@ -27,8 +25,6 @@ import org.jspecify.annotations.Nullable;
  * a missing log or snapshot directory means data loss. A missing store is rebuilt from those two. Not thread-safe.
  */
 final class Ownership implements Closeable {
-    private static final Set<String> METADATA_NAMES =
-            Set.of(DataDirectory.LOST_AND_FOUND, DataDirectory.LOCK, OwnerFile.NAME);
 
     private final Path root;
     private final Path wal;
@@ -57,7 +53,8 @@ final class Ownership implements Closeable {
         Path snapshots = root.resolve(DataDirectory.SNAP);
         // The vote is stored with the snapshots, and is first written after the log was created.
         if ((recorded != null && logOwner == null)
-                || (!hasLog(wal) && !content(snapshots).isEmpty())) {
+                || (!hasLog(wal)
+                        && !DirectoryKind.SNAPSHOTS.contentNames(snapshots).isEmpty())) {
             throw missingLog(wal, recorded);
         }
         if (recorded != null && OwnerFile.read(snapshots) == null) {
@@ -118,9 +115,14 @@ final class Ownership implements Closeable {
         if (Files.exists(logDirectory) && Files.isSameFile(root, logDirectory)) {
             throw new UnusableFilesException("--wal-dir must not be the data directory itself");
         }
-        if (!content(logDirectory).isEmpty()) {
+        if (Identity.existsIn(logDirectory)) {
+            throw new UnusableFilesException("--wal-dir must not be the data directory of another member");
+        }
+        List<String> content = DirectoryKind.LOG.contentNames(logDirectory);
+        if (!content.isEmpty()) {
             String reason =
-                    "the directory " + logDirectory + " cannot be used for the log of a new member: it is not empty";
+                    "the directory " + logDirectory + " cannot be used for the log of a new member: it is not empty ("
+                            + DataDirectory.abbreviate(content) + ")";
             throw hasLog(logDirectory)
                     ? dataLoss(reason + ". It holds a log, but " + root + " is not that log's data directory")
                     : new UnusableFilesException(reason);
@@ -129,13 +131,7 @@ final class Ownership implements Closeable {
 
     /** Returns whether a directory holds a log, complete or not. */
     static boolean hasLog(Path wal) throws IOException {
-        return SegmentedLog.containsLog(content(wal));
-    }
-
-    private static Set<String> content(Path directory) throws IOException {
-        Set<String> names = Files.isDirectory(directory) ? DataDirectory.names(directory) : new TreeSet<>();
-        names.removeAll(METADATA_NAMES);
-        return names;
+        return SegmentedLog.containsLog(DirectoryKind.LOG.ownNames(wal));
     }
 
     /** Writes the owner files that are missing or outdated. Call it after all checks, before the log is changed. */
@@ -145,7 +141,7 @@ final class Ownership implements Closeable {
         owner.write(disk, root.resolve(DataDirectory.SNAP));
         owner.withLocation(wal).write(disk, root);
         Path link = root.resolve(DataDirectory.WAL);
-        if (Files.isSymbolicLink(link) && !(Files.exists(link) && Files.isSameFile(link, wal))) {
+        if (Files.isSymbolicLink(link) && (!Files.exists(link) || (hasLog(link) && !Files.isSameFile(link, wal)))) {
             Files.delete(link); // it points to where the log was before it was moved or copied
         }
     }

@@ -6,6 +6,7 @@ package dev.nightjar.server.node.maintenance;
 
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
+import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -19,11 +20,18 @@ public final class SnapshotTrigger {
 
     static final long INTERVAL_BYTES = 64L << 20;
 
-    /** Beyond this, a snapshot is taken even if a follower still needs the log. */
+    /** Beyond this, a snapshot is taken even if it is expensive or a follower still needs the log. */
     static final long MAX_INTERVAL_BYTES = 1L << 30;
+
+    /** A snapshot that copies no more than this is cheap enough for the normal intervals. */
+    static final long CHEAP_COPY_BYTES = 16L << 20;
+
+    /** Larger copies are spaced out, so that they write at most this many bytes for each byte that is applied. */
+    static final int MAX_WRITE_AMPLIFICATION = 4;
 
     private final long intervalEntries;
     private final BooleanSupplier isLogNeeded;
+    private final LongSupplier copyBytes;
     private final Supplier<CompletableFuture<Long>> snapshot;
     private volatile boolean running;
     private long lastIndex;
@@ -32,15 +40,18 @@ public final class SnapshotTrigger {
     /**
      * @param snapshotIndex the index of the latest snapshot, or 0 if there is none
      * @param isLogNeeded whether a follower still needs entries that a snapshot would truncate
+     * @param copyBytes the number of bytes that a snapshot is expected to copy; 0 if it consists of hard links
      */
     public SnapshotTrigger(
             long intervalEntries,
             long snapshotIndex,
             BooleanSupplier isLogNeeded,
+            LongSupplier copyBytes,
             Supplier<CompletableFuture<Long>> snapshot) {
         this.intervalEntries = intervalEntries;
         this.lastIndex = snapshotIndex;
         this.isLogNeeded = isLogNeeded;
+        this.copyBytes = copyBytes;
         this.snapshot = snapshot;
     }
 
@@ -48,7 +59,7 @@ public final class SnapshotTrigger {
     public void onApplied(long index, long bytes) {
         bytesSinceSnapshot += bytes;
         boolean due = index - lastIndex >= intervalEntries || bytesSinceSnapshot >= INTERVAL_BYTES;
-        if (!due || running || (bytesSinceSnapshot < MAX_INTERVAL_BYTES && isLogNeeded.getAsBoolean())) {
+        if (!due || running || (bytesSinceSnapshot < MAX_INTERVAL_BYTES && shouldDefer())) {
             return;
         }
         running = true;
@@ -62,5 +73,10 @@ public final class SnapshotTrigger {
                 LOG.atInfo().addKeyValue("snapshot-index", snapshotIndex).log("saved snapshot");
             }
         });
+    }
+
+    private boolean shouldDefer() {
+        return bytesSinceSnapshot * MAX_WRITE_AMPLIFICATION < copyBytes.getAsLong() - CHEAP_COPY_BYTES
+                || isLogNeeded.getAsBoolean();
     }
 }

@@ -19,8 +19,8 @@ import org.slf4j.LoggerFactory;
 /**
  * Frees the disk space that old Raft snapshots pin, and refills the {@link DiskReserve}.
  *
- * <p>A snapshot consists of hard links to the store's segments, so a merged segment stays on disk until the next
- * snapshot, which an idle member would never take. Confined to the maintenance thread.
+ * <p>A snapshot consists of hard links to the store's segments, or copies of them, so a merged segment stays on disk
+ * until the next snapshot, which an idle member would never take. Confined to the maintenance thread.
  */
 public final class SpaceReclaimer {
     private static final Logger LOG = LoggerFactory.getLogger(SpaceReclaimer.class);

@@ -8,15 +8,22 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.consensus.MemberId;
+import dev.nightjar.server.LogCapture;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 final class DataDirectoryTest {
     private static final Identity FIRST = new Identity(-3, new MemberId(-5));
     private static final Identity OTHER = new Identity(7, new MemberId(8));
+
+    @RegisterExtension
+    final LogCapture log = LogCapture.of(DataDirectory.class);
 
     @TempDir
     Path temporary;
@@ -51,40 +58,59 @@ final class DataDirectoryTest {
         DataDirectory.open(root(), null, FIRST).close();
     }
 
-    @Test
-    void foreign_files_are_reported_and_left_unchanged() throws IOException {
-        Files.createDirectory(root());
-        Files.writeString(root().resolve("thesis.txt"), "years of work");
-        assertRejected("is not empty and not Nightjar's", "thesis.txt");
-        try (var names = Files.list(root())) {
-            assertThat(names).hasSize(1);
-        }
+    private void write(String name) throws IOException {
+        Path file = root().resolve(name);
+        Files.createDirectories(file.resolveSibling(""));
+        Files.writeString(file, "content");
     }
 
     @Test
-    void interrupted_restore_is_recognized() throws IOException {
-        Files.createDirectories(root().resolve("store"));
-        assertRejected("is incomplete: a restore into it was interrupted", "Remove it");
-    }
-
-    @Test
-    void error_lists_only_the_first_foreign_files() throws IOException {
-        Files.createDirectory(root());
-        for (int i = 10; i < 30; i++) {
-            Files.createFile(root().resolve("page" + i));
-        }
-        assertRejected("it holds page10, page11, page12, page13, page14 and 15 more");
-    }
-
-    @Test
-    void etcd_data_directory_is_recognized() throws IOException {
-        Files.createDirectories(root().resolve("member"));
-        assertRejected("belongs to an etcd server", "nightjar snapshot restore " + root().resolve("member/snap/db"));
-    }
-
-    @Test
-    void root_of_a_fresh_volume_is_accepted() throws Exception {
+    void foreign_files_are_reported_in_one_short_warning() throws Exception {
         Files.createDirectories(root().resolve("lost+found"));
+        for (int i = 10; i < 30; i++) {
+            write("page" + i);
+        }
+
+        DataDirectory.open(root(), root().resolve("disk/log"), FIRST).close();
+
+        assertThat(log.events())
+                .singleElement()
+                .satisfies(event -> assertThat(event.getKeyValuePairs().getFirst().value)
+                        .isEqualTo("page10, page11, page12, page13, page14 and 15 more"));
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"store/format", "wal/first", "snap/vote", "owner", "peers", "reserve", "store"})
+    void names_that_a_member_would_overwrite_are_rejected(String name) throws IOException {
+        write(name);
+
+        assertRejected("is incomplete: a restore into it was interrupted", "move them away: " + name);
+
+        assertThat(root().resolve(name)).hasContent("content");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"member/snap/db", "snap/db"})
+    void etcd_database_is_rejected_with_the_restore_command(String name) throws IOException {
+        write(name);
+
+        assertRejected("belongs to an etcd server", "nightjar snapshot restore " + root().resolve(name));
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"member/wal", "log"})
+    void etcd_wal_without_a_database_is_rejected(String name) throws IOException {
+        write(name + "/0000000000000000-0000000000000000.wal");
+
+        assertThatThrownBy(() -> DataDirectory.open(root(), root().resolve("log"), FIRST))
+                .hasMessageContaining(root().resolve(name) + " belongs to an etcd server");
+    }
+
+    @Test
+    void etcd_directories_without_data_are_accepted() throws Exception {
+        Files.createDirectories(root().resolve("member/wal"));
+        Files.createFile(Files.createDirectory(root().resolve("member/snap")).resolve("db"));
+
         DataDirectory.open(root(), null, FIRST).close();
     }
 

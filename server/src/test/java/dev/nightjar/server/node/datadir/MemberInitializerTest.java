@@ -86,10 +86,12 @@ final class MemberInitializerTest {
         new MemberInitializer(root(), log, new Identity(5, new MemberId(5)), MEMBERS).bootstrap();
         Files.delete(root().resolve(DataDirectory.FORMAT_FILE));
         Files.createFile(root().resolve(DataDirectory.BOOTSTRAP_MARKER));
+        Path foreign = Files.createFile((log == null ? root().resolve("wal") : log).resolve(".gitkeep"));
 
         new MemberInitializer(root(), log, SELF, MEMBERS).bootstrap();
 
         assertStarts(log);
+        assertThat(foreign).exists();
     }
 
     @Test
@@ -111,7 +113,7 @@ final class MemberInitializerTest {
 
     @Test
     void bootstrap_rejects_an_interrupted_restore() throws Exception {
-        Files.createDirectories(root().resolve("store"));
+        Files.createDirectories(root().resolve("store/data-00000001"));
         assertThatThrownBy(() -> new MemberInitializer(root(), null, SELF, MEMBERS).bootstrap())
                 .isInstanceOf(UnusableFilesException.class)
                 .hasMessageContaining("a restore into it was interrupted");

@@ -14,7 +14,8 @@ import org.junit.jupiter.api.Test;
 final class SnapshotTriggerTest {
     private final List<CompletableFuture<Long>> snapshots = new ArrayList<>();
     private boolean logNeeded;
-    private final SnapshotTrigger trigger = new SnapshotTrigger(100, 40, () -> logNeeded, () -> {
+    private long copyBytes;
+    private final SnapshotTrigger trigger = new SnapshotTrigger(100, 40, () -> logNeeded, () -> copyBytes, () -> {
         CompletableFuture<Long> snapshot = new CompletableFuture<>();
         snapshots.add(snapshot);
         return snapshot;
@@ -75,5 +76,19 @@ final class SnapshotTriggerTest {
         assertThat(snapshots).hasSize(1);
         trigger.onApplied(701, 1);
         assertThat(snapshots).as("the deferral is bounded").hasSize(2);
+    }
+
+    @Test
+    void snapshots_that_copy_a_large_store_are_spaced_by_its_size() {
+        copyBytes = SnapshotTrigger.CHEAP_COPY_BYTES;
+        trigger.onApplied(140, 1);
+        assertThat(snapshots).hasSize(1);
+        snapshots.getFirst().complete(140L);
+
+        copyBytes += 1000 * SnapshotTrigger.MAX_WRITE_AMPLIFICATION;
+        trigger.onApplied(500, 999);
+        assertThat(snapshots).hasSize(1);
+        trigger.onApplied(501, 1);
+        assertThat(snapshots).hasSize(2);
     }
 }
