@@ -194,6 +194,23 @@ tests:
               summary: The disk of m1 is full.
               runbook: docs/operating/runbook.md#a-disk-is-full-or-stalled
 
+  - name: a failed Raft snapshot alerts
+    interval: 1m
+    input_series:
+      - series: nightjar_server_snapshot_save_failures_total{job="nightjar", instance="m1"}
+        values: 0x5 1x30
+      - series: nightjar_server_snapshot_save_failures_total{job="nightjar", instance="m2"}
+        values: 2x30
+    alert_rule_test:
+      - { alertname: NightjarSnapshotsFail, eval_time: 4m, exp_alerts: [] }
+      - alertname: NightjarSnapshotsFail
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { job: nightjar, instance: m1, severity: warning }
+            exp_annotations:
+              summary: m1 fails to save Raft snapshots, so its log grows.
+              runbook: docs/operating/runbook.md#raft-snapshots-fail
+
   - name: a store above 80% of its quota alerts, but one without a quota does not
     interval: 1m
     input_series:

@@ -95,6 +95,14 @@ groups:
           summary: The disk of {{ $labels.instance }} is full.
           runbook: docs/operating/runbook.md#a-disk-is-full-or-stalled
 
+      - alert: NightjarSnapshotsFail
+        expr: increase(nightjar_server_snapshot_save_failures_total{job=~".*nightjar.*"}[1h]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} fails to save Raft snapshots, so its log grows."
+          runbook: docs/operating/runbook.md#raft-snapshots-fail
+
       - alert: NightjarQuotaNearlyFull
         expr: |-
           etcd_mvcc_db_total_size_in_bytes{job=~".*nightjar.*"}
