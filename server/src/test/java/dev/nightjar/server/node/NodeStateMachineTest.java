@@ -69,7 +69,7 @@ final class NodeStateMachineTest {
 
     @BeforeEach
     void open() throws IOException {
-        open(directory);
+        open(TestStore.open(directory));
     }
 
     private void open(Path root) throws IOException {

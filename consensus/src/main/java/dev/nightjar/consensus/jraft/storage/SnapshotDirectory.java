@@ -160,7 +160,7 @@ public final class SnapshotDirectory extends LocalSnapshotStorage {
             LOG.atError().addKeyValue("error", e.toString()).log("failed to clean up the snapshot directory");
             return false;
         }
-        return super.init(unused);
+        return super.init(null);
     }
 
     /** Deletes an obsolete or unfinished snapshot if it exists, or renames it if that fails. */

@@ -113,9 +113,7 @@ final class StoreDirectory implements AutoCloseable {
         List<Finding> findings = new ArrayList<>();
         for (String name : files.exists(root) ? files.list(root) : List.<String>of()) {
             Path path = root.resolve(name);
-            if (DATA_NAME.matcher(name).matches()
-                    && !path.equals(data)
-                    && !dataFiles(files, path).isEmpty()) {
+            if (DATA_NAME.matcher(name).matches() && !path.equals(data) && !holdsOnlyOtherFiles(files, path)) {
                 if (data == null) {
                     requireNoData(files, root, path);
                 }
@@ -124,6 +122,10 @@ final class StoreDirectory implements AutoCloseable {
             }
         }
         return new Inspection(data, findings);
+    }
+
+    private static boolean holdsOnlyOtherFiles(FileSystem files, Path directory) throws IOException {
+        return !files.list(directory).isEmpty() && dataFiles(files, directory).isEmpty();
     }
 
     private static void requireNoData(FileSystem files, Path root, Path directory) throws IOException {
