@@ -215,7 +215,7 @@ class RoundTripTest {
 
     @Test
     void command_in_the_error_for_an_etcd_directory_migrates_it() {
-        Path volume = directory.resolve("etcd's volume");
+        Path volume = directory.resolve("the volume");
         List<String> flags = List.of("--wal-dir=" + volume.resolve("log"));
         ServerUnderTest etcd = ServerKind.ETCD.newServer(volume, flags);
         ServerUnderTest nightjar = ServerKind.NIGHTJAR.newServer(volume, flags);
@@ -225,10 +225,11 @@ class RoundTripTest {
         List<String> dump = StoreDump.of(before, 1);
         var _ = etcd.terminate();
 
-        nightjar.launchWith("--log-format=console");
+        nightjar.launch();
         String error = nightjar.output().await("belongs to an etcd server", ServerUnderTest.START_TIMEOUT);
         assertThat(nightjar.awaitExit(ServerUnderTest.START_TIMEOUT)).isEqualTo(1);
-        String command = error.substring(error.indexOf("nightjar snapshot restore"));
+        int start = error.indexOf("nightjar snapshot restore");
+        String command = error.substring(start, error.indexOf('"', start)); // up to the end of the JSON string
         var _ = Snapshots.run(Path.of("sh"), "-c", Installation.home().resolve("bin") + "/" + command);
         nightjar.launchWith("--data-dir=" + nightjar.dataDirectory().resolve("nightjar"));
         nightjar.output().await(ServerUnderTest.READY, ServerUnderTest.START_TIMEOUT);

@@ -201,7 +201,7 @@ class StoreCheckTest {
     void leftover_files_are_reported_but_are_not_corruption() throws IOException {
         createStore(files);
         files.createDirectories(STORE.resolve("data-00000002"));
-        for (Path path : List.of(DATA.resolve("index.tmp"), STORE.resolve("data-00000002/x"))) {
+        for (Path path : List.of(DATA.resolve("index.tmp"), STORE.resolve("data-00000002/index"))) {
             try (FileHandle file = files.open(path, OpenMode.CREATE_NEW)) {
                 file.write(ByteBuffer.allocate(1), 0);
             }
