@@ -4,6 +4,7 @@
  */
 package dev.nightjar.ctl;
 
+import dev.nightjar.cli.Terminal;
 import dev.nightjar.ctl.client.CtlException;
 import dev.nightjar.ctl.client.ExitCode;
 import dev.nightjar.ctl.client.RpcErrors;
@@ -47,7 +48,7 @@ public final class Ctl {
         SILENCED_LOGGERS.forEach(logger -> logger.setLevel(Level.OFF));
         PrintStream out = new PrintStream(
                 new BufferedOutputStream(new FileOutputStream(FileDescriptor.out)), false, StandardCharsets.UTF_8);
-        PrintStream err = new PrintStream(new FileOutputStream(FileDescriptor.err), true, StandardCharsets.UTF_8);
+        PrintStream err = Terminal.standardError();
         CompletableFuture<Integer> exitCode = new CompletableFuture<>();
         Console console = new Console(
                 System.getenv(),

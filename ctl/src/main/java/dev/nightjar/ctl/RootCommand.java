@@ -30,6 +30,7 @@ import dev.nightjar.ctl.command.kv.TxnCommand;
 import dev.nightjar.ctl.command.lease.ElectCommand;
 import dev.nightjar.ctl.command.lease.LeaseCommand;
 import dev.nightjar.ctl.command.lease.LockCommand;
+import dev.nightjar.ctl.command.mirror.MakeMirrorCommand;
 import dev.nightjar.ctl.command.watch.WatchCommand;
 import dev.nightjar.ctl.command.watch.WatchersCommand;
 import java.util.List;
@@ -63,6 +64,7 @@ final class RootCommand extends CommandGroup {
             Map.entry("compaction", CompactionCommand.class),
             Map.entry("defrag", DefragCommand.class),
             Map.entry("snapshot", SnapshotCommand.class),
+            Map.entry("make-mirror", MakeMirrorCommand.class),
             Map.entry("alarm", AlarmCommand.class),
             Map.entry("endpoint", EndpointCommand.class),
             Map.entry("member", MemberCommand.class),

@@ -32,11 +32,12 @@ public record KeyRange(ByteString key, ByteString end) {
 
     /** Returns all keys with the prefix, which may be empty. */
     public static KeyRange prefix(String prefix) {
-        if (prefix.isEmpty()) {
-            return from(prefix);
-        }
-        ByteString key = RawText.bytes(prefix);
-        return new KeyRange(key, prefixEnd(key));
+        return prefix(RawText.bytes(prefix));
+    }
+
+    /** Returns all keys with the prefix, which may be empty. */
+    public static KeyRange prefix(ByteString prefix) {
+        return prefix.isEmpty() ? from("") : new KeyRange(prefix, prefixEnd(prefix));
     }
 
     private static ByteString orZero(String key) {

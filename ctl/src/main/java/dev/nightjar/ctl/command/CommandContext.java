@@ -7,7 +7,6 @@ package dev.nightjar.ctl.command;
 import dev.nightjar.ctl.client.Connection;
 import dev.nightjar.ctl.client.ConnectionOptions;
 import dev.nightjar.ctl.client.ConnectionOptions.Credentials;
-import dev.nightjar.ctl.client.ConnectionOptions.Password;
 import dev.nightjar.ctl.client.ConnectionOptions.Tls;
 import dev.nightjar.ctl.client.ConnectionOptions.Token;
 import dev.nightjar.ctl.client.Endpoint;
@@ -169,33 +168,17 @@ public final class CommandContext {
 
     /** Returns the connection options, prompting for the password if {@code --user} has none. */
     public ConnectionOptions connectionOptions() {
-        return new ConnectionOptions(
+        return connectionOptions(
                 Endpoint.parseAll(endpoints),
-                dialTimeout,
-                commandTimeout,
-                keepAliveTime,
-                keepAliveTimeout,
                 new Tls(trustedCertificates, certificate, key, trustAll),
-                credentials());
+                token.isEmpty()
+                        ? new PasswordReader(console).credentials(user, password, "Password: ")
+                        : new Token(token));
     }
 
-    private @Nullable Credentials credentials() {
-        if (!token.isEmpty()) {
-            return new Token(token);
-        }
-        if (user == null) {
-            return null;
-        }
-        int colon = user.indexOf(':');
-        Password credentials;
-        if (password != null) {
-            credentials = new Password(user, password);
-        } else if (colon < 0) {
-            credentials = new Password(user, new PasswordReader(console).prompt("Password: "));
-        } else {
-            credentials = new Password(user.substring(0, colon), user.substring(colon + 1));
-        }
-        // As in etcdctl, an empty name or password means no credentials.
-        return credentials.user().isEmpty() || credentials.password().isEmpty() ? null : credentials;
+    /** Returns options with the global timeouts, for a cluster other than that of {@code --endpoints}. */
+    public ConnectionOptions connectionOptions(List<Endpoint> cluster, Tls tls, @Nullable Credentials credentials) {
+        return new ConnectionOptions(
+                cluster, dialTimeout, commandTimeout, keepAliveTime, keepAliveTimeout, tls, credentials);
     }
 }

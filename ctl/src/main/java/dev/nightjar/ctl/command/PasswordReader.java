@@ -4,11 +4,13 @@
  */
 package dev.nightjar.ctl.command;
 
+import dev.nightjar.ctl.client.ConnectionOptions.Password;
 import dev.nightjar.ctl.client.CtlException;
 import dev.nightjar.ctl.client.ExitCode;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Reads passwords from the terminal or standard input. Reads are unbuffered because the command may consume the
@@ -36,6 +38,28 @@ public final class PasswordReader {
         String readLine = readLine();
         console.out().print("\n");
         return readLine;
+    }
+
+    /**
+     * Combines the values of a user flag, {@code NAME[:PASSWORD]}, and a password flag. Prompts if neither has a
+     * password.
+     *
+     * @return null if there is no user or, as in etcdctl, if the name or the password is empty
+     */
+    public @Nullable Password credentials(@Nullable String user, @Nullable String password, String prompt) {
+        if (user == null || user.isEmpty()) {
+            return null;
+        }
+        int colon = user.indexOf(':');
+        Password credentials;
+        if (password != null) {
+            credentials = new Password(user, password);
+        } else if (colon < 0) {
+            credentials = new Password(user, prompt(prompt));
+        } else {
+            credentials = new Password(user.substring(0, colon), user.substring(colon + 1));
+        }
+        return credentials.user().isEmpty() || credentials.password().isEmpty() ? null : credentials;
     }
 
     /**

@@ -1,0 +1,124 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.ctl.command.mirror;
+
+import com.google.gson.JsonParseException;
+import dev.nightjar.ctl.client.CtlException;
+import dev.nightjar.ctl.client.ExitCode;
+import dev.nightjar.ctl.command.OwnerOnlyFiles;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.channels.Channels;
+import java.nio.channels.FileChannel;
+import java.nio.charset.CharacterCodingException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
+import java.util.Objects;
+import java.util.function.Consumer;
+
+/**
+ * A checkpoint in a local file, locked against a second mirror. Not thread-safe.
+ *
+ * <p>The file is not synced, because it is rewritten for every transaction. After a power failure it can be outdated or
+ * corrupt, which makes the mirror repeat work.
+ */
+final class CheckpointFile implements CheckpointStore {
+
+    private final Path file;
+    private final FileChannel lock;
+    private final Consumer<String> log;
+    private String saved = "";
+
+    private CheckpointFile(Path file, FileChannel lock, Consumer<String> log) {
+        this.file = file;
+        this.lock = lock;
+        this.log = log;
+    }
+
+    /**
+     * Creates the directory if necessary and locks the checkpoint.
+     *
+     * @throws CtlException if another mirror holds the lock
+     */
+    static CheckpointFile open(Path file, Consumer<String> log) throws IOException {
+        OwnerOnlyFiles.createDirectories(
+                Objects.requireNonNull(file.toAbsolutePath().getParent()));
+        FileChannel lock =
+                OwnerOnlyFiles.open(withSuffix(file, ".lock"), StandardOpenOption.CREATE, StandardOpenOption.WRITE);
+        boolean locked = false;
+        try {
+            locked = lock.tryLock() != null;
+        } finally {
+            if (!locked) {
+                lock.close();
+            }
+        }
+        if (!locked) {
+            throw new CtlException(
+                    ExitCode.ERROR,
+                    "another make-mirror is using " + file
+                            + "; if it mirrors other clusters with the same IDs, set another --checkpoint-dir");
+        }
+        log.accept("Checkpoint: " + file);
+        return new CheckpointFile(file, lock, log);
+    }
+
+    private static Path withSuffix(Path file, String suffix) {
+        return file.resolveSibling(file.getFileName() + suffix);
+    }
+
+    @Override
+    public Checkpoint load() {
+        try {
+            return Checkpoint.fromJson(Files.readString(file));
+        } catch (NoSuchFileException e) {
+            return new Checkpoint();
+        } catch (JsonParseException | CharacterCodingException e) {
+            log.accept("Warning: the checkpoint is corrupt. Starting over.");
+            return new Checkpoint();
+        } catch (IOException e) {
+            throw failure("read", e);
+        }
+    }
+
+    @Override
+    public void save(Checkpoint checkpoint) {
+        String json = checkpoint.toJson();
+        if (json.equals(saved)) {
+            return;
+        }
+        Path temporary = withSuffix(file, ".tmp");
+        try {
+            try (OutputStream out = Channels.newOutputStream(OwnerOnlyFiles.open(
+                    temporary,
+                    StandardOpenOption.CREATE,
+                    StandardOpenOption.TRUNCATE_EXISTING,
+                    StandardOpenOption.WRITE))) {
+                out.write(json.getBytes(StandardCharsets.UTF_8));
+            }
+            Files.move(temporary, file, StandardCopyOption.ATOMIC_MOVE);
+        } catch (IOException e) {
+            throw failure("write", e);
+        }
+        saved = json;
+    }
+
+    @Override
+    public void close() {
+        try {
+            lock.close();
+        } catch (IOException e) {
+            throw failure("unlock", e);
+        }
+    }
+
+    private CtlException failure(String action, IOException cause) {
+        return new CtlException(ExitCode.IO, "cannot " + action + " the checkpoint " + file + ": " + cause, cause);
+    }
+}
