@@ -64,6 +64,13 @@ exec_server() {
 exec_client() {
   find_classes
   set -- -cp "$classes/ctl.jar" dev.nightjar.ctl.Ctl "$@"
+  case " $* " in
+    # Bulk transfers need the SHA-256 and AES-GCM intrinsics, which only C2 has. The thresholds keep it to the hottest code.
+    *" snapshot "* | *" make-mirror "*)
+      set -- -XX:TieredStopAtLevel=4 -XX:Tier4InvocationThreshold=100000 -XX:Tier4MinInvocationThreshold=100000 \
+        -XX:Tier4CompileThreshold=200000 "$@"
+      ;;
+  esac
   set -- "-Dnightjar.caller.locale=${LC_ALL:-}" "$@" # restored for the commands that `lock` and `watch` run
   use_utf8_locale
   if [ -e "$client_aot_cache" ]; then set -- "-XX:AOTCache=$client_aot_cache" "$@"; fi

@@ -4,7 +4,7 @@
  */
 /**
  * Command-line conventions on top of picocli, shared by {@code nightjar} and {@code nightjar ctl}: the help layout,
- * usage errors with suggestions, and the {@code help} and {@code completion} commands. Start with
+ * usage errors with suggestions, progress bars, and the {@code help} and {@code completion} commands. Start with
  * {@link dev.nightjar.cli.HelpLayout}.
  */
 @org.jspecify.annotations.NullMarked

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.launcher;
 
+import dev.nightjar.cli.Terminal;
 import dev.nightjar.launcher.log.Logging;
 import dev.nightjar.server.config.CommandLine;
 import dev.nightjar.server.config.ConfigException;
@@ -63,7 +64,7 @@ public final class Main {
         Security.setProperty("networkaddress.cache.negative.ttl", "0");
         Locale.setDefault(Locale.ROOT);
         System.setOut(new PrintStream(new FileOutputStream(FileDescriptor.out), true, StandardCharsets.UTF_8));
-        System.setErr(new PrintStream(new FileOutputStream(FileDescriptor.err), true, StandardCharsets.UTF_8));
+        System.setErr(Terminal.standardError());
         configureJdkTls();
         Main main = new Main(new ServerProcess.NightjarLauncher(), System.out, System.err);
         Logging.redirectStandardStreams();

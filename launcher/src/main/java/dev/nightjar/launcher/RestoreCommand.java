@@ -4,6 +4,7 @@
  */
 package dev.nightjar.launcher;
 
+import dev.nightjar.cli.ProgressBar;
 import dev.nightjar.core.backup.SnapshotFile;
 import dev.nightjar.core.backup.StoreRestore;
 import dev.nightjar.core.bbolt.Database;
@@ -38,6 +39,7 @@ import picocli.CommandLine.Parameters;
 final class RestoreCommand extends Subcommand {
 
     private final PrintStream out;
+    private final PrintStream err;
 
     @Parameters(paramLabel = "FILE")
     private Path snapshot = Path.of("");
@@ -93,8 +95,9 @@ final class RestoreCommand extends Subcommand {
     @SuppressWarnings("UnusedVariable") // Tunes bbolt in etcdutl.
     private String memoryMapSize = "";
 
-    RestoreCommand(PrintStream out) {
+    RestoreCommand(PrintStream out, PrintStream err) {
         this.out = out;
+        this.err = err;
     }
 
     @Override
@@ -112,13 +115,22 @@ final class RestoreCommand extends Subcommand {
                 directory, walDir.isEmpty() ? null : Path.of(walDir), bootstrap.identity(), bootstrap.members());
         try (Arena arena = Arena.ofConfined()) {
             MemorySegment file = MappedFiles.map(snapshot, arena);
-            MemorySegment database = skipHashCheck ? file : SnapshotFile.verifyChecksum(file);
-            MemberInitializer.Restored restored =
-                    member.restore(StoreRestore.from(Database.open(database), Version.ETCD), revisionBump);
+            MemorySegment database = skipHashCheck ? file : verifyChecksum(file);
+            MemberInitializer.Restored restored;
+            try (ProgressBar progress = ProgressBar.ofBytes(err, "Restoring", database.byteSize())) {
+                restored = member.restore(
+                        StoreRestore.from(Database.open(database, progress::add), Version.ETCD), revisionBump);
+            }
             out.println(
                     "restored " + restored.keys() + " keys at revision " + restored.revision() + " into " + directory);
         }
         return Main.EXIT_OK;
+    }
+
+    private MemorySegment verifyChecksum(MemorySegment file) throws IOException {
+        try (ProgressBar progress = ProgressBar.ofBytes(err, "Verifying", file.byteSize())) {
+            return SnapshotFile.verifyChecksum(file, progress::add);
+        }
     }
 
     /** Applies a server's defaults and checks to the member options. */

@@ -54,9 +54,9 @@ final class SnapshotCommand extends Subcommand {
         this.out = out;
     }
 
-    static CommandLine parser(PrintStream out) {
+    static CommandLine parser(PrintStream out, PrintStream err) {
         return new CommandLine(new SnapshotCommand(out))
-                .addSubcommand(new RestoreCommand(out))
+                .addSubcommand(new RestoreCommand(out, err))
                 .addSubcommand(new SaveCommand());
     }
 

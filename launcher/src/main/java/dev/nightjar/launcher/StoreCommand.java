@@ -39,6 +39,7 @@ final class StoreCommand extends Subcommand {
     }
 
     private final PrintStream out;
+    private final PrintStream err;
 
     @Option(
             names = "--data-dir",
@@ -61,8 +62,9 @@ final class StoreCommand extends Subcommand {
             description = "Output format of stat: simple or json. Default: simple.")
     private Format format = Format.SIMPLE;
 
-    StoreCommand(PrintStream out, Map<String, String> environment) {
+    StoreCommand(PrintStream out, PrintStream err, Map<String, String> environment) {
         this.out = out;
+        this.err = err;
         dataDir = Stream.of("NIGHTJAR_DATA_DIR", "ETCD_DATA_DIR")
                 .map(name -> environment.getOrDefault(name, ""))
                 .filter(value -> !value.isEmpty())
@@ -86,7 +88,7 @@ final class StoreCommand extends Subcommand {
             throw usageError("verify does not support JSON output");
         }
         try (OfflineDataDirectory dataDirectory = open()) {
-            return new StoreVerifier(dataDirectory, out).run() ? Main.EXIT_OK : Main.EXIT_FAILURE;
+            return new StoreVerifier(dataDirectory, out, err).run() ? Main.EXIT_OK : Main.EXIT_FAILURE;
         }
     }
 

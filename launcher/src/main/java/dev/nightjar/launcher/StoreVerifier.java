@@ -4,6 +4,7 @@
  */
 package dev.nightjar.launcher;
 
+import dev.nightjar.cli.ProgressBar;
 import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.consensus.LogCheck;
 import dev.nightjar.consensus.LogCorruptException;
@@ -18,6 +19,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** One run of {@code nightjar store verify}. Prints a line for each check and for each finding. */
@@ -27,11 +29,13 @@ final class StoreVerifier {
 
     private final OfflineDataDirectory dataDirectory;
     private final PrintStream out;
+    private final PrintStream err;
     private int errorCount;
 
-    StoreVerifier(OfflineDataDirectory dataDirectory, PrintStream out) {
+    StoreVerifier(OfflineDataDirectory dataDirectory, PrintStream out, PrintStream err) {
         this.dataDirectory = dataDirectory;
         this.out = out;
+        this.err = err;
     }
 
     /** Runs all checks and returns whether the files are intact. */
@@ -43,7 +47,7 @@ final class StoreVerifier {
                                 dataDirectory.identity().memberId(),
                                 dataDirectory.identity().clusterId()),
                 List.of()));
-        long appliedIndex = StoreCheck.check(FileSystem.real(), dataDirectory.store(), this::report);
+        long appliedIndex = checkWithProgress("Store", dataDirectory.store(), StoreCheck::check);
         LogCheck log = checkLog();
         long snapshotIndex = checkSnapshots(log == null ? 1 : log.firstIndex());
         if (errorCount == 0) {
@@ -51,6 +55,21 @@ final class StoreVerifier {
         }
         out.println(errorCount == 0 ? "ok" : "damaged: " + errorCount + (errorCount == 1 ? " error" : " errors"));
         return errorCount == 0;
+    }
+
+    /** A check of a store or checkpoint directory that returns its applied index. */
+    @FunctionalInterface
+    private interface DirectoryCheck {
+        long run(FileSystem files, Path directory, Consumer<CheckResult> report) throws IOException;
+    }
+
+    private long checkWithProgress(String label, Path directory, DirectoryCheck check) throws IOException {
+        try (ProgressBar progress = ProgressBar.ofBytes(err, label, ReadProgressFileSystem.totalBytes(directory))) {
+            return check.run(
+                    new ReadProgressFileSystem(progress::add),
+                    directory,
+                    result -> progress.printAbove(() -> report(result)));
+        }
     }
 
     /** Checks the Raft log; returns null if it is missing or corrupt. */
@@ -127,7 +146,7 @@ final class StoreVerifier {
         report(new CheckResult("snapshots", snapshots.size() + " found", findings));
         return snapshots.isEmpty()
                 ? 0
-                : StoreCheck.checkCheckpoint(FileSystem.real(), snapshots.getLast(), this::report);
+                : checkWithProgress("Snapshot", snapshots.getLast(), StoreCheck::checkCheckpoint);
     }
 
     /** Checks the newest snapshot's file list, and that the snapshot connects to the log. */

@@ -10,6 +10,7 @@ import java.lang.foreign.ValueLayout;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.Arrays;
+import java.util.function.LongConsumer;
 
 /**
  * The file written by {@code snapshot save}: a database followed by its SHA-256. A database is a whole number of
@@ -42,6 +43,11 @@ public final class SnapshotFile {
      * @throws IOException if the checksum is missing or wrong
      */
     public static MemorySegment verifyChecksum(MemorySegment file) throws IOException {
+        return verifyChecksum(file, _ -> {});
+    }
+
+    /** Like {@link #verifyChecksum(MemorySegment)}, and passes the size of each chunk it has read to {@code onRead}. */
+    public static MemorySegment verifyChecksum(MemorySegment file, LongConsumer onRead) throws IOException {
         if (!hasChecksum(file.byteSize())) {
             throw new IOException(
                     "the file has no checksum at its end: it is truncated, or was copied from a data directory, which"
@@ -50,7 +56,9 @@ public final class SnapshotFile {
         MessageDigest digest = digest();
         long end = file.byteSize() - digest.getDigestLength();
         for (long pos = 0; pos < end; pos += CHUNK_BYTES) {
-            digest.update(file.asSlice(pos, Math.min(CHUNK_BYTES, end - pos)).asByteBuffer());
+            MemorySegment chunk = file.asSlice(pos, Math.min(CHUNK_BYTES, end - pos));
+            digest.update(chunk.asByteBuffer());
+            onRead.accept(chunk.byteSize());
         }
         if (!Arrays.equals(file.asSlice(end).toArray(ValueLayout.JAVA_BYTE), digest.digest())) {
             throw new IOException("the file is damaged: its checksum does not match");

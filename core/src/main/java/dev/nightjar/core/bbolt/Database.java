@@ -13,6 +13,7 @@ import java.util.BitSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -23,6 +24,7 @@ public final class Database {
 
     private final MemorySegment file;
     private final Meta meta;
+    private final LongConsumer onRead;
 
     /** The pages read so far. Reading a page twice is an error, so a cyclic tree cannot cause an endless loop. */
     private final BitSet used = new BitSet();
@@ -44,14 +46,20 @@ public final class Database {
         void visit(Page leaf, int index, byte[] key) throws IOException;
     }
 
-    private Database(MemorySegment file, Meta meta) {
+    private Database(MemorySegment file, Meta meta, LongConsumer onRead) {
         this.file = file;
         this.meta = meta;
+        this.onRead = onRead;
         used.set(0, PageWriter.META_PAGES);
     }
 
     /** Opens a file. Bytes after the last page are ignored. */
     public static Database open(MemorySegment file) throws IOException {
+        return open(file, _ -> {});
+    }
+
+    /** Like {@link #open(MemorySegment)}, and passes the size in bytes of each page that is read to {@code onRead}. */
+    public static Database open(MemorySegment file, LongConsumer onRead) throws IOException {
         Meta meta = Meta.find(file);
         if (meta == null) {
             throw new MalformedDatabaseException("the file is not an etcd database, or its meta pages are damaged");
@@ -64,7 +72,7 @@ public final class Database {
             throw new MalformedDatabaseException("the file is truncated: it has " + file.byteSize() + " bytes of "
                     + meta.pages() * meta.pageBytes());
         }
-        Database database = new Database(file, meta);
+        Database database = new Database(file, meta, onRead);
         database.new TreeReader(database::readBucketRoot).read(meta.root());
         return database;
     }
@@ -161,6 +169,7 @@ public final class Database {
             throw MalformedDatabaseException.forPage(next, "it is used twice");
         }
         used.set((int) id, (int) end);
+        onRead.accept((end - id) * meta.pageBytes());
         return file.asSlice(start, end * meta.pageBytes() - start);
     }
 

@@ -112,8 +112,8 @@ public final class Connection implements AutoCloseable {
     }
 
     /** Returns a Maintenance stub without a deadline, which fails fast if no server is reachable. */
-    public MaintenanceGrpc.MaintenanceBlockingStub maintenanceWithoutDeadline() {
-        return withHeaders(MaintenanceGrpc.newBlockingStub(channel));
+    public MaintenanceGrpc.MaintenanceStub maintenanceWithoutDeadline() {
+        return withHeaders(MaintenanceGrpc.newStub(channel));
     }
 
     public LeaseGrpc.LeaseBlockingStub leases() {

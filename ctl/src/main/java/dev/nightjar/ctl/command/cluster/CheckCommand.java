@@ -4,6 +4,7 @@
  */
 package dev.nightjar.ctl.command.cluster;
 
+import dev.nightjar.cli.ProgressBar;
 import dev.nightjar.ctl.client.ConnectionOptions;
 import dev.nightjar.ctl.client.CtlException;
 import dev.nightjar.ctl.client.Durations;
@@ -57,7 +58,13 @@ public final class CheckCommand extends CommandGroup {
                     .print("Writing " + load.putsPerSecond() + " keys per second for "
                             + Durations.format(duration.toNanos()) + "\n");
             RateLimiter limiter = new RateLimiter(console, load.putsPerSecond(), duration);
-            stats = generator.put(load.clients(), PERF_KEY_BYTES, PERF_VALUE_BYTES, limiter::acquire);
+            try (ProgressBar progress = ProgressBar.ofDuration(console.err(), "Writing", duration)) {
+                stats = generator.put(load.clients(), PERF_KEY_BYTES, PERF_VALUE_BYTES, () -> {
+                    boolean acquired = limiter.acquire();
+                    progress.add(acquired ? 1 : 0);
+                    return acquired;
+                });
+            }
             generator.delete(flags.compact, flags.defragment);
         }
         boolean passed = stats.printErrors(console.out());

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.ctl.command.cluster;
 
+import dev.nightjar.ctl.command.OwnerOnlyFiles;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.channels.Channels;
@@ -12,11 +13,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
-import java.nio.file.attribute.FileAttribute;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
-import java.util.Set;
 
 /**
  * A snapshot being downloaded to {@code FILE.part}, which is renamed after its trailing SHA-256 checksum is verified.
@@ -43,17 +41,8 @@ final class PartialSnapshotFile implements AutoCloseable {
         this.digest = sha256();
         Files.deleteIfExists(part);
         // CREATE_NEW prevents writing to a file or symlink that another user has created since the deletion.
-        this.file = FileChannel.open(
-                part, Set.of(StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE), ownerOnly(part));
+        this.file = OwnerOnlyFiles.open(part, StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE);
         this.out = Channels.newOutputStream(file);
-    }
-
-    private static FileAttribute<?>[] ownerOnly(Path path) {
-        return path.getFileSystem().supportedFileAttributeViews().contains("posix")
-                ? new FileAttribute<?>[] {
-                    PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"))
-                }
-                : new FileAttribute<?>[0];
     }
 
     private static MessageDigest sha256() {
@@ -69,6 +58,11 @@ final class PartialSnapshotFile implements AutoCloseable {
         lastChunk = chunk;
         bytes += chunk.length;
         out.write(chunk);
+    }
+
+    /** Returns the number of bytes written so far. */
+    long size() {
+        return bytes;
     }
 
     /** Verifies the checksum, fsyncs the file and renames it to the target. */

@@ -4,8 +4,7 @@
  */
 package dev.nightjar.ctl.command.cluster;
 
-import dev.nightjar.api.etcdserverpb.SnapshotRequest;
-import dev.nightjar.api.etcdserverpb.SnapshotResponse;
+import dev.nightjar.cli.ProgressBar;
 import dev.nightjar.ctl.client.Connection;
 import dev.nightjar.ctl.client.ConnectionOptions;
 import dev.nightjar.ctl.client.CtlException;
@@ -18,7 +17,6 @@ import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.nio.file.Path;
-import java.util.Iterator;
 import java.util.List;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -55,17 +53,11 @@ public final class SnapshotCommand extends CommandGroup {
     }
 
     /** Downloads the snapshot and returns the version reported by the server. */
-    private static String download(ConnectionOptions options, Path target) {
+    private String download(ConnectionOptions options, Path target) {
         try (Connection connection = Connection.open(options);
-                PartialSnapshotFile part = new PartialSnapshotFile(target)) {
-            Iterator<SnapshotResponse> chunks =
-                    connection.maintenanceWithoutDeadline().snapshot(SnapshotRequest.getDefaultInstance());
-            String version = "";
-            while (chunks.hasNext()) {
-                SnapshotResponse chunk = chunks.next();
-                part.write(chunk.getBlob().toByteArray());
-                version = chunk.getVersion();
-            }
+                PartialSnapshotFile part = new PartialSnapshotFile(target);
+                ProgressBar progress = ProgressBar.ofBytes(context().console().err(), "Saving", 0)) {
+            String version = SnapshotDownload.run(connection, part, progress);
             part.complete();
             return version;
         } catch (StatusRuntimeException e) {

@@ -1,0 +1,66 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.launcher;
+
+import dev.nightjar.common.fs.FileHandle;
+import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.common.fs.FileSystem.OpenMode;
+import dev.nightjar.common.fs.ForwardingFileSystem;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.function.LongConsumer;
+import java.util.stream.Stream;
+
+/** Reports how much of its files has been read. A file that is read repeatedly counts once. Thread-safe. */
+final class ReadProgressFileSystem extends ForwardingFileSystem {
+
+    private final LongConsumer onRead;
+    private final Map<Path, Long> bytesRead = new HashMap<>(); // guarded by this
+
+    /** Creates a view of the real file system that passes each increase, in bytes, to {@code onRead}. */
+    ReadProgressFileSystem(LongConsumer onRead) {
+        super(FileSystem.real());
+        this.onRead = onRead;
+    }
+
+    /** Returns the total size of the files under a directory; 0 if it does not exist. */
+    static long totalBytes(Path directory) throws IOException {
+        if (!Files.isDirectory(directory)) {
+            return 0;
+        }
+        try (Stream<Path> files =
+                Files.find(directory.toRealPath(), Integer.MAX_VALUE, (_, attributes) -> attributes.isRegularFile())) {
+            return files.mapToLong(file -> file.toFile().length()).sum();
+        } catch (UncheckedIOException e) {
+            throw e.getCause();
+        }
+    }
+
+    @Override
+    public FileHandle open(Path path, OpenMode mode) throws IOException {
+        return new ForwardingFile(path, delegate.open(path, mode)) {
+            @Override
+            public int read(ByteBuffer target, long position) throws IOException {
+                int bytes = super.read(target, position);
+                if (bytes > 0) {
+                    count(path, bytes, size());
+                }
+                return bytes;
+            }
+        };
+    }
+
+    private synchronized void count(Path path, long bytes, long fileBytes) {
+        long before = bytesRead.getOrDefault(path, 0L);
+        long after = Math.min(before + bytes, fileBytes);
+        bytesRead.put(path, after);
+        onRead.accept(after - before);
+    }
+}
