@@ -211,6 +211,23 @@ tests:
               summary: m1 fails to save Raft snapshots, so its log grows.
               runbook: docs/operating/runbook.md#raft-snapshots-fail
 
+  - name: an alarm alerts once for the cluster
+    interval: 1m
+    input_series:
+      - series: etcd_debugging_server_alarms{job="nightjar", instance="m1", server_id="a", alarm_type="NOSPACE"}
+        values: _ _ 1x30
+      - series: etcd_debugging_server_alarms{job="nightjar", instance="m2", server_id="a", alarm_type="NOSPACE"}
+        values: _ _ 1x30
+    alert_rule_test:
+      - { alertname: NightjarAlarmActive, eval_time: 1m, exp_alerts: [] }
+      - alertname: NightjarAlarmActive
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: { job: nightjar, alarm_type: NOSPACE, severity: critical }
+            exp_annotations:
+              summary: nightjar rejects writes because of a NOSPACE alarm.
+              runbook: docs/operating/runbook.md#an-alarm-is-active
+
   - name: a store above 80% of its quota alerts, but one without a quota does not
     interval: 1m
     input_series:

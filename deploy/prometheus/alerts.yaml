@@ -103,6 +103,14 @@ groups:
           summary: "{{ $labels.instance }} fails to save Raft snapshots, so its log grows."
           runbook: docs/operating/runbook.md#raft-snapshots-fail
 
+      - alert: NightjarAlarmActive
+        expr: max by (job, alarm_type) (etcd_debugging_server_alarms{job=~".*nightjar.*"}) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.job }} rejects writes because of a {{ $labels.alarm_type }} alarm."
+          runbook: docs/operating/runbook.md#an-alarm-is-active
+
       - alert: NightjarQuotaNearlyFull
         expr: |-
           etcd_mvcc_db_total_size_in_bytes{job=~".*nightjar.*"}

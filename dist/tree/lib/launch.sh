@@ -52,10 +52,10 @@ exec_server() {
   # Word splitting is intended: the variable can hold several JVM options.
   # shellcheck disable=SC2086
   set -- ${NIGHTJAR_JAVA_OPTS:-} "$@"
-  case ${NIGHTJAR_JAVA_OPTS:-} in
-    *-Xmx* | *-XX:MaxHeapSize*) ;; # the maximum may be below the default minimum
-    *) set -- -XX:InitialHeapSize=128m -XX:MinHeapSize=128m "$@" ;; # fits recent history without continuous GC marking
-  esac
+  . "$options/memory.sh"
+  choose_memory_options
+  # shellcheck disable=SC2086
+  set -- $memory_options "$@"
   if [ -e "$server_aot_cache" ]; then set -- "-XX:AOTCache=$server_aot_cache" "$@"; fi
   if [ -e /proc/self ]; then set -- "@$options/linux.options" "$@"; fi
   exec "$java" "@$options/common.options" "@$options/server.options" "$@"

@@ -161,7 +161,7 @@ public final class Main {
             return EXIT_FAILURE;
         }
         systemd.send(SystemdNotifier.READY);
-        ProcessLimits.checkLimits();
+        ProcessLimits.checkLimits(serve.config().requests().maxRequestBytes());
         return KEEP_RUNNING;
     }
 

@@ -9,25 +9,35 @@ import java.lang.management.ManagementFactory;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Warns about low file descriptor and heap limits. Not thread-safe; confined to the main thread. */
+/** Warns about file descriptor and memory limits that are too low. Not thread-safe; confined to the main thread. */
 final class ProcessLimits {
     private static final Logger LOG = LoggerFactory.getLogger(ProcessLimits.class);
 
     static final long MIN_DESCRIPTORS = 1024;
 
-    /** Matches the minimum heap size that the start script sets. */
-    static final long MIN_HEAP_BYTES = 128L << 20;
+    /** The heap of an idle server. */
+    private static final long BASE_HEAP_BYTES = 12 << 20;
+
+    /**
+     * How often a request is on a leader's heap under load: queued, in the log, sent to each follower and in the
+     * history.
+     */
+    private static final int REQUEST_COPIES = 24;
+
+    /** The memory of the JVM itself, with its smallest compiler configuration. */
+    private static final long MIN_JVM_BYTES = 60 << 20;
 
     private boolean warned;
 
     /** Checks the limits; called once after startup. */
-    static void checkLimits() {
+    static void checkLimits(long maxRequestBytes) {
         if (ManagementFactory.getOperatingSystemMXBean() instanceof UnixOperatingSystemMXBean system) {
-            checkLimits(system.getMaxFileDescriptorCount(), Runtime.getRuntime().maxMemory());
+            checkDescriptorLimit(system.getMaxFileDescriptorCount());
+            checkMemory(system.getTotalMemorySize(), Runtime.getRuntime().maxMemory(), maxRequestBytes);
         }
     }
 
-    static void checkLimits(long descriptors, long heapBytes) {
+    static void checkDescriptorLimit(long descriptors) {
         if (descriptors < MIN_DESCRIPTORS) {
             LOG.atWarn()
                     .addKeyValue("limit", descriptors)
@@ -36,12 +46,24 @@ final class ProcessLimits {
                             "hint", "each connection uses one; raise the limit with ulimit -n or systemd's LimitNOFILE")
                     .log("file descriptor limit is low");
         }
-        if (heapBytes < MIN_HEAP_BYTES) {
+    }
+
+    /** @param memoryBytes the memory of the machine, or the limit of the container */
+    static void checkMemory(long memoryBytes, long heapBytes, long maxRequestBytes) {
+        long recommendedHeapBytes = BASE_HEAP_BYTES + REQUEST_COPIES * maxRequestBytes;
+        if (heapBytes < recommendedHeapBytes) {
             LOG.atWarn()
                     .addKeyValue("heap-bytes", heapBytes)
-                    .addKeyValue("recommended-heap-bytes", MIN_HEAP_BYTES)
-                    .addKeyValue("hint", "add memory to the machine or container, or raise -Xmx")
-                    .log("maximum heap size is low");
+                    .addKeyValue("recommended-heap-bytes", recommendedHeapBytes)
+                    .addKeyValue("hint", "raise the memory limit or -Xmx, or lower --max-request-bytes")
+                    .log("maximum heap size is too low for requests of the maximum size");
+        }
+        if (heapBytes + MIN_JVM_BYTES > memoryBytes) {
+            LOG.atWarn()
+                    .addKeyValue("heap-bytes", heapBytes)
+                    .addKeyValue("memory-limit-bytes", memoryBytes)
+                    .addKeyValue("hint", "the kernel may kill the process; lower or remove -Xmx")
+                    .log("maximum heap size does not fit the memory limit");
         }
     }
 

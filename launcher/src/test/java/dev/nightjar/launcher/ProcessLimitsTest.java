@@ -16,16 +16,23 @@ class ProcessLimitsTest {
 
     @Test
     void sufficient_limits_log_nothing() {
-        ProcessLimits.checkLimits(1024, 128 << 20);
+        ProcessLimits.checkDescriptorLimit(1024);
+        ProcessLimits.checkMemory(176 << 20, 53 << 20, 1536 << 10);
 
         assertThat(lines.messages()).isEmpty();
     }
 
     @Test
     void low_limits_are_logged() {
-        ProcessLimits.checkLimits(1023, (128 << 20) - 1);
+        ProcessLimits.checkDescriptorLimit(1023);
+        ProcessLimits.checkMemory(256 << 20, 80 << 20, 10 << 20);
+        ProcessLimits.checkMemory(256 << 20, 200 << 20, 1536 << 10);
 
-        assertThat(lines.messages()).containsExactly("file descriptor limit is low", "maximum heap size is low");
+        assertThat(lines.messages())
+                .containsExactly(
+                        "file descriptor limit is low",
+                        "maximum heap size is too low for requests of the maximum size",
+                        "maximum heap size does not fit the memory limit");
     }
 
     @Test

@@ -133,7 +133,8 @@ class ScriptsTest {
                 java, "#!/bin/sh\nfor word; do last=$last,$word; done\necho \"$$ ${HOME-none} ${last##*Main}\"\n");
         environment.put("PATH", java.getParent() + ":/usr/bin:/bin");
         Path home = Files.createDirectory(directory.resolve("home"));
-        for (String file : List.of("nightjar", "pom.xml", "config/find-jdk", "dist/tree/lib/launch.sh")) {
+        for (String file : List.of(
+                "nightjar", "pom.xml", "config/find-jdk", "dist/tree/lib/launch.sh", "dist/tree/lib/memory.sh")) {
             Files.createDirectories(home.resolve(file).getParent());
             Files.copy(ROOT.resolve(file), home.resolve(file), StandardCopyOption.COPY_ATTRIBUTES);
         }

@@ -242,7 +242,8 @@ final class ServerStartup {
         ServerConfig.Requests requests = config.requests();
         WatchLimits.Stream stream = WatchLimits.Stream.DEFAULT;
         WatchLimits watch = new WatchLimits(
-                WatchLimits.DEFAULT.historyBytes(),
+                Math.min(
+                        WatchLimits.DEFAULT.historyBytes(), Runtime.getRuntime().maxMemory() / 8),
                 WatchLimits.Dispatch.DEFAULT,
                 WatchLimits.CatchUp.DEFAULT,
                 WatchLimits.Revision.DEFAULT,

@@ -63,7 +63,9 @@ final class ReadAhead {
             victim = Math.floorMod(nextVictim.getAndIncrement(), CHUNKS);
         }
         Chunk chunk = load(segment, offset, sequential ? LARGE_BYTES : SMALL_BYTES, index, name);
-        chunks.set(victim, chunk);
+        if (chunk.bytes.capacity() <= LARGE_BYTES) { // a larger chunk is a single record, and would only pin memory
+            chunks.set(victim, chunk);
+        }
         return decode(chunk, offset, index, name);
     }
 

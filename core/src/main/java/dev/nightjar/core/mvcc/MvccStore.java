@@ -140,6 +140,11 @@ public final class MvccStore implements AutoCloseable {
         return state.index.heapBytes();
     }
 
+    /** Returns an estimate of the off-heap memory that the key index needs. Compaction lowers it. */
+    public long indexBytes() {
+        return state.index.offHeapBytes();
+    }
+
     /** Returns the size of the log on disk. */
     public long sizeBytes() {
         return state.records.sizeBytes();

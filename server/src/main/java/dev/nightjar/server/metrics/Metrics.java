@@ -112,6 +112,8 @@ public final class Metrics {
             registry.callbackGauge("etcd_mvcc_db_total_size_in_bytes", "Size of the store on disk.");
     final CallbackMetric dbTotalSizeInUse =
             registry.callbackGauge("etcd_mvcc_db_total_size_in_use_in_bytes", "Size of the live data in the store.");
+    final CallbackMetric indexBytes =
+            registry.callbackGauge("nightjar_store_index_bytes", "Estimated off-heap memory that the key index needs.");
     final CallbackMetric deletedBytes = registry.callbackGauge(
             "nightjar_store_removed_bytes", "Disk space held by deleted files that are still in use by readers.");
     public final CallbackMetric scrubbedBytes =
@@ -243,6 +245,11 @@ public final class Metrics {
             "etcd_network_peer_round_trip_time_seconds", "Round-trip time of pings to a peer.", 0.0001, 16, "To");
     final SetGauge knownPeers = registry.setGauge(
             "etcd_network_known_peers", "1 for each cluster member, including this one.", "Local", "Remote");
+    final SetGauge alarms = registry.setGauge(
+            "etcd_debugging_server_alarms",
+            "1 for each active alarm and the member that raised it.",
+            "server_id",
+            "alarm_type");
     final SetGauge activePeers =
             registry.setGauge("etcd_network_active_peers", "1 for each connected peer.", "Local", "Remote");
     final SnapshotTransfers snapshotSends = snapshotTransfers("send", "To");

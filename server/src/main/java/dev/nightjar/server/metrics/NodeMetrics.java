@@ -45,6 +45,11 @@ public final class NodeMetrics {
         });
         metrics.knownPeers.bind(() -> peerLabels(node, _ -> true));
         metrics.activePeers.bind(() -> peerLabels(node, member -> node.connectedSinceNanos(member) != 0));
+        metrics.alarms.bind(() -> node.alarms().all().stream()
+                .map(alarm -> List.of(
+                        new MemberId(alarm.getMemberID()).toString(),
+                        alarm.getAlarm().name()))
+                .collect(Collectors.toSet()));
         FeatureGates.stages()
                 .forEach((name, stage) ->
                         metrics.features.labelValues(name, stage).set(features.isEnabled(name) ? 1 : 0));
@@ -56,6 +61,7 @@ public final class NodeMetrics {
     private static void bindStore(Metrics metrics, MvccStore store) {
         metrics.dbTotalSize.bind(store::sizeBytes);
         metrics.dbTotalSizeInUse.bind(store::sizeInUseBytes);
+        metrics.indexBytes.bind(store::indexBytes);
         metrics.deletedBytes.bind(store::deletedBytes);
         metrics.keysTotal.bind(store::keyCount);
         metrics.currentRevision.bind(store::publishedRevision);

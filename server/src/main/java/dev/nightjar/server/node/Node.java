@@ -286,7 +286,7 @@ public final class Node implements AutoCloseable {
                 ticker,
                 watchdogMillis,
                 () -> quota.checkAdditions(counts.puts.sum() + counts.leasesGranted.sum(), ticker));
-        repeat(ticker, TICK_MILLIS, () -> quota.checkHeap(ticker));
+        repeat(ticker, TICK_MILLIS, () -> quota.checkMemory(ticker));
         repeat(ticker, TIMEOUT_CHECK_MILLIS, proposer::expirePending);
         repeat(ticker, TICK_MILLIS, proposer::retryPending);
         repeat(ticker, TICK_MILLIS, leaseExpirer::tick);

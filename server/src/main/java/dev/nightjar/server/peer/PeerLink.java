@@ -70,18 +70,23 @@ final class PeerLink implements ClientStream.Listener {
     }
 
     private static final class Request {
-        final ByteBuffer body;
         final int bytes;
         final CompletableFuture<ByteBuffer> response = new CompletableFuture<>();
 
         @Nullable
         Future<?> deadline;
 
-        boolean sent;
+        /** Null once the request is written, so that it is not retained until the response arrives. */
+        @Nullable
+        ByteBuffer body;
 
         Request(ByteBuffer body) {
             this.body = body;
             bytes = PeerProtocol.requestBytes(body);
+        }
+
+        boolean isSent() {
+            return body == null;
         }
     }
 
@@ -217,10 +222,11 @@ final class PeerLink implements ClientStream.Listener {
 
     private void write(long id, Request request) {
         ClientStream current = stream;
-        if (current != null) {
-            request.sent = true;
+        ByteBuffer body = request.body;
+        if (current != null && body != null) {
+            request.body = null;
             traffic.onSent(request.bytes);
-            current.send(PeerProtocol.request(id, request.body));
+            current.send(PeerProtocol.request(id, body));
         }
     }
 
@@ -349,12 +355,12 @@ final class PeerLink implements ClientStream.Listener {
         release(request);
         traffic.onSendFailure();
         request.response.completeExceptionally(
-                request.sent ? new PeerException(Reason.LOST, "no response from member " + target, cause) : cause);
+                request.isSent() ? new PeerException(Reason.LOST, "no response from member " + target, cause) : cause);
     }
 
     private void release(Request request) {
         pendingRequests.decrementAndGet();
-        if (!request.sent) {
+        if (!request.isSent()) {
             unsentBytes.addAndGet(-request.bytes);
         }
         if (request.deadline != null) {

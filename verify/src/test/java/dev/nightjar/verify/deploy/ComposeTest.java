@@ -35,6 +35,7 @@ import org.junit.jupiter.api.io.TempDir;
 @EnabledOnOs(OS.LINUX)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class ComposeTest {
+    private static final int CLIENT_PORT = 2379;
     private static final int METRICS_PORT = 2381;
 
     private final JsonObject services =
@@ -89,13 +90,28 @@ class ComposeTest {
         Container member = members.getFirst();
         member.put("traffic", "value");
 
-        // Some series appear only after the first request or the first ping to a peer has been recorded.
-        assertThatCode(() -> Await.poll(
-                        "all series are exported",
-                        Container.TIMEOUT,
-                        () -> missingSeries(member).isEmpty()))
-                .as(() -> "missing: " + missingSeries(member))
-                .doesNotThrowAnyException();
+        // Some series appear only during an alarm, or after the first request or ping to a peer has been recorded.
+        setAlarm(member, "ACTIVATE");
+        try {
+            assertThatCode(() -> Await.poll(
+                            "all series are exported",
+                            Container.TIMEOUT,
+                            () -> missingSeries(member).isEmpty()))
+                    .as(() -> "missing: " + missingSeries(member))
+                    .doesNotThrowAnyException();
+        } finally {
+            setAlarm(member, "DEACTIVATE");
+        }
+    }
+
+    private static void setAlarm(Container member, String action) {
+        String request = "{\"action\":\"%s\",\"memberID\":1,\"alarm\":\"NOSPACE\"}".formatted(action);
+        Await.poll(
+                action + " the alarm",
+                Container.TIMEOUT,
+                () -> ServerHttp.send(member.endpoint(CLIENT_PORT), "POST", "/v3/maintenance/alarm", request)
+                                .statusCode()
+                        == 200);
     }
 
     private static List<String> missingSeries(Container member) {

@@ -63,6 +63,8 @@ final class KeyHistory implements AutoCloseable {
     private int currentOffset = SLAB_BYTES;
     private int lists;
 
+    private volatile long usedBytes;
+
     /** Cached buffer view of the slab being loaded; creating one per page would cost more than the copy. */
     private ByteBuffer loadBuffer = ByteBuffer.allocate(0);
 
@@ -77,6 +79,16 @@ final class KeyHistory implements AutoCloseable {
     /** Returns the off-heap bytes allocated. */
     long memoryBytes() {
         return slabs.stream().mapToLong(MemorySegment::byteSize).sum();
+    }
+
+    /** Returns the size of the blocks in use. Needs no lock. */
+    long usedBytes() {
+        return usedBytes;
+    }
+
+    private void addUsedBytes(long bytes) {
+        long used = usedBytes; // not atomic; the index's write lock is held
+        usedBytes = used + bytes;
     }
 
     /** Returns the number of lists in use. */
@@ -203,6 +215,7 @@ final class KeyHistory implements AutoCloseable {
         }
         loadBuffer.put((int) base(id), blocks, blocks.position(), blocks.remaining());
         lists += count;
+        addUsedBytes(blocks.remaining());
         return id;
     }
 
@@ -237,6 +250,7 @@ final class KeyHistory implements AutoCloseable {
         setCount(id, 0);
         slab(id).set(I32, base(id) + 4, capacity);
         lists++;
+        addUsedBytes(HEADER_BYTES + (long) capacity * PAIR_BYTES);
         return id;
     }
 
@@ -270,6 +284,7 @@ final class KeyHistory implements AutoCloseable {
     void release(int id) {
         lists--;
         int capacity = capacity(id);
+        addUsedBytes(-(HEADER_BYTES + (long) capacity * PAIR_BYTES));
         if (capacity > MAX_SHARED_CAPACITY) {
             int slab = id >>> SLAB_BITS;
             slabs.set(slab, MemorySegment.NULL);

@@ -62,6 +62,14 @@ public final class KeyIndex implements AutoCloseable {
         return pages.longKeys().bytes();
     }
 
+    /**
+     * Returns an estimate of the off-heap memory that the current keys and revisions need. History counts twice,
+     * because a growing list vacates blocks that add up to its own size. Needs no lock.
+     */
+    public long offHeapBytes() {
+        return pages.usedBytes() + 2 * history.usedBytes();
+    }
+
     LeafPages pages() {
         return pages;
     }

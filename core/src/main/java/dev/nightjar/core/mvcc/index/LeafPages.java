@@ -65,6 +65,7 @@ final class LeafPages implements AutoCloseable {
     private int[] free = new int[16];
     private int freeCount;
     private int allocated;
+    private volatile int usedPages;
 
     // ---- pages
 
@@ -80,6 +81,7 @@ final class LeafPages implements AutoCloseable {
             }
             page = allocated++;
         }
+        usedPages = allocated - freeCount;
         clear(page);
         return page;
     }
@@ -89,6 +91,12 @@ final class LeafPages implements AutoCloseable {
             free = Arrays.copyOf(free, 2 * free.length);
         }
         free[freeCount++] = page;
+        usedPages = allocated - freeCount;
+    }
+
+    /** Returns the size of the pages in use. Needs no lock. */
+    long usedBytes() {
+        return (long) usedPages * PAGE_BYTES;
     }
 
     /** Returns the off-heap bytes allocated. */

@@ -9,7 +9,8 @@ import java.nio.ByteBuffer;
 /**
  * Whether a member is clear of the limits that raise {@code NOSPACE}, by a margin.
  *
- * @param quota whether the store is below the backend quota, and leases and long keys are below their share of the heap
+ * @param quota whether the store is below the backend quota, and leases, long keys and the key index are below their
+ *     share of memory
  * @param disk whether the disk has free space
  */
 record Headroom(boolean quota, boolean disk) {

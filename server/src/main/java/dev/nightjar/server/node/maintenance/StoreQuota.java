@@ -23,7 +23,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Rejects writes that exceed the backend quota or the cluster's disks, and raises the {@code NOSPACE} alarm for these
- * and for the heap. A full disk rejects nothing while a majority of the voters has free space; this member then falls
+ * and for memory. A full disk rejects nothing while a majority of the voters has free space; this member then falls
  * behind and the others continue. Thread-safe, except for the periodic checks, which are confined to the ticker.
  */
 public final class StoreQuota implements Proposer.SpaceGuard {
@@ -38,6 +38,12 @@ public final class StoreQuota implements Proposer.SpaceGuard {
     /** A defragmentation is worthwhile if at least this fraction (1/n) of the store is garbage. */
     private static final int GARBAGE_DIVISOR = 16;
 
+    /**
+     * The system property that limits the off-heap key index, in bytes. The start script derives it from the memory
+     * limit.
+     */
+    private static final String MAX_INDEX_BYTES_PROPERTY = "nightjar.maxIndexBytes";
+
     private final NodeFiles files;
     private final Registries registries;
     private final ReadBarrier readBarrier;
@@ -45,7 +51,9 @@ public final class StoreQuota implements Proposer.SpaceGuard {
     private final Supplier<CompletableFuture<Boolean>> isClusterOutOfSpace;
     private final long quotaBytes;
     private final long heapQuotaBytes;
+    private final long indexQuotaBytes = Long.getLong(MAX_INDEX_BYTES_PROPERTY, Long.MAX_VALUE);
     private long lastHeapBytes;
+    private long lastIndexBytes;
     private long lastAdditions;
 
     /**
@@ -74,6 +82,7 @@ public final class StoreQuota implements Proposer.SpaceGuard {
         long maxHeapBytes = Runtime.getRuntime().maxMemory();
         this.heapQuotaBytes = Math.max(maxHeapBytes - BASE_HEAP_BYTES, maxHeapBytes / 2) / 2;
         this.lastHeapBytes = heapBytes();
+        this.lastIndexBytes = files.store().indexBytes();
     }
 
     /**
@@ -142,15 +151,20 @@ public final class StoreQuota implements Proposer.SpaceGuard {
 
     /**
      * Raises the alarm if the replicated state on the heap (leases, leased keys and long keys) grows beyond about half
-     * of it. Each member checks its own heap, so the smallest sets the limit. Only growth triggers the alarm: a deleted
-     * long key is freed by a compaction at a later revision, which requires another write.
+     * of it, or the key index beyond its limit. Each member checks its own memory, so the smallest sets the limit. Only
+     * growth triggers the alarm: a deleted key is freed by a compaction at a later revision, which requires another
+     * write.
      */
-    public void checkHeap(Executor ticker) {
-        long bytes = heapBytes();
-        if (bytes > heapQuotaBytes && bytes > lastHeapBytes) {
+    public void checkMemory(Executor ticker) {
+        long heapBytes = heapBytes();
+        long indexBytes = files.store().indexBytes();
+        if (heapBytes > heapQuotaBytes && heapBytes > lastHeapBytes) {
             ensureAlarm("leases and long keys take half of the heap", ticker, _ -> {});
+        } else if (indexBytes > indexQuotaBytes && indexBytes > lastIndexBytes) {
+            ensureAlarm("the key index has reached its memory limit", ticker, _ -> {});
         }
-        lastHeapBytes = bytes;
+        lastHeapBytes = heapBytes;
+        lastIndexBytes = indexBytes;
     }
 
     /**
@@ -164,7 +178,8 @@ public final class StoreQuota implements Proposer.SpaceGuard {
     /** Returns whether this member could accept a write of the given size, and would then still have a margin. */
     Headroom headroom(long writeBytes) {
         boolean belowQuotas = isWellBelow(files.store().sizeBytes() + writeBytes, quotaBytes)
-                && isWellBelow(heapBytes(), heapQuotaBytes);
+                && isWellBelow(heapBytes(), heapQuotaBytes)
+                && isWellBelow(files.store().indexBytes(), indexQuotaBytes);
         return new Headroom(belowQuotas, !files.reserve().isFull());
     }
 

@@ -1,0 +1,72 @@
+# Sourced by launch.sh. Divides the memory of the container or machine between the JVM itself, the heap, network buffers and
+# the key index. The JVM's own options cannot do that: they give the heap a percentage, and ignore the fixed costs.
+
+min_memory_mib=176 # leaves a heap that can hold concurrent requests of the default maximum size
+
+# Lowers $limit_mib to the number of bytes in a cgroup file, unless the file is missing or says "max".
+apply_limit() { # apply_limit FILE
+  [ -r "$1" ] || return 0
+  read -r bytes <"$1" || return 0
+  case $bytes in '' | *[!0-9]* | ???????????????????*) return 0 ;; esac # 19 digits mean "no limit" in cgroup v1
+  if [ $((bytes / 1048576)) -lt "$limit_mib" ]; then limit_mib=$((bytes / 1048576)); fi
+}
+
+# Sets $limit_mib to the smallest of the machine's memory and the limits of this process's cgroup and its ancestors.
+find_memory_limit() { # find_memory_limit ROOT: the directory that contains proc and sys
+  read -r _ limit_mib _ <"$1/proc/meminfo"
+  limit_mib=$((limit_mib / 1024))
+  [ -r "$1/proc/self/cgroup" ] || return 0
+  while IFS=: read -r _ controllers group; do
+    # In a container, the mount may be rooted at the container's own cgroup; the walk then finds the limit at the top.
+    while :; do
+      case ,$controllers, in
+        ,,)
+          apply_limit "$1/sys/fs/cgroup$group/memory.max"
+          apply_limit "$1/sys/fs/cgroup$group/memory.high"
+          ;;
+        *,memory,*) apply_limit "$1/sys/fs/cgroup/memory$group/memory.limit_in_bytes" ;;
+      esac
+      case $group in */*) group=${group%/*} ;; *) break ;; esac
+    done
+  done <"$1/proc/self/cgroup"
+}
+
+# Adds the JVM options for $limit_mib to $memory_options, or exits if the server cannot run in that much memory.
+size_memory() {
+  if [ "$limit_mib" -lt $min_memory_mib ]; then
+    printf 'nightjar: cannot start: the memory limit is %s MiB, and the server needs at least %s MiB.\n' \
+      "$limit_mib" $min_memory_mib >&2
+    printf 'Raise the limit of the container or service; 512 MiB is recommended.\n' >&2
+    exit 1
+  fi
+  if [ "$limit_mib" -lt 384 ]; then
+    # The optimizing compiler needs up to 50 MiB. G1 rounds large arrays up to whole regions, and huge pages round every
+    # memory area up to 2 MiB. Full collections of so small a heap are far shorter than an election timeout.
+    memory_options="-XX:TieredStopAtLevel=1 -XX:-UseG1GC -XX:+UseSerialGC -XX:-UseTransparentHugePages"
+  fi
+  if is_heap_size_given; then return; fi
+  # For the JVM's classes, compiled code, compilers and threads, and enough page cache to make progress.
+  reserved_mib=$((limit_mib < 384 ? limit_mib * 3 / 8 : 144))
+  heap_mib=$(((limit_mib - reserved_mib) / 2))
+  min_heap_mib=$((heap_mib < 128 ? heap_mib : 128)) # fits recent history without continuous GC marking
+  memory_options="$memory_options -Xms${min_heap_mib}m -Xmx${heap_mib}m -XX:MaxDirectMemorySize=$((heap_mib / 2))m"
+  memory_options="$memory_options -Dnightjar.maxIndexBytes=$((heap_mib / 2 * 1048576))"
+}
+
+is_heap_size_given() {
+  case "${NIGHTJAR_JAVA_OPTS:-} ${JDK_JAVA_OPTIONS:-} ${JAVA_TOOL_OPTIONS:-}" in
+    *-Xm[sx]* | *HeapSize=* | *-XX:M??RAM* | *-XX:InitialRAM*) return 0 ;;
+  esac
+  return 1
+}
+
+# Sets $memory_options. Without /proc, the maximum heap size is the percentage in server.options.
+choose_memory_options() {
+  memory_options=
+  if [ -r /proc/meminfo ]; then
+    find_memory_limit ''
+    size_memory
+  elif ! is_heap_size_given; then
+    memory_options=-Xms128m
+  fi
+}

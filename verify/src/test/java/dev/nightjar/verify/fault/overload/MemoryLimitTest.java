@@ -1,0 +1,224 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.verify.fault.overload;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.google.protobuf.ByteString;
+import dev.nightjar.api.etcdserverpb.AlarmMember;
+import dev.nightjar.api.etcdserverpb.AlarmRequest;
+import dev.nightjar.api.etcdserverpb.CompactionRequest;
+import dev.nightjar.api.etcdserverpb.RangeRequest;
+import dev.nightjar.verify.driver.ApiClient;
+import dev.nightjar.verify.driver.Commands;
+import dev.nightjar.verify.driver.Installation;
+import dev.nightjar.verify.driver.ServerHttp;
+import dev.nightjar.verify.driver.ServerKind;
+import dev.nightjar.verify.driver.ServerUnderTest;
+import dev.nightjar.verify.driver.WatchCall;
+import dev.nightjar.verify.fault.ServerMemory;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** The start script sizes the JVM from the memory limit, and the server stays within it. */
+@EnabledOnOs(OS.LINUX)
+@Timeout(value = 10, unit = TimeUnit.MINUTES)
+class MemoryLimitTest {
+    private static final long MIB = 1 << 20;
+    private static final Path CGROUP_V1 = Path.of("/sys/fs/cgroup/memory");
+
+    private final Path directory;
+
+    MemoryLimitTest(@TempDir Path directory) {
+        this.directory = directory;
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+            # /proc/self/cgroup     | files in /sys/fs/cgroup                                   | MiB
+            0::/                    | memory.max=201326592                                      | 192
+            0::/                    | memory.max=max                                            | 4096
+            0::/                    | memory.max=68719476736                                    | 4096
+            0::/a.slice/b.service   | a.slice/memory.max=268435456 a.slice/b.service/memory.max=max | 256
+            0::/a                   | a/memory.max=536870912 a/memory.high=268435456            | 256
+            4:memory:/docker/1f     | memory/memory.limit_in_bytes=201326592                    | 192
+            4:cpu,memory:/a;0::/    | memory/a/memory.limit_in_bytes=200000000                  | 190
+            4:memory:/              | memory/memory.limit_in_bytes=9223372036854771712          | 4096
+            3:cpu:/a                | memory/a/memory.limit_in_bytes=201326592                  | 4096
+            """)
+    void limit_is_the_smallest_of_the_machine_and_the_enclosing_cgroups(
+            String cgroups, String files, String expectedMib) throws IOException {
+        write("proc/meminfo", "MemTotal:        4194304 kB\nMemFree:         1024 kB");
+        write("proc/self/cgroup", cgroups.replace(';', '\n'));
+        for (String file : files.split(" ", -1)) {
+            String[] nameAndContent = file.split("=", 2);
+            write("sys/fs/cgroup/" + nameAndContent[0], nameAndContent[1]);
+        }
+
+        assertThat(runScript("find_memory_limit .; echo $limit_mib", "")
+                        .output()
+                        .strip())
+                .isEqualTo(expectedMib);
+    }
+
+    @Test
+    void limit_that_cannot_work_is_reported_at_start() {
+        Commands.Result result = sizeMemory(128, "");
+
+        assertThat(result.exitCode()).isEqualTo(1);
+        assertThat(result.errors()).contains("the memory limit is 128 MiB", "at least 176 MiB");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"-Xmx100m", "-Xms1g", "-XX:MaxHeapSize=100m", "-XX:MaxRAMPercentage=30"})
+    void heap_size_of_the_operator_is_kept(String option) {
+        assertThat(sizeMemory(1024, "").output()).contains("-Xmx440m");
+        assertThat(sizeMemory(1024, option).output()).isBlank();
+    }
+
+    @Test
+    void server_stays_within_192_mib_under_writes_reads_and_watches() throws IOException {
+        try (LimitedServer limited = new LimitedServer(192);
+                ApiClient api = new ApiClient(limited.server.endpoint(), 64 << 20)) {
+            limited.server.start();
+            ByteString small = ByteString.copyFrom(new byte[2000]);
+            ByteString large = ByteString.copyFrom(new byte[1_400_000]);
+
+            var _ = api.fill(25_000, i -> ApiClient.putRequest("k/" + i % 2500, small));
+            for (int i = 0; i < 20; i++) {
+                api.put(ByteString.copyFromUtf8("k/large" + i % 5), large);
+            }
+            RangeRequest all = RangeRequest.newBuilder()
+                    .setKey(ManyKeys.rangeStart())
+                    .setRangeEnd(ManyKeys.rangeEnd())
+                    .build();
+            assertThat(api.kv().range(all).getKvsCount()).isEqualTo(2505);
+            try (WatchCall watch = WatchCall.open(api)) {
+                var _ = watch.createAndAwait(WatchCall.key("k/7").setStartRevision(1));
+                for (int events = 0; events < 10; ) {
+                    events += watch.next().getEventsCount();
+                }
+            }
+
+            assertThat(ServerMemory.of(limited.server).anonymousBytes()).isLessThan(176 * MIB);
+        }
+    }
+
+    @Test
+    void full_key_index_raises_an_alarm_and_compaction_makes_space() {
+        List<String> flags = List.of("-Dnightjar.maxIndexBytes=" + MIB, ManyKeys.MAX_TXN_OPS_FLAG);
+        try (ServerUnderTest server = ServerKind.NIGHTJAR.newServer(directory, flags);
+                ApiClient api = new ApiClient(server.endpoint())) {
+            server.start();
+
+            api.put("spare", "");
+            assertThatThrownBy(() -> ManyKeys.write(api, 5_000_000)).hasMessageContaining("database space exceeded");
+            server.output().await("the key index has reached its memory limit", Duration.ofMinutes(1));
+            assertThat(ServerHttp.get(server, "/metrics").body())
+                    .containsPattern("etcd_debugging_server_alarms\\{alarm_type=\"NOSPACE\",server_id=\"\\w+\"} 1");
+
+            var _ = api.kv().deleteRange(ManyKeys.deleteRequest().build());
+            var _ = api.delete("spare"); // a later revision, so that the compaction drops the tombstones
+            compactAndDisarm(api);
+            var _ = api.fill(1000, i -> ApiClient.putRequest("after/" + i, ManyKeys.VALUE));
+            assertThat(ServerHttp.metric(server, "nightjar_store_index_bytes"))
+                    .isPositive()
+                    .isLessThan(MIB / 2.0);
+        }
+    }
+
+    private static void compactAndDisarm(ApiClient api) {
+        var _ = api.kv()
+                .compact(CompactionRequest.newBuilder()
+                        .setRevision(api.revision())
+                        .setPhysical(true)
+                        .build());
+        for (AlarmMember alarm :
+                api.maintenance().alarm(AlarmRequest.getDefaultInstance()).getAlarmsList()) {
+            var _ = api.maintenance()
+                    .alarm(AlarmRequest.newBuilder()
+                            .setAction(AlarmRequest.AlarmAction.DEACTIVATE)
+                            .setMemberID(alarm.getMemberID())
+                            .setAlarm(alarm.getAlarm())
+                            .build());
+        }
+    }
+
+    private void write(String name, String content) throws IOException {
+        Path file = directory.resolve(name);
+        Files.createDirectories(file.getParent());
+        Files.writeString(file, content + "\n");
+    }
+
+    private Commands.Result sizeMemory(int limitMib, String javaOptions) {
+        return runScript("limit_mib=" + limitMib + " memory_options=; size_memory; echo $memory_options", javaOptions);
+    }
+
+    private Commands.Result runScript(String commands, String javaOptions) {
+        String script = Installation.home().resolve("lib/memory.sh").toString();
+        return Commands.tryRun(
+                directory,
+                Duration.ofMinutes(1),
+                List.of("sh", "-euc", ". \"$0\"; " + commands, script),
+                Map.of("NIGHTJAR_JAVA_OPTS", javaOptions, "JDK_JAVA_OPTIONS", "", "JAVA_TOOL_OPTIONS", ""));
+    }
+
+    /** A server in a cgroup of its own if one can be created, and otherwise with the JVM options for that limit. */
+    private final class LimitedServer implements AutoCloseable {
+        final ServerUnderTest server;
+        private final @Nullable Path cgroup;
+
+        LimitedServer(int limitMib) throws IOException {
+            cgroup = createCgroup();
+            if (cgroup == null) {
+                String options = sizeMemory(limitMib, "").output().strip();
+                server = Installation.newServer(directory, List.of(options.split(" ", -1)));
+            } else {
+                Files.writeString(cgroup.resolve("memory.limit_in_bytes"), Long.toString(limitMib * MIB));
+                String join = "echo $$ >\"$0/cgroup.procs\" && exec \"$@\"";
+                server = Installation.newServer(directory, List.of(), "sh", "-c", join, cgroup.toString());
+            }
+        }
+
+        /**
+         * Returns a new child of this process's cgroup, or null. Cgroup v2 allows no limits below a cgroup with
+         * processes.
+         */
+        private static @Nullable Path createCgroup() throws IOException {
+            for (String line : Files.readAllLines(Path.of("/proc/self/cgroup"))) {
+                String[] fields = line.split(":", 3);
+                Path parent = Path.of(CGROUP_V1 + fields[2]);
+                if (fields[1].equals("memory") && Files.isWritable(parent)) {
+                    return Files.createDirectory(parent.resolve("nightjar-" + UUID.randomUUID()));
+                }
+            }
+            return null;
+        }
+
+        @Override
+        public void close() throws IOException {
+            server.close();
+            if (cgroup != null) {
+                Files.delete(cgroup);
+            }
+        }
+    }
+}
