@@ -27,7 +27,7 @@
       <artifactId>nightjar-common</artifactId>
       <exclusions>
         <exclusion>
-          <!-- Only the TLS package is used, which does not log. Netty would find SLF4J and warn that it has no provider. -->
+          <!-- The classes that ctl uses do not log. Netty would find SLF4J and warn that it has no provider. -->
           <groupId>org.slf4j</groupId>
           <artifactId>slf4j-api</artifactId>
         </exclusion>

@@ -8,15 +8,14 @@ import dev.nightjar.common.fs.FileHandle;
 import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.common.fs.FileSystem.OpenMode;
 import dev.nightjar.common.fs.ForwardingFileSystem;
+import dev.nightjar.core.storage.log.SegmentLog;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.function.LongConsumer;
-import java.util.stream.Stream;
 
 /** Reports how much of its files has been read. A file that is read repeatedly counts once. Thread-safe. */
 final class ReadProgressFileSystem extends ForwardingFileSystem {
@@ -30,17 +29,21 @@ final class ReadProgressFileSystem extends ForwardingFileSystem {
         this.onRead = onRead;
     }
 
-    /** Returns the total size of the files under a directory; 0 if it does not exist. */
+    /** Returns the total size of the files of a store or a checkpoint; 0 if the directory does not exist. */
     static long totalBytes(Path directory) throws IOException {
         if (!Files.isDirectory(directory)) {
             return 0;
         }
-        try (Stream<Path> files =
-                Files.find(directory.toRealPath(), Integer.MAX_VALUE, (_, attributes) -> attributes.isRegularFile())) {
-            return files.mapToLong(file -> file.toFile().length()).sum();
-        } catch (UncheckedIOException e) {
-            throw e.getCause();
+        long bytes = 0;
+        for (String name : FileSystem.real().list(directory)) {
+            Path entry = directory.resolve(name);
+            if (Files.isRegularFile(entry)) {
+                bytes += Files.size(entry);
+            } else if (SegmentLog.isOwnName(name)) { // others, such as lost+found, may be unreadable or large
+                bytes += totalBytes(entry);
+            }
         }
+        return bytes;
     }
 
     @Override

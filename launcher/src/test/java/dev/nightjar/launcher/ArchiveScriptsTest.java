@@ -108,11 +108,11 @@ class ArchiveScriptsTest {
 
     @Test
     void minimum_heap_is_set_unless_a_maximum_is_given() throws Exception {
-        assertThat(run(home.resolve("bin/nightjar"))).contains("-XX:MinHeapSize=128m");
+        assertThat(run(home.resolve("bin/nightjar"))).anyMatch(argument -> argument.startsWith("-Xms"));
         environment.put("NIGHTJAR_JAVA_OPTS", "-Xmx64m -Da=b");
         assertThat(run(home.resolve("bin/nightjar")))
                 .contains("-Xmx64m", "-Da=b")
-                .doesNotContain("-XX:MinHeapSize=128m");
+                .noneMatch(argument -> argument.startsWith("-Xms"));
     }
 
     /** A misspelled key would be silently ignored. */

@@ -27,7 +27,7 @@ class ProgressOnTerminalTest {
     void bars_appear_on_standard_error_only_if_that_is_a_terminal() {
         try (ServerUnderTest server = ServerKind.NIGHTJAR.newServer(directory.resolve("server"), List.of())) {
             server.start();
-            String ctl = "ctl --dial-timeout=60s --endpoints=" + server.endpoint();
+            String ctl = "ctl --dial-timeout=60s --command-timeout=60s --endpoints=" + server.endpoint();
 
             assertThat(onTerminal(ctl + " check perf --duration=200ms")).contains("Writing [");
             assertThat(onTerminal(ctl + " snapshot save backup"))

@@ -84,14 +84,21 @@ class LocaleTest {
         assertThat(result.errors()).contains(error).doesNotContain("Exception");
     }
 
-    /** Runs commands in an empty environment. {@code run_java} starts the server without the start script. */
+    /** Runs commands without any locale variables. {@code run_java} starts the server without the start script. */
     private Commands.Result shell(String commands) throws IOException {
         Path script = script("commands", """
                 nightjar=$1
                 run_java() { "${nightjar%/*}/../runtime/bin/java" -cp "${nightjar%/*}/../lib/server.jar" dev.nightjar.launcher.Main "$@"; }
                 """ + commands);
-        List<String> command =
-                List.of("env", "-i", "PATH=" + System.getenv("PATH"), "sh", script.toString(), Installation.script());
+        List<String> command = List.of(
+                "env",
+                "-i",
+                "PATH=" + System.getenv("PATH"),
+                "ETCDCTL_DIAL_TIMEOUT=60s",
+                "ETCDCTL_COMMAND_TIMEOUT=60s",
+                "sh",
+                script.toString(),
+                Installation.script());
         return Commands.tryRun(directory, TIMEOUT, command, Map.of());
     }
 

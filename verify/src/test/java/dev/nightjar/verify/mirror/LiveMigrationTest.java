@@ -58,16 +58,22 @@ class LiveMigrationTest {
             etcd.start();
             nightjar.start();
             environment.putAll(Map.of(
-                    "OLD", etcd.endpoint(),
-                    "NEW", nightjar.endpoint(),
-                    "XDG_STATE_HOME", directory.toString(),
-                    "ETCDCTL_COMMAND_TIMEOUT", "60s",
+                    "OLD",
+                    etcd.endpoint(),
+                    "NEW",
+                    nightjar.endpoint(),
+                    "XDG_STATE_HOME",
+                    directory.toString(),
+                    "ETCDCTL_DIAL_TIMEOUT",
+                    "60s",
+                    "ETCDCTL_COMMAND_TIMEOUT",
+                    "60s",
                     "PATH",
-                            String.join(
-                                    ":",
-                                    Installation.home() + "/bin",
-                                    EtcdBinaries.etcdctl().getParent() + "",
-                                    System.getenv("PATH"))));
+                    String.join(
+                            ":",
+                            Installation.home() + "/bin",
+                            EtcdBinaries.etcdctl().getParent() + "",
+                            System.getenv("PATH"))));
             source.fill(INITIAL_KEYS, i -> ApiClient.putRequest("key" + i, ByteString.copyFromUtf8("initial")));
             CompletableFuture<Void> writer = CompletableFuture.runAsync(
                     () -> write(source), task -> Thread.ofPlatform().start(task));

@@ -4,7 +4,7 @@
  */
 package dev.nightjar.ctl.command.cluster;
 
-import dev.nightjar.ctl.command.OwnerOnlyFiles;
+import dev.nightjar.common.fs.OwnerOnlyFiles;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.channels.Channels;

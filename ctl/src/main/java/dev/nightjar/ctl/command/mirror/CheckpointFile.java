@@ -5,9 +5,9 @@
 package dev.nightjar.ctl.command.mirror;
 
 import com.google.gson.JsonParseException;
+import dev.nightjar.common.fs.OwnerOnlyFiles;
 import dev.nightjar.ctl.client.CtlException;
 import dev.nightjar.ctl.client.ExitCode;
-import dev.nightjar.ctl.command.OwnerOnlyFiles;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.channels.Channels;

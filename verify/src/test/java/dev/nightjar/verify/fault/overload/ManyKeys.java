@@ -21,7 +21,7 @@ import java.util.concurrent.Future;
  * {@link #MAX_TXN_OPS_FLAG}.
  */
 final class ManyKeys {
-    private static final int KEYS_PER_TXN = 10_000;
+    static final int KEYS_PER_TXN = 10_000;
     private static final int MAX_IN_FLIGHT = 4;
 
     static final String MAX_TXN_OPS_FLAG = "--max-txn-ops=" + KEYS_PER_TXN;

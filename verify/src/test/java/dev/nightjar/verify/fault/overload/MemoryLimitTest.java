@@ -130,7 +130,13 @@ class MemoryLimitTest {
             server.start();
 
             api.put("spare", "");
-            assertThatThrownBy(() -> ManyKeys.write(api, 5_000_000)).hasMessageContaining("database space exceeded");
+            // One transaction at a time, because a pipelined one could be applied after the alarm is disarmed.
+            assertThatThrownBy(() -> {
+                        for (int i = 0; i < 500; i++) {
+                            ManyKeys.write(api, ManyKeys.KEYS_PER_TXN);
+                        }
+                    })
+                    .hasMessageContaining("database space exceeded");
             server.output().await("the key index has reached its memory limit", Duration.ofMinutes(1));
             assertThat(ServerHttp.get(server, "/metrics").body())
                     .containsPattern("etcd_debugging_server_alarms\\{alarm_type=\"NOSPACE\",server_id=\"\\w+\"} 1");
