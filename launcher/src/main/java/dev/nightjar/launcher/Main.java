@@ -84,7 +84,6 @@ public final class Main {
         Properties properties = System.getProperties();
         // The JDK aborts the handshake if the requested name has an underscore. No certificate is selected by name.
         properties.putIfAbsent("jdk.tls.server.disableExtensions", "server_name");
-        properties.putIfAbsent("jdk.tls.rejectClientInitiatedRenegotiation", "true");
         // The default is 8. A handshake message remains limited to 32 KiB.
         properties.putIfAbsent("jdk.tls.maxCertificateChainLength", "100");
     }

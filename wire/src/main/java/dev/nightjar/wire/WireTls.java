@@ -4,15 +4,15 @@
  */
 package dev.nightjar.wire;
 
-import io.netty.buffer.ByteBufAllocator;
 import io.netty.handler.ssl.ApplicationProtocolConfig;
 import io.netty.handler.ssl.ApplicationProtocolConfig.Protocol;
 import io.netty.handler.ssl.ApplicationProtocolConfig.SelectedListenerFailureBehavior;
 import io.netty.handler.ssl.ApplicationProtocolConfig.SelectorFailureBehavior;
 import io.netty.handler.ssl.ApplicationProtocolNames;
 import io.netty.handler.ssl.SslContext;
-import io.netty.handler.ssl.SslHandler;
 import java.net.SocketAddress;
+import java.util.concurrent.CompletableFuture;
+import javax.net.ssl.SSLSession;
 
 /** The TLS configuration of a port. Called on the event loops, so implementations must not block for long. */
 @FunctionalInterface
@@ -24,9 +24,12 @@ public interface WireTls {
      */
     SslContext context();
 
-    /** Creates the TLS handler for a new connection. */
-    default SslHandler newHandler(ByteBufAllocator alloc, SocketAddress client) {
-        return context().newHandler(alloc);
+    /**
+     * Runs the checks that may take time, after a full or resumed handshake. No request is served until the result
+     * completes. If it fails, the connection is closed and {@link #onHandshakeFailed} is called.
+     */
+    default CompletableFuture<?> verifyClient(SSLSession session, SocketAddress client) {
+        return CompletableFuture.completedFuture(null);
     }
 
     /**

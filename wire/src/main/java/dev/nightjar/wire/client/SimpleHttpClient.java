@@ -5,6 +5,7 @@
 package dev.nightjar.wire.client;
 
 import dev.nightjar.wire.EventLoops;
+import dev.nightjar.wire.TlsHandlers;
 import dev.nightjar.wire.client.Connector.Resolver;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
@@ -76,7 +77,7 @@ public final class SimpleHttpClient {
                     .addLast(
                             new HttpClientCodec(), new HttpObjectAggregator(maxBodyBytes), new ResponseHandler(result));
             if (tls != null) {
-                channel.pipeline().addFirst(tls.newHandler(channel.alloc(), host, port));
+                channel.pipeline().addFirst(TlsHandlers.forClient(tls, channel.alloc(), host, port));
             }
             channel.writeAndFlush(request).addListener(ChannelFutureListener.FIRE_EXCEPTION_ON_FAILURE);
         });

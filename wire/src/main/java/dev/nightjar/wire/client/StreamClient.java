@@ -5,6 +5,7 @@
 package dev.nightjar.wire.client;
 
 import dev.nightjar.wire.EventLoops;
+import dev.nightjar.wire.TlsHandlers;
 import dev.nightjar.wire.client.Connector.Resolver;
 import dev.nightjar.wire.grpc.GrpcHeaders;
 import io.grpc.Status;
@@ -122,7 +123,8 @@ public final class StreamClient {
             channel.pipeline().addLast(connection);
             return;
         }
-        SslHandler handler = tls.newHandler(
+        SslHandler handler = TlsHandlers.forClient(
+                tls,
                 channel.alloc(),
                 target.destination().host(),
                 target.destination().port());

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.wire.server;
 
+import dev.nightjar.wire.TlsHandlers;
 import dev.nightjar.wire.WireTls;
 import dev.nightjar.wire.grpc.GrpcRouter;
 import dev.nightjar.wire.http1.CloseNotifyHandler;
@@ -23,6 +24,7 @@ import io.netty.util.concurrent.Future;
 import java.io.IOException;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
 import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -144,10 +146,37 @@ final class ProtocolNegotiator extends ByteToMessageDecoder {
         public void userEventTriggered(ChannelHandlerContext ctx, Object event) throws Exception {
             if (event == Connection.Event.DRAIN) {
                 ctx.close();
-            } else if (event instanceof SslHandshakeCompletionEvent completion && !completion.isSuccess()) {
-                onHandshakeFailure(ctx, completion.cause());
-            } else {
+            } else if (!(event instanceof SslHandshakeCompletionEvent completion)) {
                 super.userEventTriggered(ctx, event);
+            } else if (completion.isSuccess()) {
+                verifyClient(ctx);
+            } else {
+                onHandshakeFailure(ctx, completion.cause());
+            }
+        }
+
+        /** Until the verification completes, the superclass holds the input that has already been decrypted. */
+        private void verifyClient(ChannelHandlerContext ctx) {
+            CompletableFuture<?> verification =
+                    tlsConfig.verifyClient(Objects.requireNonNull(connection.tlsSession()), connection.remoteAddress());
+            if (verification.isDone()) {
+                verification.whenComplete((_, failure) -> onVerified(ctx, failure));
+            } else {
+                ctx.channel().config().setAutoRead(false);
+                verification.whenCompleteAsync((_, failure) -> onVerified(ctx, failure), ctx.executor());
+            }
+        }
+
+        private void onVerified(ChannelHandlerContext ctx, @Nullable Throwable failure) {
+            if (failure != null) {
+                onHandshakeFailure(ctx, failure);
+            } else if (ctx.channel().isActive()) {
+                ctx.channel().config().setAutoRead(true);
+                try {
+                    super.userEventTriggered(ctx, SslHandshakeCompletionEvent.SUCCESS);
+                } catch (Exception e) {
+                    exceptionCaught(ctx, e);
+                }
             }
         }
 
@@ -180,7 +209,7 @@ final class ProtocolNegotiator extends ByteToMessageDecoder {
             @Override
             protected Future<SslHandler> lookup(ChannelHandlerContext ctx, @Nullable String hostname) {
                 serverName = hostname == null ? "" : hostname;
-                SslHandler handler = tlsConfig.newHandler(ctx.alloc(), connection.remoteAddress());
+                SslHandler handler = TlsHandlers.forServer(tlsConfig.context(), ctx.alloc());
                 handler.setHandshakeTimeoutMillis(0);
                 return ctx.executor().newSucceededFuture(handler);
             }

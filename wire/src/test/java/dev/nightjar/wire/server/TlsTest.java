@@ -37,6 +37,7 @@ import io.netty.handler.ssl.SupportedCipherSuiteFilter;
 import io.netty.pkitesting.CertificateBuilder;
 import io.netty.pkitesting.X509Bundle;
 import java.io.ByteArrayOutputStream;
+import java.io.EOFException;
 import java.io.IOException;
 import java.net.Socket;
 import java.net.SocketAddress;
@@ -54,10 +55,12 @@ import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLEngine;
+import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLSession;
 import javax.net.ssl.SSLSocket;
@@ -254,8 +257,90 @@ class TlsTest {
         }
     }
 
+    @Test
+    void requests_wait_for_the_verification_of_their_client() throws Exception {
+        var tls = new VerifyingTls();
+        var served = new LinkedBlockingQueue<String>();
+        try (var port = TestServer.open(
+                        Encryption.REQUIRED,
+                        tls,
+                        builder -> builder.http(exchange -> {
+                            served.add(exchange.path());
+                            exchange.respond(200, "text/plain", new byte[0], Map.of());
+                        }));
+                var rejected = sendRequest(port, "/rejected")) {
+            CompletableFuture<?> first = tls.verifications.take();
+            try (var accepted = sendRequest(port, "/accepted")) {
+                tls.verifications.take().complete(null);
+                assertThat(accepted.getInputStream().readAllBytes()).startsWith(Bytes.of("HTTP/1.0 200"));
+            }
+            first.completeExceptionally(new SSLException("wrong address"));
+            assertThat(tls.next()).hasMessage("wrong address");
+            readToEnd(rejected);
+            assertThat(served).containsExactly("/accepted");
+        }
+    }
+
+    @Test
+    void grpc_works_after_a_delayed_verification() throws Exception {
+        var tls = new VerifyingTls();
+        try (var port = TestServer.open(Encryption.REQUIRED, tls, builder -> builder)) {
+            SslContext client = GrpcSslContexts.forClient()
+                    .trustManager(certificate.getCertificate())
+                    .build();
+            var channel = port.channel(builder -> builder.useTransportSecurity().sslContext(client));
+            var response =
+                    ClientCalls.futureUnaryCall(channel.newCall(Bytes.UNARY, CallOptions.DEFAULT), new byte[300_000]);
+            tls.verifications.take().complete(null);
+            assertThat(response.get(60, TimeUnit.SECONDS)).hasSize(300_000);
+        }
+    }
+
+    @Test
+    void jdk_provider_rejects_renegotiation() throws Exception {
+        try (var port = TestServer.open(Encryption.REQUIRED, () -> serverContext(SslProvider.JDK), builder -> builder);
+                var socket = connectTls(port)) {
+            socket.setEnabledProtocols(new String[] {"TLSv1.2"});
+            socket.startHandshake();
+            assertThatThrownBy(() -> {
+                        socket.startHandshake();
+                        socket.getOutputStream().write(Bytes.of("GET / HTTP/1.0\r\n\r\n"));
+                        if (socket.getInputStream().read() < 0) {
+                            throw new EOFException();
+                        }
+                    })
+                    .isInstanceOf(IOException.class);
+        }
+    }
+
+    private SSLSocket connectTls(TestServer port) throws Exception {
+        var socket = (SSLSocket) jdkTrusting(certificate.getCertificate())
+                .getSocketFactory()
+                .createSocket(port.address().getAddress(), port.address().getPort());
+        socket.setSoTimeout(60_000);
+        return socket;
+    }
+
+    private SSLSocket sendRequest(TestServer port, String path) throws Exception {
+        SSLSocket socket = connectTls(port);
+        socket.getOutputStream().write(Bytes.of("GET " + path + " HTTP/1.0\r\n\r\n"));
+        return socket;
+    }
+
+    /** Leaves the result of each client's verification to the test. */
+    private final class VerifyingTls extends RecordingTls {
+        final LinkedBlockingQueue<CompletableFuture<?>> verifications = new LinkedBlockingQueue<>();
+
+        @Override
+        public CompletableFuture<?> verifyClient(SSLSession session, SocketAddress client) {
+            var verification = new CompletableFuture<>();
+            verifications.add(verification);
+            return verification;
+        }
+    }
+
     /** Serves the current certificate and records handshake failures. */
-    private final class RecordingTls implements WireTls {
+    private class RecordingTls implements WireTls {
         final LinkedBlockingQueue<Throwable> refused = new LinkedBlockingQueue<>();
 
         @Override

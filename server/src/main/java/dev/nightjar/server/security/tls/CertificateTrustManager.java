@@ -10,7 +10,6 @@ import dev.nightjar.common.tls.ChainTrustManager;
 import dev.nightjar.common.tls.TlsFiles;
 import dev.nightjar.common.tls.TlsFilesException;
 import dev.nightjar.server.config.TlsConfig;
-import dev.nightjar.server.dns.ReverseResolver;
 import io.netty.handler.ssl.ResumableX509ExtendedTrustManager;
 import java.math.BigInteger;
 import java.nio.file.Path;
@@ -19,9 +18,7 @@ import java.security.cert.X509Certificate;
 import java.time.InstantSource;
 import java.util.List;
 import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
 import javax.net.ssl.SSLEngine;
-import org.jspecify.annotations.Nullable;
 
 /**
  * The trust manager of the listeners and of connections to peers. Accepts a certificate that has a valid chain, is not
@@ -34,14 +31,6 @@ final class CertificateTrustManager extends ChainTrustManager implements Resumab
 
     private final Set<BigInteger> revoked;
     private final TlsConfig.Verification rules;
-    private final PeerAddressVerifier addressVerifier = new PeerAddressVerifier(ReverseResolver.system());
-
-    /**
-     * Peers whose address was verified through DNS. Sessions resume on the event loop, where a lookup must not block.
-     */
-    private final Set<Peer> dnsVerifiedPeers = ConcurrentHashMap.newKeySet();
-
-    private record Peer(X509Certificate certificate, String address) {}
 
     /**
      * Loads the CA file and the CRL.
@@ -78,39 +67,11 @@ final class CertificateTrustManager extends ChainTrustManager implements Resumab
             throws CertificateException {
         super.checkClientTrusted(chain, authType, engine);
         checkAllowed(chain);
-        Peer peer = peerNeedingDns(chain[0], engine);
-        if (peer != null) {
-            try {
-                addressVerifier.verify(peer.certificate(), peer.address());
-            } catch (CertificateRejectedException e) {
-                dnsVerifiedPeers.remove(peer);
-                throw e;
-            }
-            dnsVerifiedPeers.add(peer);
-        }
     }
 
     @Override
     public void resumeClientTrusted(X509Certificate[] chain, SSLEngine engine) throws CertificateException {
-        super.checkClientTrusted(chain, UNKNOWN_AUTH_TYPE, engine);
-        checkAllowed(chain);
-        Peer peer = peerNeedingDns(chain[0], engine);
-        if (peer != null && !dnsVerifiedPeers.contains(peer)) {
-            throw new CertificateRejectedException("tls: session cannot be resumed from " + peer.address(), chain[0]);
-        }
-    }
-
-    /**
-     * Returns the peer if verifying its address requires DNS; null if the check is disabled or the certificate alone
-     * passes it.
-     */
-    private @Nullable Peer peerNeedingDns(X509Certificate leaf, SSLEngine engine) {
-        String address = engine.getPeerHost();
-        return rules.verifyRemoteAddress()
-                        && address != null
-                        && !PeerAddressVerifier.matchesLiterally(AlternativeNames.of(leaf), address)
-                ? new Peer(leaf, address)
-                : null;
+        checkClientTrusted(chain, UNKNOWN_AUTH_TYPE, engine);
     }
 
     @Override

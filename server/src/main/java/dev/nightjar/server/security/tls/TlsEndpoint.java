@@ -9,21 +9,27 @@ import dev.nightjar.common.tls.CertificateRejectedException;
 import dev.nightjar.common.tls.TlsFilesException;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.TlsConfig;
+import dev.nightjar.server.dns.ReverseResolver;
 import dev.nightjar.server.logging.LogRateLimiter;
 import dev.nightjar.wire.WireTls;
-import io.netty.buffer.ByteBufAllocator;
 import io.netty.handler.ssl.ApplicationProtocolConfig;
 import io.netty.handler.ssl.NotSslRecordException;
 import io.netty.handler.ssl.SslContext;
-import io.netty.handler.ssl.SslHandler;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
+import java.security.cert.X509Certificate;
 import java.time.InstantSource;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import javax.net.ssl.SSLException;
+import javax.net.ssl.SSLPeerUnverifiedException;
+import javax.net.ssl.SSLSession;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -38,7 +44,8 @@ import org.slf4j.LoggerFactory;
 public final class TlsEndpoint implements WireTls {
     private static final Logger LOG = LoggerFactory.getLogger(TlsEndpoint.class);
 
-    private static final int MAX_HANDSHAKE_THREADS = 32;
+    private static final int MAX_LOOKUP_THREADS = 32;
+    private static final int MAX_QUEUED_LOOKUPS = 1024;
 
     /** The kind of listener, which selects the log message for rejected connections. */
     public enum Side {
@@ -65,10 +72,9 @@ public final class TlsEndpoint implements WireTls {
     private final Side side;
     private final LogRateLimiter rejectionLogLimiter = new LogRateLimiter(System::nanoTime);
 
-    /** Whether certificate verification may block on DNS. */
-    private final boolean usesDns;
-
-    private final Executor handshakes = newHandshakeExecutor();
+    private final boolean verifiesAddress;
+    private final PeerAddressVerifier addressVerifier = new PeerAddressVerifier(ReverseResolver.system());
+    private final Executor lookups = newLookupExecutor();
 
     /** Written under this object's lock, which is held for the few milliseconds of a reload. */
     private volatile LoadedContext current;
@@ -77,7 +83,8 @@ public final class TlsEndpoint implements WireTls {
             throws TlsFilesException {
         factory = new TlsContextFactory(config, clock);
         this.loader = loader;
-        usesDns = config.verification().verifyRemoteAddress();
+        verifiesAddress = config.verification().isCertificateRequired()
+                && config.verification().verifyRemoteAddress();
         this.side = side;
         List<?> version = factory.version();
         current = new LoadedContext(version, loader.load(factory));
@@ -126,22 +133,47 @@ public final class TlsEndpoint implements WireTls {
         return factory.version().equals(loaded.version()) ? loaded.context() : reload();
     }
 
+    /**
+     * Verifies a peer's address. The trust manager cannot do that: it runs before the client has proved that it has the
+     * key, and under the lock of the {@code SSLEngine}, so a slow DNS lookup would block the event loop.
+     */
     @Override
-    public SslHandler newHandler(ByteBufAllocator alloc, SocketAddress client) {
-        return usesDns && client instanceof InetSocketAddress inet
-                ? context().newHandler(alloc, inet.getAddress().getHostAddress(), inet.getPort(), handshakes)
-                : context().newHandler(alloc);
+    public CompletableFuture<?> verifyClient(SSLSession session, SocketAddress client) {
+        if (!verifiesAddress || !(client instanceof InetSocketAddress)) {
+            return CompletableFuture.completedFuture(null);
+        }
+        try {
+            var certificate = (X509Certificate) session.getPeerCertificates()[0];
+            return PeerAddressVerifier.matchesLiterally(AlternativeNames.of(certificate), host(client))
+                    ? CompletableFuture.completedFuture(null)
+                    : CompletableFuture.runAsync(() -> verifyAddress(certificate, host(client)), lookups);
+        } catch (SSLPeerUnverifiedException e) {
+            return CompletableFuture.failedFuture(e);
+        } catch (RejectedExecutionException e) {
+            return CompletableFuture.failedFuture(new SSLException("tls: too many pending DNS lookups"));
+        }
     }
 
-    /** Creates the executor for handshakes that use DNS. Its threads exit when idle, so it needs no shutdown. */
-    private static Executor newHandshakeExecutor() {
+    private void verifyAddress(X509Certificate certificate, String address) {
+        try {
+            addressVerifier.verify(certificate, address);
+        } catch (CertificateRejectedException e) {
+            throw new CompletionException(e);
+        }
+    }
+
+    /** Creates the executor for DNS lookups. Its threads exit when idle, so it needs no shutdown. */
+    private static Executor newLookupExecutor() {
         var executor = new ThreadPoolExecutor(
-                MAX_HANDSHAKE_THREADS,
-                MAX_HANDSHAKE_THREADS,
+                MAX_LOOKUP_THREADS,
+                MAX_LOOKUP_THREADS,
                 1,
                 TimeUnit.NANOSECONDS,
-                new LinkedBlockingQueue<>(), // bounded by the listener's limit on pending handshakes
-                task -> Thread.ofPlatform().daemon().name("nightjar-handshake").unstarted(task));
+                new LinkedBlockingQueue<>(MAX_QUEUED_LOOKUPS),
+                task -> Thread.ofPlatform()
+                        .daemon()
+                        .name("nightjar-peer-lookup")
+                        .unstarted(task));
         executor.allowCoreThreadTimeOut(true);
         return executor;
     }
