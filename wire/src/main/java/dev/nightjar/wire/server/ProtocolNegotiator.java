@@ -125,6 +125,7 @@ final class ProtocolNegotiator extends ByteToMessageDecoder {
                 connection
                         .channel()
                         .pipeline()
+                        .addLast(new KeyUpdateLimiter())
                         .addLast(closeNotify)
                         .addLast(new ClientHelloHandler())
                         .addLast(this);

@@ -56,6 +56,7 @@ import java.util.HexFormat;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import javax.net.ssl.SSLContext;
@@ -307,6 +308,30 @@ class TlsTest {
                         socket.getOutputStream().write(Bytes.of("GET / HTTP/1.0\r\n\r\n"));
                         if (socket.getInputStream().read() < 0) {
                             throw new EOFException();
+                        }
+                    })
+                    .isInstanceOf(IOException.class);
+        }
+    }
+
+    @Test
+    void client_that_requests_key_updates_without_reading_is_disconnected() throws Exception {
+        byte[] blocksTheSocket = new byte[8 << 20];
+        var responded = new CountDownLatch(1);
+        try (var port = TestServer.open(
+                        Encryption.REQUIRED,
+                        () -> serverContext(SslProvider.JDK),
+                        builder -> builder.http(exchange -> {
+                            exchange.respond(200, "text/plain", blocksTheSocket, Map.of());
+                            responded.countDown();
+                        }));
+                var socket = connectTls(port)) {
+            socket.setReceiveBufferSize(4096);
+            socket.getOutputStream().write(Bytes.of("GET / HTTP/1.0\r\n\r\n"));
+            responded.await();
+            assertThatThrownBy(() -> {
+                        for (int i = 0; i < 1_000_000; i++) {
+                            socket.startHandshake(); // requests a key update in TLS 1.3
                         }
                     })
                     .isInstanceOf(IOException.class);
