@@ -8,6 +8,7 @@ import dev.nightjar.cli.CompletionCommand;
 import dev.nightjar.cli.HelpCommand;
 import dev.nightjar.cli.HelpLayout;
 import dev.nightjar.cli.UsageErrors;
+import dev.nightjar.common.fs.FileErrors;
 import dev.nightjar.core.storage.StoreFailedException;
 import dev.nightjar.server.StartupException;
 import dev.nightjar.server.config.Usage;
@@ -16,8 +17,6 @@ import java.io.IOException;
 import java.io.PrintStream;
 import java.io.PrintWriter;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.AccessDeniedException;
-import java.nio.file.NoSuchFileException;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -148,9 +147,8 @@ final class RootCommand extends Subcommand {
 
     private int reportFailure(Exception e) throws Exception {
         String message = switch (e) {
-            case NoSuchFileException _ -> "no such file: " + e.getMessage();
-            case AccessDeniedException _ -> "permission denied: " + e.getMessage();
-            case IOException _, UnusableFilesException _, StoreFailedException _, StartupException _ -> e.getMessage();
+            case IOException failure -> FileErrors.describe(failure);
+            case UnusableFilesException _, StoreFailedException _, StartupException _ -> e.getMessage();
             default -> throw e;
         };
         err.println("Error: " + message);

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.node.datadir;
 
+import dev.nightjar.common.fs.FileErrors;
 import dev.nightjar.common.fs.OwnerOnlyFiles;
 import dev.nightjar.core.apply.CommandType;
 import java.io.IOException;
@@ -180,10 +181,7 @@ public final class DiskReserve implements AutoCloseable {
     }
 
     private boolean isOutOfSpace(IOException failure) {
-        String message = String.valueOf(failure.getMessage());
-        return message.contains("No space left on device")
-                || message.contains("Disk quota exceeded")
-                || usableBytes.getAsLong() < STEP_BYTES;
+        return FileErrors.isOutOfSpace(failure) || usableBytes.getAsLong() < STEP_BYTES;
     }
 
     private void markInUse(IOException failure) {

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.node.datadir;
 
+import dev.nightjar.common.fs.FileErrors;
 import java.io.IOException;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.DirectoryStream;
@@ -48,8 +49,8 @@ public final class EtcdData {
             }
         } catch (IOException e) {
             throw new UnusableFilesException(
-                    "cannot use the data directory " + root + ", which cannot be checked for etcd's data: " + e
-                            + ". Make that path readable, or move it away",
+                    "cannot use the data directory " + root + ", which cannot be checked for etcd's data: "
+                            + FileErrors.describe(e) + ". Make that path readable, or move it away",
                     e);
         }
     }

@@ -5,6 +5,7 @@
 package dev.nightjar.server.node.datadir;
 
 import dev.nightjar.api.etcdserverpb.Member;
+import dev.nightjar.common.fs.FileErrors;
 import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.common.fs.OwnerOnlyFiles;
 import dev.nightjar.consensus.ConsensusConfig;
@@ -166,7 +167,7 @@ public final class MemberInitializer {
                 throw new UnusableFilesException(message + ": it holds etcd's data. Restore into another directory");
             }
         } catch (IOException e) {
-            throw new UnusableFilesException(message + ": " + e, e);
+            throw new UnusableFilesException(message + ": " + FileErrors.describe(e), e);
         }
     }
 

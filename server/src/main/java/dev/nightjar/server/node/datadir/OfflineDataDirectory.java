@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.node.datadir;
 
+import dev.nightjar.common.fs.FileErrors;
 import dev.nightjar.server.node.datadir.Ownership.OwnerFile;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
@@ -52,7 +53,8 @@ public final class OfflineDataDirectory implements AutoCloseable {
             }
             return new OfflineDataDirectory(root, logDirectory, DataDirectory.readFormat(root), lock(root));
         } catch (IOException e) {
-            throw new UnusableFilesException("cannot read the data directory " + root + ": " + e, e);
+            throw new UnusableFilesException(
+                    "cannot read the data directory " + root + ": " + FileErrors.describe(e), e);
         }
     }
 

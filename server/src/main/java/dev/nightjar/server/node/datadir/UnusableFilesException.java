@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.node.datadir;
 
+import dev.nightjar.common.fs.FileErrors;
 import java.io.IOException;
 import java.nio.file.Path;
 
@@ -20,6 +21,7 @@ public final class UnusableFilesException extends Exception {
     }
 
     static UnusableFilesException of(Path dataDirectory, IOException cause) {
-        return new UnusableFilesException("cannot use the data directory " + dataDirectory + ": " + cause, cause);
+        return new UnusableFilesException(
+                "cannot use the data directory " + dataDirectory + ": " + FileErrors.describe(cause), cause);
     }
 }

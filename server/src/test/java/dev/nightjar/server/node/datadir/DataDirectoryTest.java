@@ -137,6 +137,6 @@ final class DataDirectoryTest {
     @Test
     void regular_file_in_place_of_the_directory_is_rejected() throws IOException {
         Files.createFile(root());
-        assertRejected("cannot use the data directory", root().toString());
+        assertRejected("cannot use the data directory " + root() + ": " + root(), "Not a directory");
     }
 }
