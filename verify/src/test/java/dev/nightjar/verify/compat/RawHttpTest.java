@@ -60,6 +60,7 @@ class RawHttpTest {
             200 | GET /health HTTP/1.1~Host: x~Connection: Upgrade, HTTP2-Settings~Upgrade: h2c~HTTP2-Settings: AA~~
             200 EOF | GET /readyz HTTP/1.1~Host: x~User-Agent: kube-probe/1.31~Accept: */*~Connection: close~~
             200 | HEAD /metrics HTTP/1.1~Host: x~~
+            405 | PRINT /version HTTP/1.1~Host: x~~
             405 | HEAD /health HTTP/1.1~Host: x~~
             200 EOF | GET /version HTTP/1.1~Host: x~~FIN
             200 EOF | GET /metrics HTTP/1.1$Host: x$$FIN

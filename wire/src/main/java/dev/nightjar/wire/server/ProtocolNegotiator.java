@@ -39,8 +39,8 @@ import org.slf4j.LoggerFactory;
 final class ProtocolNegotiator extends ByteToMessageDecoder {
     private static final Logger LOG = LoggerFactory.getLogger(ProtocolNegotiator.class);
 
-    private static final int PREFACE_START = 'P' << 16 | 'R' << 8 | 'I';
-    private static final int PREFACE_START_BYTES = 3;
+    private static final int PREFACE_START = 'P' << 24 | 'R' << 16 | 'I' << 8 | ' ';
+    private static final int PREFACE_START_BYTES = Integer.BYTES;
     private static final byte TLS_HANDSHAKE_RECORD = 0x16;
 
     /** A typical ClientHello has one or two kilobytes. */
@@ -79,7 +79,7 @@ final class ProtocolNegotiator extends ByteToMessageDecoder {
             new TlsNegotiator(Objects.requireNonNull(tls)).install();
             ctx.pipeline().remove(this);
         } else if (in.readableBytes() >= PREFACE_START_BYTES) {
-            installHttp(in.getUnsignedMedium(in.readerIndex()) == PREFACE_START);
+            installHttp(in.getInt(in.readerIndex()) == PREFACE_START);
             ctx.pipeline().remove(this);
         }
     }
