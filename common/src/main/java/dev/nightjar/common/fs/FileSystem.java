@@ -6,6 +6,8 @@ package dev.nightjar.common.fs;
 
 import java.io.Closeable;
 import java.io.IOException;
+import java.lang.foreign.Arena;
+import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.List;
@@ -78,6 +80,17 @@ public interface FileSystem {
     /** Returns the free space available to this process, or {@link Long#MAX_VALUE} if it is unknown. */
     default long usableBytes(Path directory) {
         return Long.MAX_VALUE;
+    }
+
+    /**
+     * Allocates zeroed memory that the kernel can write out to a temporary file, so that it need not fit in RAM. The
+     * file has no directory entry, and its space is freed when the arena is closed. A file system without memory
+     * mapping returns native memory.
+     *
+     * @param file a name for the temporary file; an existing file is replaced
+     */
+    default MemorySegment allocateFileBacked(Path file, long bytes, Arena arena) throws IOException {
+        return arena.allocate(bytes);
     }
 
     /**

@@ -87,6 +87,12 @@ public abstract class ForwardingFileSystem implements FileSystem {
     }
 
     @Override
+    public MemorySegment allocateFileBacked(Path file, long bytes, Arena arena) throws IOException {
+        beforeChange(file);
+        return delegate.allocateFileBacked(file, bytes, arena);
+    }
+
+    @Override
     public boolean reclaimSpace(IOException failure) {
         return delegate.reclaimSpace(failure);
     }

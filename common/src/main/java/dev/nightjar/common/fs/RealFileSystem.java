@@ -24,6 +24,7 @@ import java.nio.channels.OverlappingFileLockException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
 import java.util.List;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
@@ -33,6 +34,8 @@ import org.jspecify.annotations.Nullable;
 final class RealFileSystem implements FileSystem {
     /** Further readers would only wait for the disk or for memory bandwidth. */
     private static final int READ_PARALLELISM = 2;
+
+    private static final int ZERO_FILL_BYTES = 64 << 10;
 
     private final Predicate<IOException> spaceReclaimer;
 
@@ -127,6 +130,20 @@ final class RealFileSystem implements FileSystem {
         File file = directory.toFile();
         // File systems without space accounting report 0 for every value.
         return file.getTotalSpace() == 0 ? Long.MAX_VALUE : file.getUsableSpace();
+    }
+
+    @Override
+    public MemorySegment allocateFileBacked(Path file, long bytes, Arena arena) throws IOException {
+        try (FileChannel channel =
+                OwnerOnlyFiles.open(file, READ, WRITE, CREATE, TRUNCATE_EXISTING, StandardOpenOption.DELETE_ON_CLOSE)) {
+            // Writing to a hole through the mapping would raise SIGBUS on a full disk.
+            FileHandle handle = new RealFile(file, channel);
+            ByteBuffer zeros = ByteBuffer.allocate(ZERO_FILL_BYTES);
+            for (long position = 0; position < bytes; position += ZERO_FILL_BYTES) {
+                handle.writeFully(zeros.clear(), position);
+            }
+            return channel.map(FileChannel.MapMode.READ_WRITE, 0, bytes, arena);
+        }
     }
 
     @Override

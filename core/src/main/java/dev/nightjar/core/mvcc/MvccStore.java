@@ -140,9 +140,12 @@ public final class MvccStore implements AutoCloseable {
         return state.index.heapBytes();
     }
 
-    /** Returns an estimate of the off-heap memory that the key index needs. Compaction lowers it. */
+    /**
+     * Returns an estimate of the off-heap memory that the key index needs. It includes what deleting every key would
+     * add, because a full index is recovered by deleting. Compaction lowers it.
+     */
     public long indexBytes() {
-        return state.index.offHeapBytes();
+        return state.index.offHeapBytes() + keyCount() * KeyIndex.DELETE_BYTES;
     }
 
     /** Returns the size of the log on disk. */

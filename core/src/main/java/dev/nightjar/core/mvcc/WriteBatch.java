@@ -25,7 +25,8 @@ final class WriteBatch implements IndexSnapshot.FrameCounter {
      * Limit on the changes that a commit returns. The watch engine's in-memory history holds no more by default, and
      * watchers read the others from the log.
      */
-    static final long MAX_LISTED_BYTES = 32L << 20;
+    static final long MAX_LISTED_BYTES =
+            Math.min(32L << 20, Runtime.getRuntime().maxMemory() / 8);
 
     private final RecordStore records;
     private final Rows rows;

@@ -33,12 +33,14 @@ public final class Frame {
 
     /** Twice the size of a typical full batch. */
     private static final int INITIAL_BYTES = 128 << 10;
-    /** A larger buffer is freed after use. */
-    static final int RETAINED_BYTES = 8 << 20;
+    /** A larger buffer is freed after use. Smaller ones count towards the direct memory limit, which may be low. */
+    static final int RETAINED_BYTES =
+            (int) Math.min(8 << 20, Runtime.getRuntime().maxMemory() / 16);
     /** Offsets within a frame are ints. Exceeding this stops the member, so batches must stay far below it. */
     private static final int MAX_BYTES = Integer.MAX_VALUE - 64;
 
     private final int maxBytes;
+    private final Allocator allocator;
     private final CRC32C crc = new CRC32C();
     private ByteBuffer buffer = allocate(INITIAL_BYTES);
     /**
@@ -54,12 +56,25 @@ public final class Frame {
     private long rewriteStartAddress;
     private boolean endsRewrite;
 
-    public Frame() {
-        this(MAX_BYTES);
+    /** Allocates the buffers that exceed the retained size. */
+    @FunctionalInterface
+    public interface Allocator {
+        /** Returns zeroed memory that is valid until the arena is closed. */
+        MemorySegment allocate(Arena arena, long bytes);
     }
 
-    Frame(int maxBytes) {
+    /** Creates a frame that uses native memory at any size. */
+    public Frame() {
+        this(Arena::allocate);
+    }
+
+    public Frame(Allocator allocator) {
+        this(MAX_BYTES, allocator);
+    }
+
+    Frame(int maxBytes, Allocator allocator) {
         this.maxBytes = maxBytes;
+        this.allocator = allocator;
     }
 
     /** Discards the records and starts a new frame at an address. */
@@ -311,7 +326,7 @@ public final class Frame {
         arena = capacity > RETAINED_BYTES ? Arena.ofShared() : null;
         ByteBuffer larger = arena == null
                 ? allocate(capacity)
-                : arena.allocate(capacity).asByteBuffer().order(ByteOrder.LITTLE_ENDIAN);
+                : allocator.allocate(arena, capacity).asByteBuffer().order(ByteOrder.LITTLE_ENDIAN);
         larger.put(0, buffer, 0, length);
         buffer = larger;
         if (previousArena != null) {

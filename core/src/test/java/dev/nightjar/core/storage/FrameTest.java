@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.core.storage.Frame.RecordFields;
+import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
@@ -95,7 +96,7 @@ class FrameTest {
 
     @Test
     void frame_over_the_size_limit_is_rejected() {
-        Frame frame = new Frame(2 << 20);
+        Frame frame = new Frame(2 << 20, Arena::allocate);
         frame.reset(1L << 32);
         TestRecords.put(frame, 2, "a", "x".repeat(1 << 20));
         assertThatThrownBy(() -> TestRecords.put(frame, 3, "b", "x".repeat(1 << 20)))

@@ -28,6 +28,9 @@ public final class KeyIndex implements AutoCloseable {
     /** Marks a version that does not fit in four bytes and must be read from the record. */
     public static final int SATURATED_VERSION = -1;
 
+    /** The off-heap bytes that deleting a key without history adds, until it is compacted. */
+    public static final int DELETE_BYTES = KeyHistory.HEADER_BYTES + KeyHistory.PAIR_BYTES;
+
     private final StampedLock lock = new StampedLock();
     private final LeafPages pages = new LeafPages();
     private final LeafEditor editor = new LeafEditor(pages);

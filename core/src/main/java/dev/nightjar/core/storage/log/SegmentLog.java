@@ -4,6 +4,7 @@
  */
 package dev.nightjar.core.storage.log;
 
+import dev.nightjar.common.fs.FileErrors;
 import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.core.storage.CorruptStoreException;
 import dev.nightjar.core.storage.Frame;
@@ -46,9 +47,12 @@ public final class SegmentLog implements RecordStore {
 
     private static final Logger LOG = LoggerFactory.getLogger(SegmentLog.class);
 
+    /** No share of the memory limit is set aside for frames, so only a small one may be in native memory. */
+    private static final long MAX_NATIVE_FRAME_BYTES = Runtime.getRuntime().maxMemory() / 8;
+
     private final Options options;
     private final StoreDirectory directory;
-    private final Frame frame = new Frame();
+    private final Frame frame;
     private final SegmentSet segments;
     private final LogSyncer syncer;
     private volatile Tail tail;
@@ -99,6 +103,7 @@ public final class SegmentLog implements RecordStore {
         this.corruption = corruption;
         this.options = options;
         this.directory = directory;
+        this.frame = newFrame(options, "append.tmp");
         this.segments = new SegmentSet(
                 options.files,
                 data,
@@ -111,7 +116,13 @@ public final class SegmentLog implements RecordStore {
         this.syncer = new LogSyncer(segments, () -> tail, options.background);
         this.indexSnapshots = new IndexSnapshotManager(options.files, data);
         this.merger = new SegmentMerger(
-                options.segmentBytes, segments, indexSnapshots, syncer, liveRowsAddress, this::install);
+                options.segmentBytes,
+                segments,
+                indexSnapshots,
+                syncer,
+                liveRowsAddress,
+                this::install,
+                newFrame(options, "merge.tmp"));
         if (indexSnapshot != null) {
             this.indexSnapshot = indexSnapshot;
             indexSnapshots.onOpened(indexSnapshot);
@@ -313,7 +324,7 @@ public final class SegmentLog implements RecordStore {
         synchronized (fileNamesLock) {
             CheckpointWriter writer = new CheckpointWriter(options.files, acquire(), indexSnapshots, syncer, target);
             IOException linkFailure = writer.linkFailure();
-            if (linkFailure != null && !linkFailureLogged) {
+            if (linkFailure != null && !linkFailureLogged && !FileErrors.isOutOfSpace(linkFailure)) {
                 linkFailureLogged = true;
                 LOG.atWarn()
                         .addKeyValue("error", linkFailure.toString())
@@ -322,6 +333,10 @@ public final class SegmentLog implements RecordStore {
             }
             return writer;
         }
+    }
+
+    private static Frame newFrame(Options options, String temporaryFile) {
+        return new Frame(new FrameAllocator(options.files, options.directory, temporaryFile, MAX_NATIVE_FRAME_BYTES));
     }
 
     // ---- startup, before the first frame

@@ -92,7 +92,7 @@ final class SegmentMerger {
     // COPYING: the next source frame, and the output frame being built.
     private int source;
     private long offset;
-    private final Frame frame = new Frame();
+    private final Frame frame;
     private FrameInfo info = FrameInfo.INITIAL;
     private FrameInfo written = FrameInfo.INITIAL;
     private boolean rowsAreObsolete;
@@ -113,7 +113,9 @@ final class SegmentMerger {
             IndexSnapshotManager indexSnapshots,
             LogSyncer syncer,
             AtomicLong logLiveRowsAddress,
-            Installer installer) {
+            Installer installer,
+            Frame frame) {
+        this.frame = frame;
         this.segmentBytes = segmentBytes;
         this.segments = segments;
         this.indexSnapshots = indexSnapshots;

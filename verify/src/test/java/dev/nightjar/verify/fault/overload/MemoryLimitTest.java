@@ -11,7 +11,9 @@ import com.google.protobuf.ByteString;
 import dev.nightjar.api.etcdserverpb.AlarmMember;
 import dev.nightjar.api.etcdserverpb.AlarmRequest;
 import dev.nightjar.api.etcdserverpb.CompactionRequest;
+import dev.nightjar.api.etcdserverpb.DefragmentRequest;
 import dev.nightjar.api.etcdserverpb.RangeRequest;
+import dev.nightjar.api.etcdserverpb.TxnRequest;
 import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.Commands;
 import dev.nightjar.verify.driver.Installation;
@@ -29,6 +31,7 @@ import java.util.Map;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.EnabledOnOs;
@@ -119,6 +122,32 @@ class MemoryLimitTest {
             }
 
             assertThat(ServerMemory.of(limited.server).anonymousBytes()).isLessThan(176 * MIB);
+        }
+    }
+
+    @Test
+    @Tag("full")
+    void delete_with_more_tombstones_than_memory_succeeds_within_192_mib() throws IOException {
+        // The index stores the common prefix once per page, but every tombstone repeats it.
+        String prefix = ManyKeys.PREFIX + "x".repeat(900);
+        int keys = 80_000;
+        try (LimitedServer limited = new LimitedServer(192);
+                ApiClient api = new ApiClient(limited.server.endpoint())) {
+            limited.server.start();
+            for (int first = 0; first < keys; first += 100) {
+                TxnRequest.Builder txn = TxnRequest.newBuilder();
+                for (int i = first; i < first + 100; i++) {
+                    txn.addSuccessBuilder().getRequestPutBuilder().setKey(ByteString.copyFromUtf8(prefix + (keys + i)));
+                }
+                var _ = api.kv().txn(txn.build());
+            }
+
+            assertThat(api.kv().deleteRange(ManyKeys.deleteRequest().build()).getDeleted())
+                    .isEqualTo(keys);
+
+            compactAndDisarm(api);
+            var _ = api.maintenance().defragment(DefragmentRequest.getDefaultInstance());
+            api.put("after", "");
         }
     }
 
