@@ -4,18 +4,17 @@
  */
 package dev.nightjar.ctl.client;
 
-import io.grpc.Attributes;
-import io.grpc.EquivalentAddressGroup;
 import io.grpc.NameResolver;
 import io.grpc.NameResolverProvider;
 import io.grpc.NameResolverRegistry;
-import io.grpc.StatusOr;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
 import java.net.URI;
 import java.net.URISyntaxException;
 import java.util.Collection;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -48,9 +47,14 @@ final class EndpointResolverProvider extends NameResolverProvider {
         if (!SCHEME.equals(target.getScheme())) {
             return null;
         }
-        return new EndpointResolver(Stream.of(target.getPath().substring(1).split(",", -1))
+        List<Endpoint> endpoints = Stream.of(target.getPath().substring(1).split(",", -1))
                 .map(Endpoint::parse)
-                .toList());
+                .toList();
+        return new EndpointResolver(
+                endpoints,
+                InetAddress::getAllByName,
+                Objects.requireNonNull(args.getOffloadExecutor()),
+                args.getSynchronizationContext());
     }
 
     @Override
@@ -72,39 +76,5 @@ final class EndpointResolverProvider extends NameResolverProvider {
     protected int priority() {
         // Lower than DNS, which must remain the default for targets without a scheme.
         return DEFAULT_PRIORITY - 1;
-    }
-
-    /** Resolves to a fixed endpoint list, across which gRPC fails over. */
-    private static final class EndpointResolver extends NameResolver {
-
-        private final List<Endpoint> endpoints;
-
-        EndpointResolver(List<Endpoint> endpoints) {
-            this.endpoints = endpoints;
-        }
-
-        @Override
-        public String getServiceAuthority() {
-            return endpoints.getFirst().authority();
-        }
-
-        @Override
-        public void start(Listener2 listener) {
-            List<EquivalentAddressGroup> addresses = endpoints.stream()
-                    .map(endpoint -> new EquivalentAddressGroup(
-                            new InetSocketAddress(endpoint.host(), endpoint.port()),
-                            Attributes.newBuilder()
-                                    .set(EquivalentAddressGroup.ATTR_AUTHORITY_OVERRIDE, endpoint.authority())
-                                    .build()))
-                    .toList();
-            listener.onResult(ResolutionResult.newBuilder()
-                    .setAddressesOrError(StatusOr.fromValue(addresses))
-                    .build());
-        }
-
-        @Override
-        public void shutdown() {
-            // No resources to release.
-        }
     }
 }
