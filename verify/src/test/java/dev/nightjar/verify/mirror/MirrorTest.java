@@ -393,6 +393,40 @@ class MirrorTest {
     }
 
     @Test
+    void source_with_an_older_value_and_a_compacted_history_needs_prune() throws IOException {
+        try (Side own = Side.start(ServerKind.ETCD, home.resolve("source"))) {
+            source = own;
+            own.api.put(prefix + "a", "old");
+            own.api.put(prefix + "a", "new");
+            try (MirrorRun mirror = mirror()) {
+                assertMirrored(mirror);
+            }
+
+            // The state after a restore with --bump-revision and --mark-compacted.
+            own.wipe();
+            own.api.put(prefix + "a", "old");
+            own.api.put("elsewhere", "1");
+            own.api.compact(own.api.put("elsewhere", "2"));
+
+            try (MirrorRun mirror = mirror()) {
+                mirror.await("wiped or restored");
+                assertThat(mirror.awaitExit()).isOne();
+            }
+            assertThat(contents(destination.api, prefix)).containsExactly(Map.entry(utf8("a"), utf8("new")));
+        }
+    }
+
+    @Test
+    void same_cluster_under_another_name_causes_a_warning() {
+        String endpoint = source.server.endpoint();
+        List<String> arguments =
+                List.of("--endpoints=" + endpoint, "--prefix=" + prefix, endpoint.replace("127.0.0.1", "localhost"));
+        try (MirrorRun mirror = new MirrorRun(home, arguments, line -> {})) {
+            mirror.await("the same cluster ID");
+        }
+    }
+
+    @Test
     void destination_flags_select_certificates_and_a_user_with_access_to_the_prefix_only() {
         CertificateFiles files = new CertificateFiles(home.resolve("tls"));
         List<String> flags = List.of(

@@ -97,6 +97,11 @@ final class ClusterClient implements AutoCloseable {
         }
     }
 
+    /** Returns the role and the endpoints. */
+    String name() {
+        return name;
+    }
+
     synchronized Connection connection() {
         return Objects.requireNonNull(connection, "not connected");
     }

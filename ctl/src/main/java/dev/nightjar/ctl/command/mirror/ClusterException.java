@@ -28,10 +28,12 @@ final class ClusterException extends RuntimeException {
         FATAL
     }
 
+    private final String cluster;
     private final Kind kind;
 
     ClusterException(String cluster, Kind kind, String message) {
         super(cluster + ": " + message);
+        this.cluster = cluster;
         this.kind = kind;
     }
 
@@ -39,7 +41,13 @@ final class ClusterException extends RuntimeException {
         super(
                 cluster + ": " + (RpcErrors.isConnectTimeout(status) ? "no connection" : RpcErrors.format(status)),
                 status.asRuntimeException());
+        this.cluster = cluster;
         this.kind = classify(status);
+    }
+
+    /** Returns the {@link ClusterClient#name() name} of the cluster that failed. */
+    String cluster() {
+        return cluster;
     }
 
     Kind kind() {

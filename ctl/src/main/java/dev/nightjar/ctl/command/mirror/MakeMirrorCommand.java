@@ -131,6 +131,11 @@ public final class MakeMirrorCommand extends CtlCommand {
                 MirrorStatus status = new MirrorStatus(console, statusInterval)) {
             source.connect();
             destination.connect();
+            if (options.prefixesOverlap() && source.clusterId() == destination.clusterId()) {
+                // Not an error, because separate clusters that were started with the same flags share their ID.
+                status.log(
+                        "Warning: both sides have the same cluster ID. If they are the same cluster, stop the mirror, because it copies its own writes in an endless loop.");
+            }
             String name = options.checkpointName(source.clusterId(), destination.clusterId());
             try (CheckpointStore store = openStore(name, console, status)) {
                 Mirror mirror = new Mirror(source, destination, options, store, status);
@@ -201,14 +206,11 @@ public final class MakeMirrorCommand extends CtlCommand {
     }
 
     private static Path defaultDirectory(Map<String, String> environment) {
+        String home = environment.getOrDefault("HOME", "");
         String state = environment.getOrDefault("XDG_STATE_HOME", "");
-        return state.isEmpty()
-                ? Path.of(
-                        environment.getOrDefault("HOME", System.getProperty("user.home")),
-                        ".local",
-                        "state",
-                        "nightjar",
-                        "mirror")
-                : Path.of(state, "nightjar", "mirror");
+        Path base = state.isEmpty()
+                ? Path.of(home.isEmpty() ? System.getProperty("user.home") : home, ".local", "state")
+                : Path.of(state);
+        return base.resolve("nightjar", "mirror");
     }
 }

@@ -58,7 +58,11 @@ record Marker(ByteString key, long revision, String valueDigest) {
             if (e.kind() != ClusterException.Kind.COMPACTED) {
                 throw e;
             }
-            return cluster.get(key, 0).filter(this::matches).isPresent() ? Lookup.FOUND : Lookup.UNKNOWN;
+            // Unless the key has changed since, its current state must be the result of this change.
+            return cluster.get(key, 0)
+                    .filter(kv -> kv.getModRevision() <= revision)
+                    .map(kv -> matches(kv) ? Lookup.FOUND : Lookup.MISSING)
+                    .orElse(Lookup.UNKNOWN);
         }
     }
 

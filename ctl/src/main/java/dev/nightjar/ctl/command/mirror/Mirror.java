@@ -71,20 +71,19 @@ final class Mirror {
      */
     void run() {
         try {
-            boolean reconnect = false;
+            ClusterClient failed = null;
             do {
                 try {
-                    if (reconnect) {
-                        source.reconnect();
-                        destination.reconnect();
+                    if (failed != null) {
+                        failed.reconnect();
                     }
                     resume();
                 } catch (ClusterException e) {
                     handle(e);
-                    reconnect = e.kind() == ClusterException.Kind.TRANSIENT;
+                    failed = e.kind() == ClusterException.Kind.TRANSIENT ? clusterOf(e) : null;
                 }
                 store.save(checkpoint);
-            } while (!stopped.await(reconnect ? RETRY_DELAY.toNanos() : 0, TimeUnit.NANOSECONDS));
+            } while (!stopped.await(failed != null ? RETRY_DELAY.toNanos() : 0, TimeUnit.NANOSECONDS));
         } catch (InterruptedException e) {
             throw CtlException.interrupted(e);
         }
@@ -95,6 +94,10 @@ final class Mirror {
         stopped.countDown();
         source.close();
         destination.close();
+    }
+
+    private ClusterClient clusterOf(ClusterException failure) {
+        return failure.cluster().equals(source.name()) ? source : destination;
     }
 
     /** Throws unless resuming can recover from the failure. */
