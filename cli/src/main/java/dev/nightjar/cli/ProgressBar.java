@@ -98,7 +98,9 @@ public final class ProgressBar implements AutoCloseable {
         String line = String.format(
                 Locale.ROOT, "%s [%s%s] %3d%%", label, "=".repeat(filled), " ".repeat(WIDTH - filled), (int)
                         (100 * fraction));
-        if (done > 0 && fraction > 0 && seconds > 0) {
+        // The first few bytes would extrapolate to hours.
+        boolean canEstimate = fraction >= 0.01 ? seconds > 0 : fraction > 0 && seconds >= 1;
+        if (done > 0 && canEstimate) {
             long left = (long) Math.ceil(seconds * (1 - fraction) / fraction);
             line += String.format(
                     Locale.ROOT,

@@ -39,6 +39,22 @@ class ProgressBarTest {
     }
 
     @Test
+    void estimate_waits_for_one_percent_or_one_second() {
+        try (ProgressBar bar = new ProgressBar(terminal, "Saving", null, () -> now.toNanos())) {
+            bar.setTotalBytes(400_000_000);
+            now = Duration.ofMillis(500);
+            bar.add(50);
+            now = Duration.ofSeconds(1);
+            bar.add(1_999_950);
+        }
+
+        assertThat(statusLines())
+                .containsExactly(
+                        "Saving [                        ]   0%",
+                        "Saving [                        ]   0%  2.0 MB  2.0 MB/s  3:19 left");
+    }
+
+    @Test
     void timed_progress_follows_the_clock_and_not_the_operations() {
         try (ProgressBar bar = new ProgressBar(terminal, "Writing", Duration.ofMinutes(1), () -> now.toNanos())) {
             now = Duration.ofSeconds(30);

@@ -4,10 +4,10 @@
  */
 package dev.nightjar.launcher.log;
 
-import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.filter.Filter;
 import ch.qos.logback.core.spi.FilterReply;
+import dev.nightjar.server.config.LogLevel;
 import java.util.regex.Pattern;
 
 /**
@@ -38,7 +38,7 @@ public final class ClusterNoiseFilter extends Filter<ILoggingEvent> {
 
     @Override
     public FilterReply decide(ILoggingEvent event) {
-        boolean noise = event.getLevel().equals(Level.WARN)
+        boolean noise = LineEncoder.level(event) == LogLevel.WARN
                 && switch (phase) {
                     case STARTING -> isElection(event) || isPeerNotUp(event);
                     case RUNNING -> false;

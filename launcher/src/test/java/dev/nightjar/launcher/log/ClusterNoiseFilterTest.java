@@ -41,6 +41,16 @@ class ClusterNoiseFilterTest {
     }
 
     @Test
+    void jraft_error_that_is_printed_as_a_warning_is_dropped() {
+        LoggingEvent event = new LoggingEvent();
+        event.setLevel(Level.ERROR);
+        event.setLoggerName("com.alipay.sofa.jraft.A");
+        event.setMessage("Fail to run ConfigurationChangeDone, status: Status[EPERM<1008>: Leader stepped down].");
+
+        assertThat(new ClusterNoiseFilter().decide(event)).isEqualTo(FilterReply.DENY);
+    }
+
+    @Test
     void errors_are_never_dropped() {
         LoggingEvent event = new LoggingEvent();
         event.setLevel(Level.ERROR);
