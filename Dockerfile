@@ -3,7 +3,7 @@
 FROM eclipse-temurin:25-jdk-noble AS build
 WORKDIR /src
 COPY . .
-# The smoke test is skipped because its limit for idle memory holds only on a machine with few cores.
+# The smoke test is skipped because it measures idle memory, which depends on the builder.
 RUN --mount=type=cache,target=/root/.m2 dist/build --skip-check \
     && mkdir /opt/nightjar \
     && tar -xzf target/dist/nightjar-*.tar.gz --strip-components=1 -C /opt/nightjar
