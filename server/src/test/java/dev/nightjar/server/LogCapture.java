@@ -43,10 +43,12 @@ public final class LogCapture implements BeforeEachCallback, AfterEachCallback {
     }
 
     public List<ILoggingEvent> events() {
-        return List.copyOf(lines.list);
+        synchronized (lines) { // the appender's own lock
+            return List.copyOf(lines.list);
+        }
     }
 
     public List<String> messages() {
-        return lines.list.stream().map(ILoggingEvent::getMessage).toList();
+        return events().stream().map(ILoggingEvent::getMessage).toList();
     }
 }

@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.consensus.MemberId;
+import dev.nightjar.server.LogCapture;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.peer.PeerChannel;
 import dev.nightjar.server.peer.PeerException;
@@ -28,6 +29,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests the peer TLS flags on real connections. */
@@ -37,6 +39,9 @@ class PeerTlsTest {
 
     @TempDir
     Path directory;
+
+    @RegisterExtension
+    final LogCapture rejections = LogCapture.of(TlsEndpoint.class);
 
     private final TestPeers peers = new TestPeers();
     private long members;
@@ -137,7 +142,12 @@ class PeerTlsTest {
         Peer one = start(tlsFlags(Certificates.server(authority), authority));
         Map<String, String> wrongAddress = tlsFlags(Certificates.of(authority, "10.0.0.5"), authority);
         Peer two = start(wrongAddress);
-        assertUnreachable(two, 1, "remote error: tls: bad certificate");
+
+        // As in etcd, the address is checked after the handshake, so only the listener reports the reason.
+        assertUnreachable(two, 1, "");
+        assertThat(rejections.events())
+                .anySatisfy(event -> assertThat(event.getKeyValuePairs().toString())
+                        .contains("x509: certificate is valid for 10.0.0.5, not 127.0.0.1"));
         assertUnreachable(one, 2, ""); // the certificate does not match the dialed host either
 
         Map<String, String> lenient = tlsFlags(Certificates.server(authority), authority);
