@@ -67,20 +67,24 @@ public final class Installation {
         Files.writeString(
                 tree.resolve("lib/version"),
                 Commands.run(ToolCache.module(), Duration.ofMinutes(1), List.of("../nightjar", "--version")));
-        writeClassPathJar(tree.resolve("lib/server.jar"));
-        writeClassPathJar(tree.resolve("lib/ctl.jar"));
+        List<Path> classPath = NightjarProcess.classPath();
+        writeClassPathJar(tree.resolve("lib/server.jar"), classPath);
+        // The shipped client has no logging library. With one, Netty would log to standard output.
+        writeClassPathJar(
+                tree.resolve("lib/ctl.jar"),
+                classPath.stream()
+                        .filter(entry -> !entry.getFileName().toString().matches("(slf4j|logback)-.*"))
+                        .toList());
         return tree;
     }
 
-    private static void writeClassPathJar(Path jar) throws IOException {
+    private static void writeClassPathJar(Path jar, List<Path> classPath) throws IOException {
         Manifest manifest = new Manifest();
         Attributes attributes = manifest.getMainAttributes();
         attributes.put(Attributes.Name.MANIFEST_VERSION, "1.0");
         attributes.put(
                 Attributes.Name.CLASS_PATH,
-                NightjarProcess.classPath().stream()
-                        .map(entry -> entry.toUri().toString())
-                        .collect(Collectors.joining(" ")));
+                classPath.stream().map(entry -> entry.toUri().toString()).collect(Collectors.joining(" ")));
         new JarOutputStream(Files.newOutputStream(jar), manifest).close();
     }
 }
