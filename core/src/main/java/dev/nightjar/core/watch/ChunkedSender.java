@@ -157,7 +157,7 @@ final class ChunkedSender {
         return new ChunkedResponse(
                 history,
                 limits,
-                watcher.range(),
+                watcher.range().keys(),
                 watcher.options,
                 watcher.nextRevision(),
                 watcher.noPrevKvRevision(),

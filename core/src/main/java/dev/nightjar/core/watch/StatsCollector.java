@@ -4,7 +4,6 @@
  */
 package dev.nightjar.core.watch;
 
-import dev.nightjar.core.watch.match.KeyRange;
 import dev.nightjar.core.watch.model.WatchCreate;
 import dev.nightjar.core.watch.model.WatcherState;
 import dev.nightjar.core.watch.stats.LagHistogram;
@@ -180,9 +179,8 @@ final class StatsCollector {
         }
 
         private WatcherInfo describe(Watcher watcher) {
-            KeyRange range = watcher.range();
             WatchCreate resume =
-                    new WatchCreate(range.key(), range.rangeEnd(), nextRevision(watcher), watcher.id, watcher.options);
+                    new WatchCreate(watcher.range().keys(), nextRevision(watcher), watcher.id, watcher.options);
             return new WatcherInfo(
                     streamInfos.computeIfAbsent(watcher.stream, StreamState::info),
                     resume,

@@ -4,8 +4,8 @@
  */
 package dev.nightjar.core.watch;
 
-import dev.nightjar.core.watch.match.KeyRange;
 import dev.nightjar.core.watch.match.OpenHashTable;
+import dev.nightjar.core.watch.model.KeyRangeSet;
 import dev.nightjar.core.watch.model.WatchLimits;
 import dev.nightjar.core.watch.stats.WatchStats.StreamInfo;
 import java.util.LinkedHashSet;
@@ -87,20 +87,21 @@ final class StreamState {
 
     /** Returns the error message for the client if another watcher would exceed a limit, or null. */
     @Nullable
-    String checkLimits(KeyRange range) {
+    String checkLimits(KeyRangeSet keys) {
         if (watchers.size() >= limits.watchersPerStream()) {
             return "etcdserver: too many watchers on the stream";
         }
-        if (quota.isFull()) {
+        if (!quota.hasCapacityFor(keys)) {
             return "etcdserver: too many watchers on the connection";
         }
-        return memory.hasCapacityFor(range) ? null : "etcdserver: the keys of all watchers take too much memory";
+        return memory.hasCapacityFor(keys) ? null : "etcdserver: the keys of all watchers take too much memory";
     }
 
     void add(Watcher watcher) {
         watchers.add(watcher);
-        quota.acquire();
-        memory.acquire(watcher.range());
+        KeyRangeSet keys = watcher.range().keys();
+        quota.acquire(keys);
+        memory.acquire(keys);
         broadcastRevision = 0;
         progressWatchers += watcher.options.progressNotify() ? 1 : 0;
     }
@@ -112,8 +113,9 @@ final class StreamState {
     }
 
     void releaseQuota(Watcher watcher) {
-        quota.release();
-        memory.release(watcher.range());
+        KeyRangeSet keys = watcher.range().keys();
+        quota.release(keys);
+        memory.release(keys);
     }
 
     void addCompactedId(long id) {

@@ -230,6 +230,6 @@ final class UnsyncedGroup {
     }
 
     private static void join(CatchUpPass<Watcher> pass, Watcher watcher) {
-        pass.add(watcher, watcher.range(), watcher.nextRevision(), watcher.options);
+        pass.add(watcher, watcher.range().keys(), watcher.nextRevision(), watcher.options);
     }
 }

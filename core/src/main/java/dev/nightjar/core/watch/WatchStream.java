@@ -5,9 +5,7 @@
 package dev.nightjar.core.watch;
 
 import dev.nightjar.core.watch.history.WatchHistory;
-import dev.nightjar.core.watch.match.KeyRange;
 import dev.nightjar.core.watch.model.WatchCreate;
-import java.util.Objects;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -61,10 +59,9 @@ public final class WatchStream {
         }
         long compacted = history.compactedRevision();
         long published = history.publishedRevision();
-        KeyRange range = KeyRange.of(request.key(), request.rangeEnd());
-        String error = validate(request, range);
+        String error = validate(request);
         if (error == null) {
-            accept(request, Objects.requireNonNull(range), compacted, published);
+            accept(request, compacted, published);
         } else {
             sink.rejected(error, published);
         }
@@ -120,11 +117,11 @@ public final class WatchStream {
     }
 
     /** Returns the error message for the client, or null if the request is valid. */
-    private @Nullable String validate(WatchCreate request, @Nullable KeyRange range) {
+    private @Nullable String validate(WatchCreate request) {
         if (request.startRevision() < 0) {
             return "etcdserver: mvcc: required revision has been compacted";
         }
-        if (range == null) {
+        if (request.ranges().isEmpty()) {
             return "mvcc: watcher range is empty";
         }
         if (request.watchId() == NO_WATCHER) {
@@ -133,10 +130,10 @@ public final class WatchStream {
         if (request.watchId() != 0 && stream.watchers.get(request.watchId()) != null) {
             return "mvcc: duplicate watch ID provided on the WatchStream";
         }
-        return stream.checkLimits(range);
+        return stream.checkLimits(request.ranges());
     }
 
-    private void accept(WatchCreate request, KeyRange range, long compacted, long published) {
+    private void accept(WatchCreate request, long compacted, long published) {
         long id = request.watchId() == 0 ? allocateId() : request.watchId();
         stream.removeCompactedId(id);
         sink.created(id, published);
@@ -145,7 +142,8 @@ public final class WatchStream {
             stream.addCompactedId(id);
             sink.compacted(id, compacted);
         } else if (!isClosed()) {
-            Watcher watcher = new Watcher(stream, id, range, request.options(), start == 0 ? published + 1 : start);
+            Watcher watcher =
+                    new Watcher(stream, id, request.ranges(), request.options(), start == 0 ? published + 1 : start);
             watcher.setFutureStart(start > notifier.cursor());
             if (start == compacted) {
                 watcher.markStartsAtCompaction();

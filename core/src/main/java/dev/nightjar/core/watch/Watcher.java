@@ -4,15 +4,15 @@
  */
 package dev.nightjar.core.watch;
 
-import dev.nightjar.core.watch.match.KeyRange;
 import dev.nightjar.core.watch.match.WatchedRange;
+import dev.nightjar.core.watch.model.KeyRangeSet;
 import dev.nightjar.core.watch.model.WatchOptions;
 import dev.nightjar.core.watch.model.WatcherState;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One watched key range with its position in history. A server may have millions, so the state is packed into few
- * fields.
+ * One or more watched key ranges with one position in history. A server may have millions, so the state is packed into
+ * few fields.
  */
 final class Watcher extends WatchedRange.Member<Watcher> {
     /** No event was sent since the last periodic progress check. */
@@ -43,8 +43,8 @@ final class Watcher extends WatchedRange.Member<Watcher> {
     private int flags = IDLE;
     private @Nullable Watcher nextInQueue;
 
-    Watcher(StreamState stream, long id, KeyRange range, WatchOptions options, long nextRevision) {
-        super(range);
+    Watcher(StreamState stream, long id, KeyRangeSet keys, WatchOptions options, long nextRevision) {
+        super(keys);
         this.stream = stream;
         this.id = id;
         this.options = options.intern();

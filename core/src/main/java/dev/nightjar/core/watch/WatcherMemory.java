@@ -4,7 +4,7 @@
  */
 package dev.nightjar.core.watch;
 
-import dev.nightjar.core.watch.match.KeyRange;
+import dev.nightjar.core.watch.model.KeyRangeSet;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
@@ -29,15 +29,20 @@ final class WatcherMemory {
         return new WatcherMemory(Runtime.getRuntime().maxMemory() / 4, WATCHER_BYTES);
     }
 
-    boolean hasCapacityFor(KeyRange range) {
-        return usedBytes.get() + watcherBytes + range.retainedBytes() <= limitBytes;
+    boolean hasCapacityFor(KeyRangeSet keys) {
+        return usedBytes.get() + chargedBytes(keys) <= limitBytes;
     }
 
-    void acquire(KeyRange range) {
-        usedBytes.addAndGet(watcherBytes + range.retainedBytes());
+    void acquire(KeyRangeSet keys) {
+        usedBytes.addAndGet(chargedBytes(keys));
     }
 
-    void release(KeyRange range) {
-        usedBytes.addAndGet(-watcherBytes - range.retainedBytes());
+    void release(KeyRangeSet keys) {
+        usedBytes.addAndGet(-chargedBytes(keys));
+    }
+
+    /** Each range of a set takes about as much memory as a watcher with one range. */
+    private long chargedBytes(KeyRangeSet keys) {
+        return (long) watcherBytes * keys.size() + keys.retainedBytes();
     }
 }

@@ -4,7 +4,12 @@
  */
 package dev.nightjar.core.watch;
 
-/** Limits the watchers of one connection over all its streams. Confined to the connection's event loop. */
+import dev.nightjar.core.watch.model.KeyRangeSet;
+
+/**
+ * Limits the watchers of one connection over all its streams. A watcher counts once for each of its ranges. Confined to
+ * the connection's event loop.
+ */
 public final class WatcherQuota {
     private final int limit;
     private int used;
@@ -13,15 +18,15 @@ public final class WatcherQuota {
         this.limit = limit;
     }
 
-    boolean isFull() {
-        return used >= limit;
+    boolean hasCapacityFor(KeyRangeSet keys) {
+        return keys.size() <= limit - used;
     }
 
-    void acquire() {
-        used++;
+    void acquire(KeyRangeSet keys) {
+        used += keys.size();
     }
 
-    void release() {
-        used--;
+    void release(KeyRangeSet keys) {
+        used -= keys.size();
     }
 }

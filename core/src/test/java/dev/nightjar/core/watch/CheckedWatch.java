@@ -8,11 +8,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import dev.nightjar.core.mvcc.Change;
-import dev.nightjar.core.watch.match.KeyRange;
 import dev.nightjar.core.watch.model.EventBatch;
 import dev.nightjar.core.watch.model.WatchCreate;
 import java.util.Arrays;
-import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -21,7 +19,6 @@ import org.jspecify.annotations.Nullable;
  */
 final class CheckedWatch {
     private final MemoryStore store;
-    private final @Nullable KeyRange range;
     private WatchCreate request;
     private long id;
     private long createdRevision;
@@ -39,7 +36,6 @@ final class CheckedWatch {
     CheckedWatch(MemoryStore store, WatchCreate request) {
         this.store = store;
         this.request = request;
-        range = KeyRange.of(request.key(), request.rangeEnd());
     }
 
     /** Returns the latest create request. */
@@ -55,12 +51,14 @@ final class CheckedWatch {
             lastRevision = revisionBefore;
         }
         lastHeader = 0; // the new watcher starts after the last event, which may be below the last header
-        request = new WatchCreate(request.key(), request.rangeEnd(), nextRevision(), 0, request.options());
+        request = new WatchCreate(request.ranges(), nextRevision(), 0, request.options());
         return request;
     }
 
     boolean isValid() {
-        return range != null && request.startRevision() >= 0 && request.watchId() != WatchStream.NO_WATCHER;
+        return !request.ranges().isEmpty()
+                && request.startRevision() >= 0
+                && request.watchId() != WatchStream.NO_WATCHER;
     }
 
     void created(long watchId) {
@@ -190,7 +188,7 @@ final class CheckedWatch {
 
     private boolean matches(Change change) {
         return change.revision() >= firstRevision
-                && Objects.requireNonNull(range).contains(change.key())
+                && request.ranges().contains(change.key())
                 && !(change.isDelete()
                         ? request.options().noDelete()
                         : request.options().noPut());

@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import dev.nightjar.core.mvcc.Change;
+import dev.nightjar.core.watch.model.KeyRange;
 import dev.nightjar.core.watch.model.WatchCreate;
 import dev.nightjar.core.watch.model.WatchLimits;
 import dev.nightjar.core.watch.model.WatchOptions;
@@ -97,7 +98,8 @@ class WatchStatsTest {
         assertThat(stats(10).slowest(10))
                 .extracting(watcher -> {
                     WatchCreate request = watcher.request();
-                    return request.watchId() + " " + text(request.key()) + "-" + text(request.rangeEnd()) + " "
+                    KeyRange range = request.ranges().span();
+                    return request.watchId() + " " + text(range.key()) + "-" + text(range.rangeEnd()) + " "
                             + request.options();
                 })
                 .containsExactlyInAnyOrder(

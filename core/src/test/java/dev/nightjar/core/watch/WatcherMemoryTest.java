@@ -6,7 +6,8 @@ package dev.nightjar.core.watch;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.core.watch.match.KeyRange;
+import dev.nightjar.core.watch.model.KeyRange;
+import dev.nightjar.core.watch.model.KeyRangeSet;
 import java.util.Objects;
 import org.junit.jupiter.api.Test;
 
@@ -14,7 +15,7 @@ class WatcherMemoryTest {
     @Test
     void watchers_with_tiny_keys_exhaust_the_budget_before_the_heap() {
         WatcherMemory budget = WatcherMemory.ofHeap();
-        KeyRange key = Objects.requireNonNull(KeyRange.of(new byte[] {'k'}, new byte[0]));
+        KeyRangeSet key = KeyRangeSet.of(Objects.requireNonNull(KeyRange.of(new byte[] {'k'}, new byte[0])));
         long watchersThatFillTheHeap = Runtime.getRuntime().maxMemory() / 260;
         long admitted = 0;
         while (admitted < watchersThatFillTheHeap && budget.hasCapacityFor(key)) {

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.http;
 
+import dev.nightjar.core.watch.model.KeyRange;
 import dev.nightjar.core.watch.model.WatchCreate;
 import dev.nightjar.core.watch.model.WatchOptions;
 import dev.nightjar.core.watch.stats.WatchStats;
@@ -132,9 +133,10 @@ public final class WatchersHandler implements HttpHandler {
         fields.put("lag", watcher.lag());
         fields.put("state", watcher.state().name().toLowerCase(Locale.ROOT));
         fields.put("next_revision", request.startRevision());
-        putBytes(fields, "key", request.key());
-        if (request.rangeEnd().length > 0) {
-            putBytes(fields, "range_end", request.rangeEnd());
+        KeyRange span = request.ranges().span();
+        putBytes(fields, "key", span.key());
+        if (span.rangeEnd().length > 0) {
+            putBytes(fields, "range_end", span.rangeEnd());
         }
         fields.put("client", watcher.stream().client());
         fields.put("stream", watcher.stream().number());

@@ -8,10 +8,10 @@ import dev.nightjar.core.mvcc.Change;
 import dev.nightjar.core.mvcc.Change.RetainedChanges;
 import dev.nightjar.core.watch.history.EventHistory;
 import dev.nightjar.core.watch.history.WatchHistory;
-import dev.nightjar.core.watch.match.KeyRange;
 import dev.nightjar.core.watch.match.MatchCollector;
 import dev.nightjar.core.watch.match.RangeIndex;
 import dev.nightjar.core.watch.match.WatchedRange;
+import dev.nightjar.core.watch.model.KeyRangeSet;
 import dev.nightjar.core.watch.model.WatchLimits;
 import dev.nightjar.core.watch.model.WatchOptions;
 import java.util.ArrayDeque;
@@ -29,8 +29,8 @@ public abstract sealed class CatchUpPass<W> permits HistoryScan, KeyLookup {
         private final W watcher;
         final long nextRevision;
 
-        private Entry(W watcher, KeyRange range, long nextRevision) {
-            super(range);
+        private Entry(W watcher, KeyRangeSet keys, long nextRevision) {
+            super(keys);
             this.watcher = watcher;
             this.nextRevision = nextRevision;
         }
@@ -62,8 +62,8 @@ public abstract sealed class CatchUpPass<W> permits HistoryScan, KeyLookup {
     }
 
     /** Adds a watcher before the pass runs. */
-    public final void add(W watcher, KeyRange range, long nextRevision, WatchOptions options) {
-        entries.add(new Entry<>(watcher, range, nextRevision));
+    public final void add(W watcher, KeyRangeSet keys, long nextRevision, WatchOptions options) {
+        entries.add(new Entry<>(watcher, keys, nextRevision));
         if (options.prevKv()) {
             minPrevKvRevision = Math.min(minPrevKvRevision, nextRevision);
         }

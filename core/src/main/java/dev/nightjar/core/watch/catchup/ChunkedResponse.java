@@ -7,8 +7,8 @@ package dev.nightjar.core.watch.catchup;
 import dev.nightjar.core.mvcc.Change;
 import dev.nightjar.core.mvcc.RevisionChanges;
 import dev.nightjar.core.watch.history.WatchHistory;
-import dev.nightjar.core.watch.match.KeyRange;
 import dev.nightjar.core.watch.model.EventBatch;
+import dev.nightjar.core.watch.model.KeyRangeSet;
 import dev.nightjar.core.watch.model.WatchLimits;
 import dev.nightjar.core.watch.model.WatchOptions;
 import java.util.ArrayList;
@@ -41,7 +41,7 @@ public final class ChunkedResponse {
 
     private final WatchHistory history;
     private final WatchLimits.Revision limits;
-    private final KeyRange range;
+    private final KeyRangeSet keys;
     private final WatchOptions options;
     private final long firstRevision;
     private final long maxRevision;
@@ -68,14 +68,14 @@ public final class ChunkedResponse {
     public ChunkedResponse(
             WatchHistory history,
             WatchLimits.Revision limits,
-            KeyRange range,
+            KeyRangeSet keys,
             WatchOptions options,
             long firstRevision,
             long noPrevKvRevision,
             @Nullable Consumer<EventBatch> meter) {
         this.history = history;
         this.limits = limits;
-        this.range = range;
+        this.keys = keys;
         this.options = options;
         this.firstRevision = firstRevision;
         this.noPrevKvRevision = noPrevKvRevision;
@@ -229,6 +229,6 @@ public final class ChunkedResponse {
     }
 
     private boolean matches(Change change) {
-        return options.accepts(change) && range.contains(change.key());
+        return options.accepts(change) && keys.contains(change.key());
     }
 }

@@ -62,7 +62,7 @@ public final class KeyLookup<W> extends CatchUpPass<W> {
             }
             visitedRevision = change.revision();
         }
-        onChangeRead(change, collector.add(range, change));
+        onChangeRead(change, range.keys().contains(change.key()) && collector.add(range, change));
         return true;
     }
 

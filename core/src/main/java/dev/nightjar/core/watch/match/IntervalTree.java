@@ -4,6 +4,7 @@
  */
 package dev.nightjar.core.watch.match;
 
+import dev.nightjar.core.watch.model.KeyRange;
 import java.util.Arrays;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -57,7 +58,7 @@ final class IntervalTree<M extends WatchedRange.Member<M>> {
     WatchedRange<M> insert(WatchedRange<M> range) {
         Node<M> node = root;
         while (node != null) {
-            int order = range.compareToSameKind(node.range);
+            int order = KeyRange.compare(range, node.range);
             if (order == 0) {
                 return node.range;
             }
@@ -86,7 +87,7 @@ final class IntervalTree<M extends WatchedRange.Member<M>> {
         if (node == null) {
             return added;
         }
-        if (added.range.compareToSameKind(node.range) < 0) {
+        if (KeyRange.compare(added.range, node.range) < 0) {
             Node<M> left = insert(node.left, added);
             node.left = left;
             return left.priority > node.priority ? rotateRight(node, left) : node.update();
@@ -101,7 +102,7 @@ final class IntervalTree<M extends WatchedRange.Member<M>> {
         if (node == null) {
             throw new IllegalStateException("range is not in the tree");
         }
-        int order = range.compareToSameKind(node.range);
+        int order = KeyRange.compare(range, node.range);
         if (order == 0) {
             return merge(node.left, node.right);
         }
@@ -137,7 +138,7 @@ final class IntervalTree<M extends WatchedRange.Member<M>> {
         if (node.left != null) {
             match(node.left, key, visitor);
         }
-        if (Arrays.compareUnsigned(node.range.key, key) <= 0) {
+        if (Arrays.compareUnsigned(node.range.key(), key) <= 0) {
             if (Arrays.compareUnsigned(key, node.range.intervalEnd()) < 0) {
                 visitor.accept(node.range);
             }

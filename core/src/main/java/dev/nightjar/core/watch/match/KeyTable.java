@@ -42,8 +42,8 @@ final class KeyTable<M extends WatchedRange.Member<M>> {
 
     /** Adds a range unless an equal one exists, and returns the one that is in the table. */
     WatchedRange<M> insert(WatchedRange<M> range) {
-        range.keyHash = hash(range.key);
-        WatchedRange<M> existing = partition(range.keyHash).get(range.key, range.keyHash);
+        range.keyHash = hash(range.key());
+        WatchedRange<M> existing = partition(range.keyHash).get(range.key(), range.keyHash);
         if (existing != null) {
             return existing;
         }
@@ -100,7 +100,7 @@ final class KeyTable<M extends WatchedRange.Member<M>> {
             long hash = keyHash * SPREAD;
             for (int slot = firstCandidate(hash); slot >= 0; slot = nextCandidate(slot, hash)) {
                 WatchedRange<M> range = elementAt(slot);
-                if (range != null && Arrays.equals(range.key, key)) {
+                if (range != null && Arrays.equals(range.key(), key)) {
                     return range;
                 }
             }

@@ -33,27 +33,27 @@ final class PrefixTree<M extends WatchedRange.Member<M>> {
     /** Adds a range unless an equal one exists, and returns the one that is in the tree. */
     WatchedRange<M> insert(WatchedRange<M> range) {
         Node<M> node = root;
-        while (range.key.length > node.depth) {
-            int index = node.find(range.key[node.depth]);
+        while (range.key().length > node.depth) {
+            int index = node.find(range.key()[node.depth]);
             if (index < 0) {
-                node.insertChild(index, range.key[node.depth], range);
+                node.insertChild(index, range.key()[node.depth], range);
                 return range;
             }
             Object child = node.child(index);
             byte[] path = pathOf(child);
             int depth = depthOf(child);
-            int commonLength = commonLength(range.key, path, node.depth, Math.min(depth, range.key.length));
+            int commonLength = commonLength(range.key(), path, node.depth, Math.min(depth, range.key().length));
             if (commonLength == depth && child instanceof Node<?>) {
                 node = asNode(child);
                 continue;
             }
-            if (commonLength == depth && commonLength == range.key.length) {
+            if (commonLength == depth && commonLength == range.key().length) {
                 return asRange(child);
             }
             Node<M> split = new Node<>(pathFor(path, commonLength), commonLength);
             split.attach(child, path, depth);
             node.replaceChild(index, split);
-            split.attach(range, range.key, range.key.length);
+            split.attach(range, range.key(), range.key().length);
             return range;
         }
         if (node.range == null) {
@@ -93,8 +93,8 @@ final class PrefixTree<M extends WatchedRange.Member<M>> {
     void remove(WatchedRange<M> range) {
         Node<M> parent = root;
         Node<M> node = root;
-        while (range.key.length > node.depth) {
-            int index = node.find(range.key[node.depth]);
+        while (range.key().length > node.depth) {
+            int index = node.find(range.key()[node.depth]);
             if (index < 0) {
                 throw new IllegalStateException("range is not in the tree");
             }
@@ -146,11 +146,11 @@ final class PrefixTree<M extends WatchedRange.Member<M>> {
     }
 
     private static byte[] pathOf(Object child) {
-        return child instanceof Node<?> node ? node.path : ((WatchedRange<?>) child).key;
+        return child instanceof Node<?> node ? node.path : ((WatchedRange<?>) child).key();
     }
 
     private static int depthOf(Object child) {
-        return child instanceof Node<?> node ? node.depth : ((WatchedRange<?>) child).key.length;
+        return child instanceof Node<?> node ? node.depth : ((WatchedRange<?>) child).key().length;
     }
 
     @SuppressWarnings("unchecked")

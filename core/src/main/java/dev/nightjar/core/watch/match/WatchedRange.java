@@ -4,13 +4,16 @@
  */
 package dev.nightjar.core.watch.match;
 
+import dev.nightjar.core.watch.model.KeyRange;
+import dev.nightjar.core.watch.model.KeyRangeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A distinct key range and the list of its members. Changes are collected once per range, so a thousand watchers of one
- * key share one {@link Matches}.
+ * A distinct key range, or a {@linkplain WatchedRangeSet set of ranges}, and the list of its members. Changes are
+ * collected once per range, so a thousand watchers of one key share one {@link Matches}. Inheriting the range instead
+ * of referencing it saves an object per watcher.
  */
-public final class WatchedRange<M extends WatchedRange.Member<M>> extends KeyRange {
+public sealed class WatchedRange<M extends WatchedRange.Member<M>> extends KeyRange permits WatchedRangeSet {
     /**
      * A node of an intrusive doubly linked list, which takes two references per member and removes in constant time.
      */
@@ -23,8 +26,8 @@ public final class WatchedRange<M extends WatchedRange.Member<M>> extends KeyRan
         @Nullable
         M previous;
 
-        protected Member(KeyRange range) {
-            this.range = new WatchedRange<>(range);
+        protected Member(KeyRangeSet keys) {
+            range = keys.size() == 1 ? new WatchedRange<>(keys.span()) : new WatchedRangeSet<>(keys);
         }
 
         /** Returns the member's range, which is shared with other members once it has been added to an index. */
@@ -75,6 +78,11 @@ public final class WatchedRange<M extends WatchedRange.Member<M>> extends KeyRan
 
     WatchedRange(KeyRange range) {
         super(range);
+    }
+
+    /** Returns the watched keys. */
+    public KeyRangeSet keys() {
+        return KeyRangeSet.of(this);
     }
 
     public @Nullable M first() {

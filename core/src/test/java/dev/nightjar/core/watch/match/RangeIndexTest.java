@@ -9,6 +9,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.core.watch.MemoryStore;
 import dev.nightjar.core.watch.Seeds;
+import dev.nightjar.core.watch.model.KeyRange;
+import dev.nightjar.core.watch.model.KeyRangeSet;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -23,7 +25,7 @@ import org.junit.jupiter.api.Test;
 class RangeIndexTest {
     private static final class Member extends WatchedRange.Member<Member> {
         Member(KeyRange range) {
-            super(range);
+            super(KeyRangeSet.of(range));
         }
     }
 

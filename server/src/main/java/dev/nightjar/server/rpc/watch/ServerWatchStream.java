@@ -124,7 +124,7 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink {
             return;
         }
         switch (request.getRequestUnionCase()) {
-            case CREATE_REQUEST -> create(toCreate(request.getCreateRequest()));
+            case CREATE_REQUEST -> create(request.getCreateRequest());
             case CANCEL_REQUEST -> stream.cancel(request.getCancelRequest().getWatchId());
             case PROGRESS_REQUEST -> stream.requestProgress();
             case REQUESTUNION_NOT_SET -> LOG.debug("ignored an empty watch request");
@@ -135,11 +135,14 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink {
         }
     }
 
-    private void create(WatchCreate create) {
-        ApiError denied = authorization.check(permissions ->
-                permissions.view().checkKeys(permissions.caller(), Access.READ, create.key(), create.rangeEnd()));
+    private void create(WatchCreateRequest request) {
+        byte[] key = request.getKey().toByteArray();
+        byte[] rangeEnd = request.getRangeEnd().toByteArray();
+        ApiError denied = authorization.check(
+                permissions -> permissions.view().checkKeys(permissions.caller(), Access.READ, key, rangeEnd));
         if (denied == null) {
-            stream.create(create);
+            stream.create(new WatchCreate(
+                    key, rangeEnd, request.getStartRevision(), request.getWatchId(), toOptions(request)));
         } else if (!authorization.retryAfterBarrier(false)) {
             stream.reject(Errors.text(denied));
         }
@@ -185,16 +188,11 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink {
         }
     }
 
-    private static WatchCreate toCreate(WatchCreateRequest request) {
+    private static WatchOptions toOptions(WatchCreateRequest request) {
         boolean noPut = request.getFiltersList().contains(WatchCreateRequest.FilterType.NOPUT);
         boolean noDelete = request.getFiltersList().contains(WatchCreateRequest.FilterType.NODELETE);
-        return new WatchCreate(
-                request.getKey().toByteArray(),
-                request.getRangeEnd().toByteArray(),
-                request.getStartRevision(),
-                request.getWatchId(),
-                new WatchOptions(
-                        request.getProgressNotify(), noPut, noDelete, request.getPrevKv(), request.getFragment()));
+        return new WatchOptions(
+                request.getProgressNotify(), noPut, noDelete, request.getPrevKv(), request.getFragment());
     }
 
     // Send path (etcd's sendLoop)

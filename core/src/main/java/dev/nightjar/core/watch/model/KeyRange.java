@@ -2,9 +2,10 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.core.watch.match;
+package dev.nightjar.core.watch.model;
 
 import java.util.Arrays;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -21,7 +22,8 @@ import org.jspecify.annotations.Nullable;
  * </pre>
  */
 public class KeyRange {
-    enum Kind {
+    /** The shape of a range. */
+    public enum Kind {
         SINGLE,
         PREFIX,
         OPEN,
@@ -31,7 +33,7 @@ public class KeyRange {
     private static final byte[] ZERO = {0};
     private static final byte[] NO_END = {};
 
-    final byte[] key;
+    private final byte[] key;
     private final byte[] end;
     private final Kind kind;
 
@@ -42,7 +44,7 @@ public class KeyRange {
     }
 
     /** Creates a copy that shares the arrays. */
-    KeyRange(KeyRange other) {
+    protected KeyRange(KeyRange other) {
         this(other.key, other.end, other.kind);
     }
 
@@ -67,7 +69,12 @@ public class KeyRange {
                 : new KeyRange(from, rangeEnd, Kind.INTERVAL);
     }
 
-    final Kind kind() {
+    /** Returns the range between two bounds, which must be in ascending order. A null upper bound is open-ended. */
+    static KeyRange between(byte[] key, byte @Nullable [] upperBound) {
+        return Objects.requireNonNull(of(key, upperBound == null ? ZERO : upperBound));
+    }
+
+    public final Kind kind() {
         return kind;
     }
 
@@ -85,7 +92,7 @@ public class KeyRange {
     }
 
     /** Returns the exclusive end of an {@link Kind#INTERVAL}. */
-    final byte[] intervalEnd() {
+    public final byte[] intervalEnd() {
         if (kind != Kind.INTERVAL) {
             throw new IllegalStateException("not an interval: " + kind);
         }
@@ -117,10 +124,13 @@ public class KeyRange {
         };
     }
 
-    /** Orders ranges of the same kind by key, then by end. */
-    final int compareToSameKind(KeyRange other) {
-        int byKey = Arrays.compareUnsigned(key, other.key);
-        return byKey != 0 ? byKey : Arrays.compareUnsigned(end, other.end);
+    /** Orders ranges by key. Ranges with the same key are ordered by kind, and intervals by their end. */
+    public static int compare(KeyRange a, KeyRange b) {
+        int byKey = Arrays.compareUnsigned(a.key, b.key);
+        if (byKey != 0) {
+            return byKey;
+        }
+        return a.kind == b.kind ? Arrays.compareUnsigned(a.end, b.end) : a.kind.compareTo(b.kind);
     }
 
     /** Returns the smallest key above all keys with this prefix, or an empty array if there is none. */
