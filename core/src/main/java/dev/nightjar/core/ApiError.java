@@ -7,7 +7,7 @@ package dev.nightjar.core;
 /**
  * The errors of the etcd API, each with its gRPC status code and message.
  *
- * <p>The messages are etcd's, verbatim, because clients match on them.
+ * <p>Messages that etcd also has are copied verbatim, because clients match on them.
  */
 public enum ApiError {
     NO_PASSWORD_USER(2, "auth: authentication failed, password was given for no password user"),
@@ -58,6 +58,8 @@ public enum ApiError {
     MEMBER_NOT_LEARNER(9, "etcdserver: can only promote a learner member"),
     LEARNER_NOT_READY(9, "etcdserver: can only promote a learner member which is in sync with leader"),
     NOT_FOR_LEARNERS(9, "etcdserver: rpc not supported for learner"),
+    TOO_MANY_REPLICAS(9, "nightjar: too many read replicas in cluster; remove one or raise --max-read-replicas"),
+    REPLICA_NOT_PROMOTABLE(9, "nightjar: a read replica cannot be promoted; remove it and add a new member instead"),
     NOT_LEADER(9, "etcdserver: not leader"),
     BAD_TRANSFEREE(9, "etcdserver: bad leader transferee"),
     LEASE_TTL_TOO_LARGE(11, "etcdserver: too large lease TTL"),

@@ -35,6 +35,8 @@ final class StartupConfigLog {
         line = addDiscoveryFields(line, config.cluster().discovery());
         line.addKeyValue("downgrade-check-interval", config.cluster().checks().downgradeCheckInterval())
                 .addKeyValue("max-learners", config.cluster().reconfig().maxLearners())
+                .addKeyValue("read-replica", config.cluster().readReplica())
+                .addKeyValue("max-read-replicas", config.cluster().reconfig().maxReadReplicas())
                 .addKeyValue("v2-deprecation", "write-only")
                 .log("starting an etcd server");
     }

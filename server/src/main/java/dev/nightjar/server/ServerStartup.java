@@ -68,6 +68,7 @@ import java.time.InstantSource;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import org.jspecify.annotations.Nullable;
@@ -268,7 +269,10 @@ final class ServerStartup {
                 config.raft().snapshotCount(),
                 watch,
                 config.storage().fsync(),
-                compaction(config.storage().compaction(), config.maxThrottleDelay()));
+                compaction(config.storage().compaction(), config.maxThrottleDelay()),
+                new NodeSettings.ReadReplicas(
+                        config.cluster().readReplica(),
+                        config.cluster().reconfig().maxReadReplicas()));
     }
 
     private static CompactionSettings compaction(ServerConfig.Compaction settings, Duration maxThrottleDelay) {
@@ -325,7 +329,8 @@ final class ServerStartup {
             throw new StartupException("interrupted while waiting for a leader", e);
         } catch (ExecutionException e) {
             if (!node.stopped().isDone()) {
-                throw new StartupException("cannot join the cluster: " + e.getMessage(), e);
+                Throwable cause = Objects.requireNonNullElse(e.getCause(), e);
+                throw new StartupException("cannot join the cluster: " + cause.getMessage(), e);
             }
         }
         // A stopping node also fails the proposal; report why it stopped instead.

@@ -40,8 +40,12 @@ public record ClusterSettings(
 
     /** Returns a copy with a flag set, for example {@code with("snapshot-count", "100")}. */
     public ClusterSettings with(String flag, String value) {
+        return with(Map.of(flag, value));
+    }
+
+    ClusterSettings with(Map<String, String> overrides) {
         Map<String, String> copy = new HashMap<>(flags);
-        copy.put(flag, value);
+        copy.putAll(overrides);
         return new ClusterSettings(ports, directory, copy);
     }
 

@@ -12,6 +12,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -96,7 +97,7 @@ public final class LocalCluster implements AutoCloseable {
                 .collect(Collectors.joining(","));
         try {
             for (ClusterSettings.MemberPorts ports : settings.ports()) {
-                cluster.add(ports, all, "new");
+                cluster.add(settings, ports, all, "new");
             }
             return cluster;
         } catch (StartupException | RuntimeException e) {
@@ -118,19 +119,28 @@ public final class LocalCluster implements AutoCloseable {
         return "m" + member;
     }
 
-    private LocalMember add(ClusterSettings.MemberPorts ports, String initialCluster, String state)
+    private LocalMember add(
+            ClusterSettings memberSettings, ClusterSettings.MemberPorts ports, String initialCluster, String state)
             throws StartupException {
         int index = members.size();
         LocalMember member = new LocalMember(
-                index, config(index, ports, initialCluster, state), firewall, settings.directory() != null);
+                index,
+                config(memberSettings, index, ports, initialCluster, state),
+                firewall,
+                settings.directory() != null);
         members.add(member);
         memberPorts.add(ports);
         return member;
     }
 
-    private ServerConfig config(int index, ClusterSettings.MemberPorts ports, String initialCluster, String state)
+    private ServerConfig config(
+            ClusterSettings memberSettings,
+            int index,
+            ClusterSettings.MemberPorts ports,
+            String initialCluster,
+            String state)
             throws StartupException {
-        return settings.config(name(index), directory.resolve(name(index)), ports, initialCluster, state);
+        return memberSettings.config(name(index), directory.resolve(name(index)), ports, initialCluster, state);
     }
 
     /** Returns the client URLs of the members, in index order. */
@@ -218,7 +228,15 @@ public final class LocalCluster implements AutoCloseable {
      * @param ports from {@link ClusterSettings.MemberPorts#free}; its peer URL must have been added with MemberAdd
      */
     public LocalMember join(ClusterSettings.MemberPorts ports) throws StartupException {
-        LocalMember member = add(ports, initialCluster(members.size(), ports, others(members.size())), "existing");
+        return join(ports, Map.of());
+    }
+
+    /**
+     * Like {@link #join(ClusterSettings.MemberPorts)}, with flags for this member only, such as {@code read-replica}.
+     */
+    public LocalMember join(ClusterSettings.MemberPorts ports, Map<String, String> flags) throws StartupException {
+        String initialCluster = initialCluster(members.size(), ports, others(members.size()));
+        LocalMember member = add(settings.with(flags), ports, initialCluster, "existing");
         member.start();
         return member;
     }
@@ -240,7 +258,7 @@ public final class LocalCluster implements AutoCloseable {
     public void rejoin(int index, List<Integer> others) throws StartupException {
         ClusterSettings.MemberPorts ports = memberPorts.get(index);
         LocalMember member = members.get(index);
-        member.reconfigure(config(index, ports, initialCluster(index, ports, others), "existing"));
+        member.reconfigure(config(settings, index, ports, initialCluster(index, ports, others), "existing"));
         member.start();
     }
 

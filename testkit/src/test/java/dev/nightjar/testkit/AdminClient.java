@@ -12,8 +12,11 @@ import dev.nightjar.api.etcdserverpb.MemberListRequest;
 import dev.nightjar.api.etcdserverpb.MemberPromoteRequest;
 import dev.nightjar.api.etcdserverpb.MemberRemoveRequest;
 import dev.nightjar.api.etcdserverpb.MemberUpdateRequest;
+import dev.nightjar.api.etcdserverpb.MoveLeaderRequest;
 import dev.nightjar.api.etcdserverpb.StatusRequest;
 import dev.nightjar.api.etcdserverpb.StatusResponse;
+import dev.nightjar.api.v1.AddReplicaRequest;
+import dev.nightjar.api.v1.AdminGrpc;
 import io.grpc.ManagedChannel;
 import io.grpc.netty.NettyChannelBuilder;
 import java.util.List;
@@ -27,6 +30,21 @@ record AdminClient(LocalMember member) {
     long add(String peerUrl, boolean learner) {
         var request = MemberAddRequest.newBuilder().addPeerURLs(peerUrl).setIsLearner(learner);
         return cluster(stub -> stub.memberAdd(request.build())).getMember().getID();
+    }
+
+    long addReplica(String peerUrl) {
+        var request = AddReplicaRequest.newBuilder().addPeerUrls(peerUrl);
+        return call(channel -> AdminGrpc.newBlockingStub(channel)
+                        .withDeadlineAfter(TIMEOUT_SECONDS, TimeUnit.SECONDS)
+                        .addReplica(request.build()))
+                .getMember()
+                .getId();
+    }
+
+    void moveLeader(long id) {
+        var _ = call(channel -> MaintenanceGrpc.newBlockingStub(channel)
+                .withDeadlineAfter(TIMEOUT_SECONDS, TimeUnit.SECONDS)
+                .moveLeader(MoveLeaderRequest.newBuilder().setTargetID(id).build()));
     }
 
     List<Member> remove(long id) {
@@ -65,7 +83,7 @@ record AdminClient(LocalMember member) {
                 ClusterGrpc.newBlockingStub(channel).withDeadlineAfter(TIMEOUT_SECONDS, TimeUnit.SECONDS)));
     }
 
-    private <T> T call(Function<ManagedChannel, T> request) {
+    <T> T call(Function<ManagedChannel, T> request) {
         ManagedChannel channel = NettyChannelBuilder.forTarget(member.endpoint().substring("http://".length()))
                 .usePlaintext()
                 .build();

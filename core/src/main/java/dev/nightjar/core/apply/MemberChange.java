@@ -16,9 +16,10 @@ import org.jspecify.annotations.Nullable;
  * The body of a membership change command.
  *
  * @param member the ID, and the other fields that the kind of change needs
- * @param maxLearners the learner limit; it is logged so that members with different settings decide alike
+ * @param limit the maximum number of learners or of read replicas, depending on the kind; it is logged so that members
+ *     with different settings decide alike
  */
-public record MemberChange(Kind kind, Member member, long maxLearners) {
+public record MemberChange(Kind kind, Member member, long limit) {
     private static final int HEADER_BYTES = 1 + Long.BYTES;
 
     /** The numbers are part of the log format; they start at 1 and follow declaration order. */
@@ -30,7 +31,11 @@ public record MemberChange(Kind kind, Member member, long maxLearners) {
         UPDATE(3),
         PROMOTE(4),
         /** Removes all other members, for {@code --force-new-cluster}. */
-        KEEP_ONLY(5);
+        KEEP_ONLY(5),
+        /** Uses the member's peer URLs. */
+        ADD_REPLICA(6),
+        /** Turns a learner into a read replica. */
+        CONVERT_TO_REPLICA(7);
 
         private final int number;
 
@@ -50,7 +55,7 @@ public record MemberChange(Kind kind, Member member, long maxLearners) {
     public byte[] encode() {
         return ByteBuffer.allocate(HEADER_BYTES + member.getSerializedSize())
                 .put((byte) kind.number)
-                .putLong(maxLearners)
+                .putLong(limit)
                 .put(member.toByteArray())
                 .array();
     }
@@ -58,18 +63,20 @@ public record MemberChange(Kind kind, Member member, long maxLearners) {
     static MemberChange decode(byte[] body) throws InvalidProtocolBufferException {
         ByteBuffer in = ByteBuffer.wrap(body);
         Kind kind = Kind.of(in.get());
-        long maxLearners = in.getLong();
-        return new MemberChange(kind, ProtoParser.parse(Member.parser(), in), maxLearners);
+        long limit = in.getLong();
+        return new MemberChange(kind, ProtoParser.parse(Member.parser(), in), limit);
     }
 
     /** Applies the change. Returns null on success. */
     @Nullable
     ApiError applyTo(MemberRegistry members) {
         return switch (kind) {
-            case ADD -> members.add(member, maxLearners);
+            case ADD -> members.add(member, limit);
             case REMOVE -> members.remove(member.getID());
             case UPDATE -> members.update(member.getID(), member.getPeerURLsList());
             case PROMOTE -> members.promote(member.getID());
+            case ADD_REPLICA -> members.addReplica(member, limit);
+            case CONVERT_TO_REPLICA -> members.convertToReplica(member.getID(), limit);
             case KEEP_ONLY -> {
                 members.keepOnly(member.getID());
                 yield null;

@@ -16,22 +16,31 @@ import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The current and the removed members, stored as rows of the store, like etcd's {@code RaftCluster}. The ID of a
  * removed member is never reused, so that member cannot rejoin with stale state.
  *
+ * <p>A read replica is a learner with an additional row, because etcd's {@link Member} has no field for the role.
+ *
  * <p>Changes are made on the apply thread, inside a batch, and return the error or null on success; they validate in
  * the same order as etcd. Queries are thread-safe.
  */
 public final class MemberRegistry {
 
+    private static final byte[] NO_BODY = {};
+
     private final MvccStore store;
     private final TreeMap<Long, Member> members = new TreeMap<>(Long::compareUnsigned);
     private volatile List<Member> memberList = List.of();
     private volatile Map<Long, Member> removed = Map.of();
+
+    /** Includes a replica for as long as {@link #memberList} does, so that it never appears as an ordinary learner. */
+    private final Set<Long> replicas = ConcurrentHashMap.newKeySet();
 
     public MemberRegistry(MvccStore store) {
         this.store = store;
@@ -43,7 +52,10 @@ public final class MemberRegistry {
         members.clear();
         members.putAll(read(RowTypes.MEMBER));
         removed = Map.copyOf(read(RowTypes.REMOVED_MEMBER));
+        Set<Long> stored = read(RowTypes.READ_REPLICA).keySet();
+        replicas.addAll(stored);
         memberList = List.copyOf(members.values());
+        replicas.retainAll(stored);
     }
 
     private Map<Long, Member> read(int rowType) {
@@ -75,22 +87,57 @@ public final class MemberRegistry {
         }
     }
 
-    /** Adds a member that has not started yet. */
+    /** Adds a voter or learner that has not started yet. Read replicas do not count towards {@code maxLearners}. */
     public @Nullable ApiError add(Member member, long maxLearners) {
+        ApiError error = checkUnique(member);
+        if (error != null) {
+            return error;
+        }
+        if (member.getIsLearner()
+                && withoutReplicas().stream().filter(Member::getIsLearner).count() >= maxLearners) {
+            return ApiError.TOO_MANY_LEARNERS;
+        }
+        put(member);
+        return null;
+    }
+
+    /** Adds a read replica that has not started yet. */
+    public @Nullable ApiError addReplica(Member member, long maxReplicas) {
+        ApiError error = checkUnique(member);
+        if (error != null) {
+            return error;
+        }
+        if (replicas.size() >= maxReplicas) {
+            return ApiError.TOO_MANY_REPLICAS;
+        }
+        markReplica(member.getID());
+        put(member.toBuilder().setIsLearner(true).build());
+        return null;
+    }
+
+    private @Nullable ApiError checkUnique(Member member) {
         if (removed.containsKey(member.getID())) {
             return ApiError.MEMBER_NOT_FOUND;
         }
         if (members.containsKey(member.getID())) {
             return ApiError.MEMBER_EXISTS;
         }
-        if (isAnyUrlInUse(member.getPeerURLsList(), members.values())) {
-            return ApiError.PEER_URL_EXISTS;
+        return isAnyUrlInUse(member.getPeerURLsList(), members.values()) ? ApiError.PEER_URL_EXISTS : null;
+    }
+
+    /** Turns a learner into a read replica. Succeeds without effect if it is one already. */
+    public @Nullable ApiError convertToReplica(long id, long maxReplicas) {
+        Member member = members.get(id);
+        if (member == null) {
+            return ApiError.MEMBER_NOT_FOUND;
         }
-        if (member.getIsLearner()
-                && memberList.stream().filter(Member::getIsLearner).count() >= maxLearners) {
-            return ApiError.TOO_MANY_LEARNERS;
+        if (!member.getIsLearner()) {
+            return ApiError.MEMBER_NOT_LEARNER;
         }
-        put(member);
+        if (!isReplica(id) && replicas.size() >= maxReplicas) {
+            return ApiError.TOO_MANY_REPLICAS;
+        }
+        markReplica(id);
         return null;
     }
 
@@ -134,6 +181,7 @@ public final class MemberRegistry {
                 markRemoved(member);
             } else if (member.getIsLearner()) {
                 put(member.toBuilder().setIsLearner(false).build());
+                unmarkReplica(id);
             }
         }
     }
@@ -162,6 +210,9 @@ public final class MemberRegistry {
         if (!member.getIsLearner()) {
             return ApiError.MEMBER_NOT_LEARNER;
         }
+        if (isReplica(id)) {
+            return ApiError.REPLICA_NOT_PROMOTABLE;
+        }
         put(member.toBuilder().setIsLearner(false).build());
         return null;
     }
@@ -169,6 +220,20 @@ public final class MemberRegistry {
     /** Returns all members in ascending order of their unsigned IDs. */
     public List<Member> all() {
         return memberList;
+    }
+
+    /** Returns the voters and ordinary learners, in the order of {@link #all}. */
+    public List<Member> withoutReplicas() {
+        return memberList.stream().filter(member -> !isReplica(member.getID())).toList();
+    }
+
+    /** Returns whether the member with this ID is a read replica. */
+    public boolean isReplica(long id) {
+        return replicas.contains(id);
+    }
+
+    public boolean hasReplicas() {
+        return !replicas.isEmpty();
     }
 
     /** Returns the removed members by ID, as they were at the time of removal. */
@@ -191,6 +256,18 @@ public final class MemberRegistry {
         all.put(id, member);
         removed = Map.copyOf(all);
         memberList = List.copyOf(members.values());
+        unmarkReplica(id);
+    }
+
+    private void markReplica(long id) {
+        store.putRow(RowTypes.READ_REPLICA, bytes(id), NO_BODY);
+        replicas.add(id);
+    }
+
+    private void unmarkReplica(long id) {
+        if (replicas.remove(id)) {
+            store.removeRow(RowTypes.READ_REPLICA, bytes(id));
+        }
     }
 
     private static boolean isStartedVoter(Member member) {

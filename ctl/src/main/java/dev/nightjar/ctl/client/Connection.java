@@ -11,6 +11,7 @@ import dev.nightjar.api.etcdserverpb.LeaseGrpc;
 import dev.nightjar.api.etcdserverpb.MaintenanceGrpc;
 import dev.nightjar.api.etcdserverpb.WatchCreateRequest;
 import dev.nightjar.api.etcdserverpb.WatchGrpc;
+import dev.nightjar.api.v1.AdminGrpc;
 import dev.nightjar.ctl.client.ConnectionOptions.Credentials;
 import io.grpc.ManagedChannel;
 import io.grpc.Metadata;
@@ -105,6 +106,10 @@ public final class Connection implements AutoCloseable {
 
     public ClusterGrpc.ClusterBlockingStub cluster() {
         return withDeadline(ClusterGrpc.newBlockingStub(channel));
+    }
+
+    public AdminGrpc.AdminBlockingStub admin() {
+        return withDeadline(AdminGrpc.newBlockingStub(channel));
     }
 
     public MaintenanceGrpc.MaintenanceBlockingStub maintenance() {

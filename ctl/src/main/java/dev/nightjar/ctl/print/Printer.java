@@ -26,6 +26,7 @@ import dev.nightjar.api.etcdserverpb.RangeResponse;
 import dev.nightjar.api.etcdserverpb.StatusResponse;
 import dev.nightjar.api.etcdserverpb.TxnResponse;
 import dev.nightjar.api.etcdserverpb.WatchResponse;
+import dev.nightjar.api.v1.AddReplicaResponse;
 import java.util.List;
 
 /**
@@ -103,6 +104,11 @@ public abstract class Printer {
 
     /** Prints a MemberAdd response, given the new member's name and its unparsed peer URLs. */
     public void memberAdd(String name, String peerUrls, MemberAddResponse response) {
+        print(response);
+    }
+
+    /** Prints an AddReplica response, given the new replica's name and its unparsed peer URLs. */
+    public void replicaAdd(String name, String peerUrls, AddReplicaResponse response) {
         print(response);
     }
 

@@ -29,6 +29,7 @@ import dev.nightjar.api.etcdserverpb.TxnResponse;
 import dev.nightjar.api.etcdserverpb.WatchResponse;
 import dev.nightjar.api.mvccpb.Event;
 import dev.nightjar.api.mvccpb.KeyValue;
+import dev.nightjar.api.v1.AddReplicaResponse;
 import dev.nightjar.ctl.client.KeyRange;
 import java.util.List;
 import java.util.stream.Collectors;
@@ -116,9 +117,25 @@ public final class SimplePrinter extends Printer {
                 .flatMap(member -> member.getPeerURLsList().stream()
                         .map(url -> (member.getID() == added.getID() ? name : member.getName()) + "=" + url))
                 .collect(Collectors.joining(","));
+        startupSettings(name, all, peerUrls);
+    }
+
+    @Override
+    public void replicaAdd(String name, String peerUrls, AddReplicaResponse response) {
+        long id = response.getMember().getId();
+        output.line("Member %16x added as read replica to cluster %16x".formatted(id, response.getClusterId()));
+        String all = response.getMembersList().stream()
+                .flatMap(member -> member.getPeerUrlsList().stream()
+                        .map(url -> (member.getId() == id ? name : member.getName()) + "=" + url))
+                .collect(Collectors.joining(","));
+        startupSettings(name, all, peerUrls);
+        output.line("ETCD_READ_REPLICA=\"true\"");
+    }
+
+    private void startupSettings(String name, String initialCluster, String peerUrls) {
         output.line("");
         output.line("ETCD_NAME=" + Quoted.of(name));
-        output.line("ETCD_INITIAL_CLUSTER=" + Quoted.of(all));
+        output.line("ETCD_INITIAL_CLUSTER=" + Quoted.of(initialCluster));
         output.line("ETCD_INITIAL_ADVERTISE_PEER_URLS=" + Quoted.of(peerUrls));
         output.line("ETCD_INITIAL_CLUSTER_STATE=\"existing\"");
     }

@@ -56,6 +56,11 @@ public final class Bootstrapper {
             if (Identity.existsIn(directory)) {
                 return resume(config, Identity.read(directory));
             }
+            if (config.cluster().readReplica() && config.cluster().state() == ClusterState.NEW) {
+                throw new BootstrapException("a read replica cannot bootstrap a cluster; add it to a running one with"
+                        + " 'member add --read-replica', and start it with the settings that this prints, including"
+                        + " --initial-cluster-state=existing");
+            }
             InitialCluster initialCluster = initialCluster(config);
             return switch (config.cluster().state()) {
                 case NEW -> createCluster(config, initialCluster);

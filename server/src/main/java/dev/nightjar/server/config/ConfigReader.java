@@ -130,13 +130,25 @@ final class ConfigReader {
             throw new ConfigException(
                     "--compact-hash-check-time must be >0 (set to " + GoDuration.format(compactHashInterval) + ")");
         }
+        if (flags.get(Flags.READ_REPLICA) && flags.get(Flags.FORCE_NEW_CLUSTER)) {
+            throw new ConfigException(
+                    "--force-new-cluster makes this member the only voter; remove either it or --read-replica");
+        }
+        if (flags.get(Flags.MAX_READ_REPLICAS) < 0) {
+            throw new ConfigException(
+                    "--max-read-replicas must be >=0 (set to " + flags.get(Flags.MAX_READ_REPLICAS) + ")");
+        }
         boolean existing = flags.get(Flags.INITIAL_CLUSTER_STATE).equals(ServerConfig.ClusterState.EXISTING.text());
         return new ServerConfig.Cluster(
                 initialCluster(),
                 existing ? ServerConfig.ClusterState.EXISTING : ServerConfig.ClusterState.NEW,
                 discovery(),
                 flags.get(Flags.FORCE_NEW_CLUSTER),
-                new ServerConfig.Reconfig(flags.get(Flags.STRICT_RECONFIG_CHECK), flags.get(Flags.MAX_LEARNERS)),
+                flags.get(Flags.READ_REPLICA),
+                new ServerConfig.Reconfig(
+                        flags.get(Flags.STRICT_RECONFIG_CHECK),
+                        flags.get(Flags.MAX_LEARNERS),
+                        flags.get(Flags.MAX_READ_REPLICAS)),
                 new ServerConfig.Checks(
                         flags.get(Flags.CORRUPT_CHECK_TIME),
                         compactHashInterval,

@@ -89,7 +89,12 @@ final class Flags {
     static final Flag<Boolean> STRICT_RECONFIG_CHECK = define(CLUSTERING, "strict-reconfig-check", BOOL, "true")
             .help("Reject membership changes that would cause quorum loss.");
     static final Flag<Long> MAX_LEARNERS = define(CLUSTERING, "max-learners", INT64, "1")
-            .help("Maximum number of learners (non-voting members) in the cluster.");
+            .help("Maximum number of learners (non-voting members) in the cluster, excluding read replicas.");
+    static final Flag<Boolean> READ_REPLICA = define(CLUSTERING, "read-replica", BOOL, "false")
+            .help("Run as a read replica: a member that serves clients but never votes. It must have been added with"
+                    + " 'member add --read-replica' or 'member add --learner'.");
+    static final Flag<Long> MAX_READ_REPLICAS = define(CLUSTERING, "max-read-replicas", INT64, "32")
+            .help("Maximum number of read replicas in the cluster. Set the same value on all members.");
     static final Flag<Boolean> FORCE_NEW_CLUSTER = define(CLUSTERING, "force-new-cluster", BOOL, "false")
             .help("Create a one-member cluster from this member's data, to recover from permanent quorum loss."
                     + " The other members must never be restarted.");

@@ -51,11 +51,12 @@ public record ServerConfig(
             ClusterState state,
             Discovery discovery,
             boolean forceNew,
+            boolean readReplica,
             Reconfig reconfig,
             Checks checks) {}
 
     /** Restrictions on membership changes. */
-    public record Reconfig(boolean strictCheck, long maxLearners) {}
+    public record Reconfig(boolean strictCheck, long maxLearners, long maxReadReplicas) {}
 
     /**
      * Intervals of the periodic checks across members.

@@ -57,7 +57,7 @@ public final class NodeHealth implements HealthSource {
 
     @Override
     public boolean isLearner() {
-        return node.isLearner();
+        return node.isOrdinaryLearner();
     }
 
     @Override

@@ -11,6 +11,7 @@ import dev.nightjar.api.etcdserverpb.LeaseGrpc;
 import dev.nightjar.api.etcdserverpb.MaintenanceGrpc;
 import dev.nightjar.api.etcdserverpb.WatchGrpc;
 import dev.nightjar.api.health.HealthGrpc;
+import dev.nightjar.api.v1.AdminGrpc;
 import dev.nightjar.api.v3electionpb.ElectionGrpc;
 import dev.nightjar.api.v3lockpb.LockGrpc;
 import dev.nightjar.server.config.ServerConfig;
@@ -105,7 +106,8 @@ public final class ClientServices {
         Duration electionTimeout = config.raft().electionTimeout();
         LeaseServer leases = new LeaseServer(node, headers, observer, electionTimeout);
         Predicate<String> hasLeader = method -> method.equals(KEEP_ALIVE) ? node.canRenewLeases() : node.hasLeader();
-        CallInterceptor interceptor = new CallInterceptor(node::isLearner, hasLeader, metrics::recordClientRequest);
+        CallInterceptor interceptor =
+                new CallInterceptor(node::isOrdinaryLearner, hasLeader, metrics::recordClientRequest);
 
         handlers = new ServiceRegistry(
                         interceptor, authenticator, config.monitoring().slowRequestThreshold())
@@ -119,7 +121,7 @@ public final class ClientServices {
                 .add(new ClusterServer(node, headers, config.cluster().reconfig(), InstantSource.system(), observer))
                 .handlers();
         handlers.replaceAll(decorator);
-        health = new HealthService(node::isLearner, () -> node.storageFault() == null);
+        health = new HealthService(node::isOrdinaryLearner, () -> node.storageFault() == null);
         gateway = config.http().gateway()
                 ? new Gateway(
                         handlers, calls, requests.maxMessageBytes(), node.jsonExecutor(), authenticator::isEnabled)
@@ -148,6 +150,7 @@ public final class ClientServices {
                 AuthGrpc.getServiceDescriptor(),
                 ElectionGrpc.getServiceDescriptor(),
                 LockGrpc.getServiceDescriptor(),
+                AdminGrpc.getServiceDescriptor(),
                 HealthGrpc.getServiceDescriptor());
     }
 

@@ -42,8 +42,10 @@ public final class Metrics {
             registry.callbackGauge("etcd_server_has_leader", "1 if a leader exists, otherwise 0.");
     final CallbackMetric isLeader =
             registry.callbackGauge("etcd_server_is_leader", "1 if this member is the leader, otherwise 0.");
-    final CallbackMetric isLearner =
-            registry.callbackGauge("etcd_server_is_learner", "1 if this member is a learner, otherwise 0.");
+    final CallbackMetric isLearner = registry.callbackGauge(
+            "etcd_server_is_learner", "1 if this member is a learner or read replica, otherwise 0.");
+    final CallbackMetric isReadReplica = registry.callbackGauge(
+            "nightjar_server_is_read_replica", "1 if this member is a read replica, otherwise 0.");
     final CallbackMetric stalled = registry.callbackGauge(
             "nightjar_server_stalled", "1 if a Raft log write, vote write or apply is stalled, otherwise 0.");
     final CallbackMetric diskFull = registry.callbackGauge(

@@ -23,6 +23,7 @@ public final class NodeMetrics {
         metrics.hasLeader.bind(() -> node.hasLeader() ? 1 : 0);
         metrics.isLeader.bind(() -> node.status().isLeader() ? 1 : 0);
         metrics.isLearner.bind(() -> node.isLearner() ? 1 : 0);
+        metrics.isReadReplica.bind(() -> node.isReadReplica() ? 1 : 0);
         metrics.stalled.bind(() -> {
             StorageFault fault = node.storageFault();
             return fault != null && fault.stalled() ? 1 : 0;

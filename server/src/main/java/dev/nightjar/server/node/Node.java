@@ -53,6 +53,7 @@ import dev.nightjar.server.node.maintenance.StoreQuota;
 import dev.nightjar.server.node.membership.MemberLifecycle;
 import dev.nightjar.server.node.membership.MembershipReconciler;
 import dev.nightjar.server.node.membership.MembershipRequests;
+import dev.nightjar.server.node.membership.ReplicaRole;
 import dev.nightjar.server.node.proposal.LeaseExpirer;
 import dev.nightjar.server.node.proposal.PendingProposals;
 import dev.nightjar.server.node.proposal.PendingWrite;
@@ -127,6 +128,7 @@ public final class Node implements AutoCloseable {
     private final MembershipReconciler reconciler;
     private final MembershipRequests membership;
     private final MemberLifecycle lifecycle;
+    private final ReplicaRole replicaRole;
     private volatile boolean closing;
 
     /** The receivers of a node's metrics. */
@@ -246,9 +248,11 @@ public final class Node implements AutoCloseable {
 
         // Membership.
         ThreadFactory worker = threads.named("nightjar-membership");
-        reconciler = new MembershipReconciler(self, consensus, members, network, proposer, worker, election);
+        long limit = settings.replicas().limit();
+        reconciler = new MembershipReconciler(self, consensus, members, network, proposer, worker, election, limit);
         membership = new MembershipRequests(self, consensus, members, network, queries, reconciler, tasks, timeouts);
         lifecycle = new MemberLifecycle(identity(), consensus, members, network, proposer, ticker, stopped::complete);
+        replicaRole = new ReplicaRole(self, settings.replicas().requested(), members, membership, ticker);
     }
 
     private void startBackgroundTasks() {
@@ -329,11 +333,11 @@ public final class Node implements AutoCloseable {
                 .clearClientURLs()
                 .addAllClientURLs(clientUrls)
                 .build();
-        CompletableFuture<Void> published = new CompletableFuture<>();
-        var _ = events.firstLeader()
+        return events.firstLeader()
                 .thenCompose(_ -> identityCheck.markJoined())
-                .thenRunAsync(() -> lifecycle.publish(attributes, published), threads.ticker);
-        return published;
+                .thenCompose(_ -> replicaRole.acquire())
+                .thenComposeAsync(_ -> lifecycle.publish(attributes), threads.ticker)
+                .thenRun(replicaRole::log);
     }
 
     /** Completes with the cause when the member has failed or was removed. The caller must then close it. */
@@ -460,8 +464,18 @@ public final class Node implements AutoCloseable {
         return events.term();
     }
 
+    /** Returns whether this member does not vote, which includes a read replica. */
     public boolean isLearner() {
         return lifecycle.isLearner();
+    }
+
+    public boolean isReadReplica() {
+        return members().isReplica(identity().memberId().value());
+    }
+
+    /** Returns whether this member is a learner as in etcd, which rejects most requests, and not a read replica. */
+    public boolean isOrdinaryLearner() {
+        return isLearner() && !isReadReplica();
     }
 
     /** Returns whether a leader is known and this member is not stalled behind it. */

@@ -39,7 +39,16 @@ public record NodeSettings(
         long snapshotCount,
         WatchLimits watchLimits,
         boolean fsync,
-        CompactionSettings compaction) {
+        CompactionSettings compaction,
+        ReadReplicas replicas) {
+
+    /**
+     * The settings for read replicas.
+     *
+     * @param requested whether this member was started with {@code --read-replica}
+     * @param limit the number of replicas beyond which this member, as the leader, converts no learner
+     */
+    public record ReadReplicas(boolean requested, long limit) {}
 
     /** Returns how long a request may wait for Raft: as in etcd, five seconds plus two election timeouts. */
     public Duration requestTimeout() {

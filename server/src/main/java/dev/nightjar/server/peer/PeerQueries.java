@@ -39,7 +39,12 @@ public final class PeerQueries {
         /** Whether the disk is slow or full. */
         HEALTH(9),
         /** Whether the member could accept a write of a given size without raising {@code NOSPACE}. */
-        HEADROOM(10);
+        HEADROOM(10),
+        /**
+         * A learner's request to become a read replica, which an older leader would take for a removal as a
+         * {@link #VOTER_CHANGE}.
+         */
+        REPLICA_CONVERSION(12);
 
         private final int number;
 

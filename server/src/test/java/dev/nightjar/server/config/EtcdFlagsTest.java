@@ -136,6 +136,8 @@ class EtcdFlagsTest {
             "scrub-interval",
             "max-throttle-delay",
             "auto-disarm-nospace",
+            "read-replica",
+            "max-read-replicas",
             "client-cert-allowed-cn");
 
     @Test

@@ -13,6 +13,7 @@ public final class RowTypes {
     public static final int CLUSTER_VERSION = 5;
     public static final int RAISED_REVISION = 6;
     public static final int REMOVED_MEMBER = 7;
+    public static final int READ_REPLICA = 8;
     public static final int AUTH_SETTINGS = 10;
     public static final int USER = 11;
     public static final int ROLE = 12;

@@ -15,6 +15,7 @@ import dev.nightjar.api.etcdserverpb.MemberRemoveResponse;
 import dev.nightjar.api.etcdserverpb.MemberUpdateRequest;
 import dev.nightjar.api.etcdserverpb.MemberUpdateResponse;
 import dev.nightjar.api.etcdserverpb.ResponseHeader;
+import dev.nightjar.api.v1.AddReplicaRequest;
 import dev.nightjar.ctl.client.Connection;
 import dev.nightjar.ctl.client.CtlException;
 import dev.nightjar.ctl.command.Arguments;
@@ -71,20 +72,30 @@ public final class MemberCommand extends CommandGroup {
                             defaultValue = "",
                             description = "Comma-separated peer URLs of the member.")
                     String peerUrls,
-            @Option(names = "--learner", description = "Add the member as a non-voting learner.") boolean learner) {
+            @Option(names = "--learner", description = "Add the member as a non-voting learner.") boolean learner,
+            @Option(
+                            names = "--read-replica",
+                            description =
+                                    "Add the member as a read replica, which serves clients but never votes. Nightjar only.")
+                    boolean replica) {
+        if (learner && replica) {
+            throw CtlException.badArguments("--learner and --read-replica cannot be combined");
+        }
         String name = name(arguments == null ? List.of() : arguments);
         List<String> urls = urls(peerUrls);
         Printer printer = printer();
         try (Connection connection = context().connect()) {
-            printer.memberAdd(
-                    name,
-                    peerUrls,
-                    connection
-                            .cluster()
-                            .memberAdd(MemberAddRequest.newBuilder()
-                                    .addAllPeerURLs(urls)
-                                    .setIsLearner(learner)
-                                    .build()));
+            if (replica) {
+                AddReplicaRequest request =
+                        AddReplicaRequest.newBuilder().addAllPeerUrls(urls).build();
+                printer.replicaAdd(name, peerUrls, connection.admin().addReplica(request));
+            } else {
+                MemberAddRequest request = MemberAddRequest.newBuilder()
+                        .addAllPeerURLs(urls)
+                        .setIsLearner(learner)
+                        .build();
+                printer.memberAdd(name, peerUrls, connection.cluster().memberAdd(request));
+            }
         }
     }
 

@@ -79,11 +79,16 @@ public final class MemberLifecycle {
     }
 
     /**
-     * Replicates this member's name and client URLs, retrying until that succeeds or the member stops.
-     *
-     * @param published completed once they are replicated and the member's vote counts, unless it is a learner
+     * Replicates this member's name and client URLs, retrying until that succeeds or the member stops. Completes once
+     * they are replicated and the member's vote counts, unless it is a learner.
      */
-    public void publish(Member attributes, CompletableFuture<Void> published) {
+    public CompletableFuture<Void> publish(Member attributes) {
+        CompletableFuture<Void> published = new CompletableFuture<>();
+        publish(attributes, published);
+        return published;
+    }
+
+    private void publish(Member attributes, CompletableFuture<Void> published) {
         proposer.submit(PendingWrite.of(CommandType.MEMBER_SET, attributes.toByteArray(), ticker, result -> {
             if (!(result instanceof Result.Failed(ApiError error))) {
                 awaitVote(published);

@@ -23,6 +23,7 @@ import dev.nightjar.core.cluster.MemberRegistry;
 import dev.nightjar.server.node.proposal.PendingWrite;
 import dev.nightjar.server.node.proposal.Proposer;
 import dev.nightjar.server.peer.PeerNetwork;
+import dev.nightjar.server.peer.PeerQueries;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -81,6 +82,7 @@ public final class MembershipReconciler {
     private final Proposer proposer;
 
     private final Duration electionTimeout;
+    private final long maxReplicas;
     private final Executor worker;
     private final AtomicBoolean repairing = new AtomicBoolean();
     private volatile long nextRepairNanos = System.nanoTime();
@@ -101,8 +103,10 @@ public final class MembershipReconciler {
             PeerNetwork network,
             Proposer proposer,
             ThreadFactory threadFactory,
-            Duration electionTimeout) {
+            Duration electionTimeout,
+            long maxReplicas) {
         this.self = self;
+        this.maxReplicas = maxReplicas;
         this.consensus = consensus;
         this.membership = consensus.membership();
         this.registry = registry;
@@ -129,7 +133,7 @@ public final class MembershipReconciler {
     private record Step(Kind kind, MemberId member) {}
 
     /**
-     * Removes or promotes a member. The result is for the client, unless it is {@link #RETRY} or {@link
+     * Removes, promotes or converts a member. The result is for the client, unless it is {@link #RETRY} or {@link
      * #UNKNOWN_OUTCOME}.
      *
      * @param timeout a change that has been queued for longer is dropped
@@ -154,7 +158,11 @@ public final class MembershipReconciler {
             pendingSteps().stream()
                     .filter(step -> !step.member().equals(change.member()))
                     .forEach(this::repair);
-            return change.promote() ? promote(change) : remove(change);
+            return switch (change.action()) {
+                case REMOVE -> remove(change);
+                case PROMOTE -> promote(change);
+                case CONVERT_TO_REPLICA -> convertToReplica(change.member());
+            };
         } catch (CompletionException e) {
             LOG.debug("a membership change was interrupted", e);
             MembershipFailure failure =
@@ -207,6 +215,9 @@ public final class MembershipReconciler {
         if (registered == null) {
             return new Result.Failed(ApiError.MEMBER_NOT_FOUND);
         }
+        if (registry.isReplica(member.value())) {
+            return new Result.Failed(ApiError.REPLICA_NOT_PROMOTABLE);
+        }
         if (!registered.getIsLearner()) {
             if (change.repeated()) {
                 apply(new Step(Kind.PROMOTE, member));
@@ -229,6 +240,23 @@ public final class MembershipReconciler {
         }
         membership.addLearner(member).join(); // it is neither voter nor learner if a leader died while promoting it
         return await(() -> isAlive(member) && isInSync(member));
+    }
+
+    /**
+     * Turns a learner into a read replica. This cannot overlap with its promotion: both run on the worker, and the
+     * conversion is committed in the current term or not at all, so a later leader sees it before it promotes.
+     */
+    private Result convertToReplica(MemberId member) {
+        long term = consensus.status().term();
+        if (membership.members().voters().contains(member)) {
+            return new Result.Failed(ApiError.MEMBER_NOT_LEARNER);
+        }
+        Member target = Member.newBuilder().setID(member.value()).build();
+        byte[] change = new MemberChange(MemberChange.Kind.CONVERT_TO_REPLICA, target, maxReplicas).encode();
+        CompletableFuture<Result> result = new CompletableFuture<>();
+        proposer.submitAsLeader(
+                term, List.of(PendingWrite.of(CommandType.MEMBER_CHANGE, change, Runnable::run, result::complete)));
+        return result.join();
     }
 
     private Result alreadyApplied(VoterChange change, ApiError error) {
@@ -317,7 +345,7 @@ public final class MembershipReconciler {
     private void repair(Step step) {
         try {
             if (step.kind() == Kind.REMOVE) {
-                var _ = remove(new VoterChange(step.member(), false, true));
+                var _ = remove(new VoterChange(step.member(), VoterChange.Action.REMOVE, true));
                 return;
             }
             long term = consensus.status().term();
@@ -401,30 +429,47 @@ public final class MembershipReconciler {
     }
 
     /**
-     * A removal or promotion, which only the leader can execute, and its wire format.
+     * A change of a member's right to vote, which only the leader can execute, and its wire format.
      *
      * <pre>
-     *   request  = member ID (8 bytes), promote (1 byte), repeated (1 byte)
+     *   request  = member ID (8 bytes), action (1 byte), repeated (1 byte)
      *   response = 1, MemberListResponse  |  0, name of the ApiError
      * </pre>
-     *
-     * @param promote false for a removal
      * @param repeated whether an earlier attempt may have succeeded, in which case finding the change made is not an
      *     error
      */
-    record VoterChange(MemberId member, boolean promote, boolean repeated) {
+    record VoterChange(MemberId member, Action action, boolean repeated) {
         private static final int BYTES = Long.BYTES + 2;
+
+        /** The numbers are part of the wire protocol; they start at 0 and follow declaration order. */
+        enum Action {
+            REMOVE(0),
+            PROMOTE(1),
+            CONVERT_TO_REPLICA(2);
+
+            private final int number;
+
+            Action(int number) {
+                this.number = number;
+            }
+        }
+
+        PeerQueries.Topic topic() {
+            return action == Action.CONVERT_TO_REPLICA
+                    ? PeerQueries.Topic.REPLICA_CONVERSION
+                    : PeerQueries.Topic.VOTER_CHANGE;
+        }
 
         ByteBuffer encode() {
             return ByteBuffer.allocate(BYTES)
                     .putLong(member.value())
-                    .put((byte) (promote ? 1 : 0))
+                    .put((byte) action.number)
                     .put((byte) (repeated ? 1 : 0))
                     .flip();
         }
 
         static VoterChange decode(ByteBuffer request) {
-            return new VoterChange(new MemberId(request.getLong()), request.get() == 1, request.get() == 1);
+            return new VoterChange(new MemberId(request.getLong()), Action.values()[request.get()], request.get() == 1);
         }
 
         static ByteBuffer encodeResult(Result result) {

@@ -17,6 +17,7 @@ import dev.nightjar.core.apply.MemberChange;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.cluster.MemberRegistry;
 import dev.nightjar.server.node.membership.MembershipReconciler.VoterChange;
+import dev.nightjar.server.node.membership.MembershipReconciler.VoterChange.Action;
 import dev.nightjar.server.node.proposal.Proposer;
 import dev.nightjar.server.peer.PeerException;
 import dev.nightjar.server.peer.PeerNetwork;
@@ -31,7 +32,7 @@ import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Executes clients' membership changes, each on its own thread. Removals and promotions go to the leader's
+ * Executes clients' membership changes, each on its own thread. Removals, promotions and conversions go to the leader's
  * {@link MembershipReconciler} and are retried if the leader changes; additions and updates change only the registry. A
  * change is acknowledged once the reachable members have applied it. Thread-safe.
  */
@@ -73,11 +74,11 @@ public final class MembershipRequests {
         this.electionTimeout = timeouts.election();
         this.timeout = timeouts.request();
         // Decoding runs inside a future, so that a malformed request fails the response instead of throwing.
-        queries.serve(
-                PeerQueries.Topic.VOTER_CHANGE,
-                (_, request) -> CompletableFuture.completedFuture(request)
-                        .thenCompose(bytes -> reconciler.change(VoterChange.decode(bytes), timeout))
-                        .thenApply(VoterChange::encodeResult));
+        PeerNetwork.PeerHandler changes = (_, request) -> CompletableFuture.completedFuture(request)
+                .thenCompose(bytes -> reconciler.change(VoterChange.decode(bytes), timeout))
+                .thenApply(VoterChange::encodeResult);
+        queries.serve(PeerQueries.Topic.VOTER_CHANGE, changes);
+        queries.serve(PeerQueries.Topic.REPLICA_CONVERSION, changes);
         queries.serve(
                 PeerQueries.Topic.READ_BARRIER,
                 (_, _) -> consensus.readBarrier(timeout).handle((_, failure) -> encodeBoolean(failure == null)));
@@ -103,9 +104,12 @@ public final class MembershipRequests {
         long deadlineNanos = System.nanoTime() + timeout.toNanos();
         MemberId member = new MemberId(change.member().getID());
         boolean promote = change.kind() == MemberChange.Kind.PROMOTE;
-        Result result = promote || change.kind() == MemberChange.Kind.REMOVE
-                ? sendToLeader(new VoterChange(member, promote, false), deadlineNanos)
-                : reconciler.updateRegistry(change);
+        Result result = switch (change.kind()) {
+            case REMOVE -> sendToLeader(member, Action.REMOVE, deadlineNanos);
+            case PROMOTE -> sendToLeader(member, Action.PROMOTE, deadlineNanos);
+            case CONVERT_TO_REPLICA -> sendToLeader(member, Action.CONVERT_TO_REPLICA, deadlineNanos);
+            case ADD, ADD_REPLICA, UPDATE, KEEP_ONLY -> reconciler.updateRegistry(change);
+        };
         if (result instanceof Result.MembersChanged changed) {
             awaitApplied(changed.members());
             // Wait for the promoted member, which rejects clients until it has applied its promotion.
@@ -118,18 +122,18 @@ public final class MembershipRequests {
         return result;
     }
 
-    private Result sendToLeader(VoterChange first, long deadlineNanos) {
-        VoterChange change = first;
+    private Result sendToLeader(MemberId member, Action action, long deadlineNanos) {
+        VoterChange change = new VoterChange(member, action, false);
         do {
             Result result = attempt(change, deadlineNanos);
             if (result.equals(UNKNOWN_OUTCOME)) {
-                change = new VoterChange(change.member(), change.promote(), true);
+                change = new VoterChange(member, action, true);
             } else if (!result.equals(RETRY)) {
                 return result;
             }
             // Peers disconnect a removed member, which may cut off the response to its own removal.
             if (network.isLocalMemberRemoved()) {
-                return !change.promote() && change.member().equals(self)
+                return action == Action.REMOVE && member.equals(self)
                         ? new Result.MembersChanged(registry.all().stream()
                                 .filter(other -> other.getID() != self.value())
                                 .toList())
@@ -137,7 +141,7 @@ public final class MembershipRequests {
             }
         } while (awaitRetry(deadlineNanos));
         boolean leaderless = !closed && !change.repeated() && consensus.status().leader() == null;
-        return change.promote() && leaderless ? new Result.Failed(ApiError.NO_LEADER) : timeoutResult();
+        return action == Action.PROMOTE && leaderless ? new Result.Failed(ApiError.NO_LEADER) : timeoutResult();
     }
 
     /** Sends a change to the current leader once; returns a result of {@link MembershipReconciler#change}. */
@@ -149,7 +153,7 @@ public final class MembershipRequests {
         }
         CompletableFuture<Result> response = status.isLeader()
                 ? reconciler.change(change, timeout)
-                : queries.send(leader, PeerQueries.Topic.VOTER_CHANGE, change.encode(), timeout)
+                : queries.send(leader, change.topic(), change.encode(), timeout)
                         .handle((bytes, failure) ->
                                 bytes == null ? failureResult(failure) : VoterChange.decodeResult(bytes));
         while (!response.isDone() && !closed && System.nanoTime() - deadlineNanos < 0 && !hasLeaderChanged(leader)) {
@@ -171,11 +175,12 @@ public final class MembershipRequests {
 
     /**
      * Waits until the members have applied the change, because serializable member lists and joining members read local
-     * state. An unresponsive member delays this by at most one election timeout.
+     * state. An unresponsive member delays this by at most one election timeout; other read replicas are not awaited.
      */
     private void awaitApplied(List<Member> members) {
         CompletableFuture<?>[] barriers = members.stream()
                 .filter(member -> !member.getName().isEmpty())
+                .filter(member -> member.getID() == self.value() || !registry.isReplica(member.getID()))
                 .map(member -> passBarrier(new MemberId(member.getID())))
                 .toArray(CompletableFuture<?>[]::new);
         var _ = tasks.orTimeout(CompletableFuture.allOf(barriers), electionTimeout)

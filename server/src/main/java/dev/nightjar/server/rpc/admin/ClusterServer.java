@@ -18,6 +18,10 @@ import dev.nightjar.api.etcdserverpb.MemberRemoveResponse;
 import dev.nightjar.api.etcdserverpb.MemberUpdateRequest;
 import dev.nightjar.api.etcdserverpb.MemberUpdateResponse;
 import dev.nightjar.api.etcdserverpb.ResponseHeader;
+import dev.nightjar.api.v1.AddReplicaRequest;
+import dev.nightjar.api.v1.AddReplicaResponse;
+import dev.nightjar.api.v1.AdminGrpc;
+import dev.nightjar.api.v1.MemberInfo;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.MemberChange;
@@ -42,8 +46,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The Cluster service. As in etcd, the member that receives a change applies {@code --strict-reconfig-check} to it. The
- * leader and the member registry check everything else.
+ * The Cluster service and {@code Admin.AddReplica}. As in etcd, the member that receives a change applies
+ * {@code --strict-reconfig-check} to it. The leader and the member registry check everything else.
  */
 public final class ClusterServer implements ServiceRegistry.Service {
 
@@ -77,6 +81,7 @@ public final class ClusterServer implements ServiceRegistry.Service {
         registry.unary(ClusterGrpc.getMemberRemoveMethod(), AccessPolicy.ROOT_PROPOSAL, this::memberRemove);
         registry.unary(ClusterGrpc.getMemberUpdateMethod(), AccessPolicy.ROOT_PROPOSAL, this::memberUpdate);
         registry.unary(ClusterGrpc.getMemberPromoteMethod(), AccessPolicy.ROOT_PROPOSAL, this::memberPromote);
+        registry.unary(AdminGrpc.getAddReplicaMethod(), AccessPolicy.ROOT_PROPOSAL, this::addReplica);
     }
 
     private void memberList(UnaryCall call, MemberListRequest request) {
@@ -92,19 +97,10 @@ public final class ClusterServer implements ServiceRegistry.Service {
     }
 
     private void memberAdd(UnaryCall call, MemberAddRequest request) {
-        List<ServerUrl> urls;
-        try {
-            urls = ServerUrl.parseAll(request.getPeerURLsList());
-        } catch (ConfigException e) {
-            LOG.debug("invalid peer URLs for a new member", e);
-            call.fail(ApiError.MEMBER_URLS_INVALID);
+        Member added = newMember(call, request.getPeerURLsList(), request.getIsLearner());
+        if (added == null) {
             return;
         }
-        Member added = Member.newBuilder()
-                .setID(newMemberId(urls).value())
-                .addAllPeerURLs(ServerUrl.toStrings(urls))
-                .setIsLearner(request.getIsLearner())
-                .build();
         change(
                 call,
                 cluster -> cluster.checkAdd(request.getIsLearner()),
@@ -113,6 +109,57 @@ public final class ClusterServer implements ServiceRegistry.Service {
                         .setHeader(header())
                         .setMember(added)
                         .addAllMembers(members));
+    }
+
+    /** The strict check does not apply, because a replica never affects the quorum. */
+    private void addReplica(UnaryCall call, AddReplicaRequest request) {
+        Member added = newMember(call, request.getPeerUrlsList(), true);
+        if (added == null) {
+            return;
+        }
+        change(
+                call,
+                _ -> null,
+                new MemberChange(MemberChange.Kind.ADD_REPLICA, added, config.maxReadReplicas()),
+                members -> AddReplicaResponse.newBuilder()
+                        .setClusterId(node.identity().clusterId())
+                        .setMember(describe(added))
+                        .addAllMembers(members.stream().map(this::describe).toList()));
+    }
+
+    private MemberInfo describe(Member member) {
+        MemberInfo.Role role;
+        if (member.getIsLearner()) {
+            role = node.members().isReplica(member.getID()) ? MemberInfo.Role.READ_REPLICA : MemberInfo.Role.LEARNER;
+        } else {
+            role = new MemberId(member.getID()).equals(node.status().leader())
+                    ? MemberInfo.Role.LEADER
+                    : MemberInfo.Role.FOLLOWER;
+        }
+        return MemberInfo.newBuilder()
+                .setId(member.getID())
+                .setName(member.getName())
+                .addAllPeerUrls(member.getPeerURLsList())
+                .addAllClientUrls(member.getClientURLsList())
+                .setRole(role)
+                .build();
+    }
+
+    /** Returns a member with a new ID, or null after failing the call if a URL is invalid. */
+    private @Nullable Member newMember(UnaryCall call, List<String> peerUrls, boolean learner) {
+        List<ServerUrl> urls;
+        try {
+            urls = ServerUrl.parseAll(peerUrls);
+        } catch (ConfigException e) {
+            LOG.debug("invalid peer URLs for a new member", e);
+            call.fail(ApiError.MEMBER_URLS_INVALID);
+            return null;
+        }
+        return Member.newBuilder()
+                .setID(newMemberId(urls).value())
+                .addAllPeerURLs(ServerUrl.toStrings(urls))
+                .setIsLearner(learner)
+                .build();
     }
 
     /** Skips the IDs of removed members, which would recur if a member is re-added within the same second. */
@@ -145,7 +192,11 @@ public final class ClusterServer implements ServiceRegistry.Service {
         Member member = node.members().find(request.getID());
         change(
                 call,
-                cluster -> member != null && member.getIsLearner() ? cluster.checkPromote() : null,
+                cluster -> member != null
+                                && member.getIsLearner()
+                                && !node.members().isReplica(member.getID())
+                        ? cluster.checkPromote()
+                        : null,
                 changeOf(MemberChange.Kind.PROMOTE, request.getID(), List.of()),
                 members ->
                         MemberPromoteResponse.newBuilder().setHeader(header()).addAllMembers(members));

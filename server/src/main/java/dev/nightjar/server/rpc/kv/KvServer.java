@@ -113,7 +113,7 @@ public final class KvServer implements ServiceRegistry.Service {
         ApiError error = RequestChecks.check(request);
         if (error != null) {
             call.fail(error);
-        } else if (!request.getSerializable() && node.isLearner()) {
+        } else if (!request.getSerializable() && node.isOrdinaryLearner()) {
             call.fail(ApiError.NOT_FOR_LEARNERS);
         } else {
             RangeQuery query = RangeQueries.of(request);
