@@ -58,6 +58,11 @@
     <snakeyaml.version>3.2</snakeyaml.version>
     <opentelemetry.version>1.68.0</opentelemetry.version>
 
+    <!-- The console's libraries. server/src/main/resources/console/files.properties repeats these versions. -->
+    <lit-html.version>3.3.2</lit-html.version>
+    <uplot.version>1.6.30</uplot.version>
+    <jsdiff.version>5.1.0</jsdiff.version>
+
     <!-- Test dependencies -->
     <junit.version>6.1.3</junit.version>
     <assertj.version>3.27.7</assertj.version>
@@ -227,6 +232,28 @@
         <version>${gson.version}</version>
       </dependency>
       <dependency>
+        <groupId>org.webjars.npm</groupId>
+        <artifactId>lit-html</artifactId>
+        <version>${lit-html.version}</version>
+        <exclusions>
+          <exclusion>
+            <!-- Type declarations, with a version range. -->
+            <groupId>org.webjars.npm</groupId>
+            <artifactId>types__trusted-types</artifactId>
+          </exclusion>
+        </exclusions>
+      </dependency>
+      <dependency>
+        <groupId>org.webjars.npm</groupId>
+        <artifactId>uplot</artifactId>
+        <version>${uplot.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.webjars.npm</groupId>
+        <artifactId>diff</artifactId>
+        <version>${jsdiff.version}</version>
+      </dependency>
+      <dependency>
         <groupId>org.assertj</groupId>
         <artifactId>assertj-core</artifactId>
         <version>${assertj.version}</version>
@@ -353,6 +380,16 @@
                   <include>com/google/api/CustomHttp*</include>
                   <include>com/google/api/Http*</include>
                 </includes>
+              </filter>
+              <filter>
+                <artifact>org.webjars.npm:*</artifact>
+                <excludes>
+                  <!-- Source maps, type declarations and other builds of the same libraries. -->
+                  <exclude>**/*.map</exclude>
+                  <exclude>**/*.ts</exclude>
+                  <exclude>**/development/**</exclude>
+                  <exclude>**/node/**</exclude>
+                </excludes>
               </filter>
               <filter>
                 <artifact>io.grpc:grpc-services</artifact>

@@ -183,7 +183,7 @@
            processes, so they run in two JVMs. -->
       <id>full</id>
       <properties>
-        <concurrent.tests>**/auth/*Test.java,**/backup/*Test.java,**/check/*Test.java,**/client/*Test.java,**/cluster/*Test.java,**/compat/*Test.java,**/deploy/*Test.java,**/kubernetes/*Test.java,**/layering/*Test.java,**/lease/*Test.java,**/log/*Test.java,**/mirror/*Test.java,**/watch/*Test.java</concurrent.tests>
+        <concurrent.tests>**/auth/*Test.java,**/backup/*Test.java,**/check/*Test.java,**/client/*Test.java,**/cluster/*Test.java,**/compat/*Test.java,**/console/*Test.java,**/deploy/*Test.java,**/kubernetes/*Test.java,**/layering/*Test.java,**/lease/*Test.java,**/log/*Test.java,**/mirror/*Test.java,**/watch/*Test.java</concurrent.tests>
       </properties>
       <build>
         <plugins>

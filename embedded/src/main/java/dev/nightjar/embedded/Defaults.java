@@ -33,6 +33,7 @@ final class Defaults {
             }
         }
         Map<String, String> flags = new HashMap<>(userFlags);
+        flags.putIfAbsent("enable-console", "false");
         String clients = flags.computeIfAbsent(LISTEN_CLIENTS, name -> "http://127.0.0.1:0");
         flags.putIfAbsent("advertise-client-urls", clients);
 
@@ -43,7 +44,11 @@ final class Defaults {
         if (!peers.isEmpty()) {
             flags.putIfAbsent(ADVERTISE_PEERS, initialUrls.isEmpty() ? peers : initialUrls);
         }
-        return ServerConfig.of(flags);
+        ServerConfig config = ServerConfig.of(flags);
+        if (config.http().console()) {
+            throw new ConfigException("the flag -enable-console must be false: an embedded server has no console");
+        }
+        return config;
     }
 
     /** Returns the URLs of one member in a list of the form {@code a=url,b=url}. */

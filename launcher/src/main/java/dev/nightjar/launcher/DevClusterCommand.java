@@ -131,16 +131,21 @@ final class DevClusterCommand extends Subcommand {
         boolean tls = urls.getFirst().scheme().isSecure();
         String endpoints =
                 urls.stream().map(url -> tls ? url.toString() : url.address()).collect(Collectors.joining(","));
+        ServerConfig first = configs.getFirst();
+        String console =
+                ConsoleUrl.of(first, first.client().listenUrls(), first.http().listenUrls());
         return """
                 Started %d member%s. Stop with Ctrl-C.
                   Endpoints:  %s
                   Data:       %s
+                  Console:    %s
                   Try:        nightjar ctl --endpoints=%s%s endpoint status --cluster -w table
                 """.formatted(
                         members,
                         members == 1 ? "" : "s",
                         endpoints,
                         directory.toAbsolutePath(),
+                        Objects.requireNonNullElse(console, "disabled"),
                         endpoints.split(",", 2)[0],
                         tls ? " --insecure-skip-tls-verify" : "");
     }

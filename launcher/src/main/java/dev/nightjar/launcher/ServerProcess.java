@@ -198,6 +198,10 @@ final class ServerProcess {
         }
         logServing(server.httpUrls(), "http");
         logServing(server.clientUrls(), server.httpUrls().isEmpty() ? "grpc+http" : "grpc");
+        String console = ConsoleUrl.of(config, server.clientUrls(), server.httpUrls());
+        if (console != null) {
+            LOG.atInfo().addKeyValue("url", console).log("serving the console");
+        }
     }
 
     private static void logServing(List<ServerUrl> urls, String traffic) {

@@ -50,7 +50,9 @@ class ServerProcessTest {
                         "now serving peer/client/metrics",
                         "serving peer traffic",
                         "ready to serve client requests",
-                        "serving client traffic insecurely; this is strongly discouraged!");
+                        "serving client traffic insecurely; this is strongly discouraged!",
+                        "serving the console");
+        assertThat(fields("serving the console")).containsEntry("url", "http://127.0.0.1:4711/console/");
         assertThat(fields("Running: ")).containsEntry("args", List.of("nightjar", "--name=a"));
         assertThat(fields("starting an etcd server"))
                 .containsEntry("etcd-version", "3.7.3")

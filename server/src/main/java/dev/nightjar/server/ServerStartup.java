@@ -20,6 +20,7 @@ import dev.nightjar.server.config.Version;
 import dev.nightjar.server.http.AccessController;
 import dev.nightjar.server.http.CleanPathHandler;
 import dev.nightjar.server.http.ClientHandler;
+import dev.nightjar.server.http.ConsoleHandler;
 import dev.nightjar.server.http.DebugHandler;
 import dev.nightjar.server.http.HashKvHandler;
 import dev.nightjar.server.http.MonitoringHandler;
@@ -365,7 +366,9 @@ final class ServerStartup {
                 () -> DebugHandler.variables(node.identity().memberId().toString(), node.status()),
                 watchers,
                 node.metricsExecutor());
-        HttpHandler routes = new ClientHandler(node.registries().version()::withPatch, monitoring, debug, gateway);
+        ConsoleHandler console = http.console() ? new ConsoleHandler(node.metricsExecutor()) : null;
+        HttpHandler routes =
+                new ClientHandler(node.registries().version()::withPatch, monitoring, debug, gateway, console);
         return new AccessController(http.corsOrigins(), http.hostWhitelist(), new CleanPathHandler(routes));
     }
 

@@ -88,6 +88,7 @@ public record ClusterSettings(
                 "initial-cluster", withTlsScheme("peer-cert-file", initialCluster),
                 "initial-cluster-state", state));
         try {
+            all.put("enable-console", "false"); // the shaded jars lack its files
             return ServerConfig.of(all);
         } catch (ConfigException e) {
             throw new StartupException(e.getMessage(), e);

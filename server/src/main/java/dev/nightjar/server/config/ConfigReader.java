@@ -248,6 +248,7 @@ final class ConfigReader {
                 orWildcard(flags.get(Flags.CORS)),
                 orWildcard(flags.get(Flags.HOST_WHITELIST)),
                 flags.get(Flags.ENABLE_GRPC_GATEWAY),
+                flags.get(Flags.ENABLE_CONSOLE) && flags.get(Flags.ENABLE_GRPC_GATEWAY),
                 flags.get(Flags.ENABLE_PPROF) || logLevel == LogLevel.DEBUG);
     }
 

@@ -313,6 +313,8 @@ final class Flags {
             .help("Comma-separated Host header values accepted in HTTP requests without TLS. * allows all.");
     static final Flag<Boolean> ENABLE_GRPC_GATEWAY =
             define(HTTP, "enable-grpc-gateway", BOOL, "true").help("Serve the API as JSON under /v3/.");
+    static final Flag<Boolean> ENABLE_CONSOLE = define(HTTP, "enable-console", BOOL, "true")
+            .help("Serve the web console at /console/. Has no effect without --enable-grpc-gateway. Not an etcd flag.");
     static final Flag<Boolean> ENABLE_GRPC_REFLECTION = define(HTTP, "enable-grpc-reflection", BOOL, "true")
             .help("Enable gRPC server reflection for tools such as grpcurl. Not an etcd flag.");
     static final Flag<Boolean> ENABLE_PPROF = define(HTTP, "enable-pprof", BOOL, "false")

@@ -99,6 +99,7 @@ public record ServerConfig(
      * @param listenUrls HTTP-only listeners; if there are any, the client listeners serve only gRPC
      * @param corsOrigins allowed origins, or {@code *} alone
      * @param hostWhitelist allowed {@code Host} values for plaintext requests, or {@code *} alone
+     * @param console whether the web console is served; false without the gateway, which it needs
      * @param debugEndpoints whether {@code /debug/pprof/} and {@code /debug/watchers} are served
      */
     public record Http(
@@ -107,6 +108,7 @@ public record ServerConfig(
             List<String> corsOrigins,
             List<String> hostWhitelist,
             boolean gateway,
+            boolean console,
             boolean debugEndpoints) {}
 
     /** @param token the unparsed value of {@code --auth-token} */

@@ -16,20 +16,24 @@ public final class ClientHandler implements HttpHandler {
     private final MonitoringHandler monitoring;
     private final DebugHandler debug;
     private final @Nullable HttpHandler gateway;
+    private final @Nullable ConsoleHandler console;
 
     /**
      * @param clusterVersion supplies {@code major.minor.patch}, or null until the version has been decided
      * @param gateway the JSON gateway, or null if it is disabled
+     * @param console the web console, or null if it is disabled
      */
     public ClientHandler(
             Supplier<@Nullable String> clusterVersion,
             MonitoringHandler monitoring,
             DebugHandler debug,
-            @Nullable HttpHandler gateway) {
+            @Nullable HttpHandler gateway,
+            @Nullable ConsoleHandler console) {
         this.clusterVersion = clusterVersion;
         this.monitoring = monitoring;
         this.debug = debug;
         this.gateway = gateway;
+        this.console = console;
     }
 
     @Override
@@ -43,6 +47,8 @@ public final class ClientHandler implements HttpHandler {
             Response.redirect(exchange, "/v3/").send(exchange);
         } else if (gateway != null && (path.startsWith("/v3/") || path.startsWith("/v3beta/"))) {
             gateway.handle(exchange);
+        } else if (console != null && ConsoleHandler.accepts(exchange)) {
+            console.handle(exchange);
         } else {
             monitoring.handle(exchange);
         }

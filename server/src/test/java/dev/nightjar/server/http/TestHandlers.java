@@ -30,6 +30,9 @@ final class TestHandlers {
         MonitoringHandler monitoring = new MonitoringHandler(health, metrics, executor);
         WatchersHandler watchers = watchStats == null ? null : new WatchersHandler(watchStats, executor);
         DebugHandler debug = new DebugHandler(() -> Map.of("answer", 42), watchers, executor);
-        return new AccessController(ANY, ANY, new ClientHandler(() -> health.clusterVersion, monitoring, debug, null));
+        return new AccessController(
+                ANY,
+                ANY,
+                new ClientHandler(() -> health.clusterVersion, monitoring, debug, null, new ConsoleHandler(executor)));
     }
 }

@@ -9,9 +9,6 @@ import dev.nightjar.verify.driver.FreshServer;
 import dev.nightjar.verify.driver.OnEveryServer;
 import dev.nightjar.verify.driver.ServerKind;
 import dev.nightjar.verify.driver.ToolCache;
-import java.io.IOException;
-import java.io.UncheckedIOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -27,7 +24,6 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 @Tag("node")
 @Timeout(value = 15, unit = TimeUnit.MINUTES)
 class NodeClientTest {
-    private static final List<String> PACKAGE_FILES = List.of("package.json", "package-lock.json");
 
     @RegisterExtension
     final FreshServer fresh;
@@ -39,11 +35,7 @@ class NodeClientTest {
     @Test
     void etcd3_works_unchanged() {
         Path source = ToolCache.clients().resolve("node");
-        Path modules = ToolCache.get(
-                        "node-client",
-                        PACKAGE_FILES.stream().map(source::resolve).toList(),
-                        target -> install(source, target))
-                .resolve("node_modules");
+        Path modules = ToolCache.nodeModules("node");
         Commands.Result result = Commands.tryRun(
                 source,
                 Duration.ofMinutes(2),
@@ -62,19 +54,5 @@ class NodeClientTest {
                 "watch-filter",
                 "watch-cancel",
                 "compaction");
-    }
-
-    private static void install(Path source, Path target) {
-        try {
-            for (String file : PACKAGE_FILES) {
-                Files.copy(source.resolve(file), target.resolve(file));
-            }
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
-        }
-        var _ = Commands.run(
-                target,
-                Duration.ofMinutes(10),
-                List.of("npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund", "--loglevel=error"));
     }
 }

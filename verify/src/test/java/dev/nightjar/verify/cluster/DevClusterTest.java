@@ -22,7 +22,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** Runs {@code nightjar dev-cluster} through the shipped start script. */
 class DevClusterTest {
     private static final Duration TIMEOUT = Duration.ofMinutes(2);
-    private static final int GREETING_LINES = 4;
+    private static final int GREETING_LINES = 5;
 
     @TempDir
     Path directory;
@@ -45,7 +45,8 @@ class DevClusterTest {
                     .startsWith(
                             "Started 3 members. Stop with Ctrl-C.",
                             "  Endpoints:  127.0.0.1:%d,127.0.0.1:%d,127.0.0.1:%d".formatted(base, base + 2, base + 4),
-                            "  Data:       " + directory.toRealPath().resolve("dev-cluster"));
+                            "  Data:       " + directory.toRealPath().resolve("dev-cluster"),
+                            "  Console:    http://127.0.0.1:%d/console/".formatted(base));
             assertThat(Files.readString(log)).doesNotContain("\tinfo\t", "failed to get cluster response");
 
             String suggested = greeting.getLast().replaceFirst(".*Try: +nightjar", "\"\\$0\"");

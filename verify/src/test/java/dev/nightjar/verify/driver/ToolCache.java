@@ -13,6 +13,7 @@ import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
+import java.time.Duration;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.concurrent.locks.ReentrantLock;
@@ -40,6 +41,30 @@ public final class ToolCache {
     /** Returns the module directory, which is the working directory of tests. */
     public static Path module() {
         return Path.of("").toAbsolutePath();
+    }
+
+    /**
+     * Installs the locked npm packages of a directory in {@code verify/clients}, and returns their {@code NODE_PATH}.
+     */
+    public static Path nodeModules(String client) {
+        Path source = clients().resolve(client);
+        List<Path> manifests = List.of(source.resolve("package.json"), source.resolve("package-lock.json"));
+        return get(client + "-client", manifests, target -> installNodeModules(manifests, target))
+                .resolve("node_modules");
+    }
+
+    private static void installNodeModules(List<Path> manifests, Path target) {
+        try {
+            for (Path manifest : manifests) {
+                Files.copy(manifest, target.resolve(manifest.getFileName()));
+            }
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+        var _ = Commands.run(
+                target,
+                Duration.ofMinutes(10),
+                List.of("npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund", "--loglevel=error"));
     }
 
     /** Returns the directory that {@code build} produces from {@code inputs}, building it if it is not cached. */

@@ -1,0 +1,27 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+
+/** @file Locations within the console, which have the form `#/view?name=value`. Values are byte strings. */
+
+import { percentDecode, percentEncode } from './bytes.js';
+
+/** @returns {{view: string, parameters: Map<string, string>}} the current location */
+export function currentRoute() {
+  const [, view, query] = /^#?\/?([^?]*)\??(.*)$/s.exec(location.hash);
+  const parameters = new Map();
+  for (const [, name, value] of query.matchAll(/(?:^|&)(\w+)=([^&]*)/g)) {
+    parameters.set(name, percentDecode(value));
+  }
+  return { view, parameters };
+}
+
+/** Returns the URL of a location, without the parameters that are empty. */
+export function href(view, parameters = {}) {
+  const query = Object.entries(parameters)
+    .filter(([, value]) => value)
+    .map(([name, value]) => `${name}=${percentEncode(value)}`)
+    .join('&');
+  return query ? `#/${view}?${query}` : `#/${view}`;
+}

@@ -1,0 +1,129 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+
+/** @file The entry point: navigation, login, the connection state and keyboard shortcuts around the current view. */
+
+import './login.js';
+import { callAnonymously } from './api.js';
+import { keyed } from './lib/directives/keyed.js';
+import { html } from './lib/lit-html.js';
+import { currentRoute, href } from './router.js';
+import { session } from './session.js';
+import { toggleTheme } from './theme.js';
+import { View } from './view.js';
+import { icon, loadingState } from './widgets.js';
+
+/** The views, in the order of the navigation and of their shortcuts. The first is the default. */
+const VIEWS = [
+  { name: 'keys', title: 'Keys', icon: 'key', content: html`<keys-view></keys-view>` },
+  { name: 'watch', title: 'Watch', icon: 'pulse', content: html`<watch-view></watch-view>` },
+];
+
+const SHORTCUTS = [
+  [`1 – ${VIEWS.length}`, 'Switch the view'],
+  ['/', 'Search, or enter a prefix'],
+  ['↑ ↓ ← →', 'Move in the key tree'],
+  ['n', 'Create a key'],
+  ['e', 'Edit the selected key'],
+  ['d', 'Delete the selected key'],
+  ['Ctrl Enter', 'Save'],
+  ['p', 'Pause or resume a watch'],
+  ['c', 'Clear a watch'],
+  ['t', 'Switch the theme'],
+  ['?', 'Show this list'],
+];
+
+const HEARTBEAT_MILLIS = 2000;
+const HEARTBEAT_TIMEOUT_MILLIS = 5000;
+
+class ConsoleShell extends View {
+  /** False until it is known whether the server requires a login. */
+  #ready = false;
+
+  start() {
+    const { signal } = this;
+    addEventListener('hashchange', () => this.update(), { signal });
+    addEventListener('keydown', (event) => this.#onKeyDown(event), { signal });
+    session.addEventListener('change', () => this.update(), { signal });
+    this.poll(HEARTBEAT_MILLIS, () => this.#heartbeat());
+  }
+
+  /** Detects a lost connection, and that authentication has been enabled or disabled. */
+  async #heartbeat() {
+    const { enabled } = await callAnonymously('/v3/auth/status', {}, HEARTBEAT_TIMEOUT_MILLIS);
+    if (enabled && !session.token && !session.loginRequired) {
+      session.expire();
+    } else if (!enabled && (session.user || session.loginRequired)) {
+      session.close({ loginRequired: false });
+    }
+    this.#ready = true;
+  }
+
+  /** Activates the visible control whose `aria-keyshortcuts` attribute names the key. */
+  #onKeyDown(event) {
+    if (event.ctrlKey || event.metaKey || event.altKey || event.target.closest('input, textarea, dialog')) {
+      return;
+    }
+    const control = [...this.querySelectorAll('[aria-keyshortcuts]')]
+      .find((element) => element.getAttribute('aria-keyshortcuts') === event.key && element.checkVisibility());
+    if (control) {
+      event.preventDefault();
+      control.focus();
+      control.click();
+    }
+  }
+
+  get #view() {
+    const { view } = currentRoute();
+    return VIEWS.find(({ name }) => name === view) ?? VIEWS[0];
+  }
+
+  rendered() {
+    document.title = `${this.#view.title} · Nightjar`;
+  }
+
+  render() {
+    // After an expiry the view is only hidden, so that it keeps unsaved edits. Another user gets a new one.
+    const hasView = this.#ready && (session.user || !session.loginRequired);
+    return html`
+      ${this.#header()}
+      ${this.error ? html`
+        <p class="banner" role="alert">${icon('alert')} Disconnected. What you see may be outdated. Reconnecting…</p>`
+        : ''}
+      ${session.loginRequired ? html`<login-form></login-form>` : ''}
+      <main ?hidden=${session.loginRequired}>
+        ${hasView ? keyed(session.user, this.#view.content) : loadingState()}
+      </main>
+      <div id="shortcuts" class="card" popover>
+        <h2>Keyboard shortcuts</h2>
+        <dl>${SHORTCUTS.map(([keys, action]) => html`<dt>${action}</dt><dd><kbd>${keys}</kbd></dd>`)}</dl>
+      </div>`;
+  }
+
+  #header() {
+    const current = this.#view;
+    return html`
+      <header class="top">
+        <span class="brand"><img src="icon.svg" alt=""><span>Nightjar</span></span>
+        <nav aria-label="Views">
+          ${VIEWS.map((view, index) => html`
+            <a href=${href(view.name)} aria-current=${view === current ? 'page' : 'false'}
+               aria-keyshortcuts=${index + 1}>${icon(view.icon)}${view.title}</a>`)}
+        </nav>
+        <span class="host dot ${this.error ? 'danger' : 'ok'}">${location.host}</span>
+        ${session.token ? html`
+          <span class="user">${session.user}</span>
+          <button class="quiet" @click=${() => session.close({ loginRequired: true })}>Log out</button>` : ''}
+        <button class="quiet square" title="Keyboard shortcuts" aria-keyshortcuts="?" popovertarget="shortcuts">
+          ${icon('keyboard')}
+        </button>
+        <button class="quiet square" title="Switch the theme" aria-keyshortcuts="t" @click=${toggleTheme}>
+          ${icon('theme')}
+        </button>
+      </header>`;
+  }
+}
+
+customElements.define('console-shell', ConsoleShell);

@@ -1,0 +1,124 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+
+/**
+ * @file The fixture of the console's browser tests: headless Chromium, and the server that ConsoleTest has started.
+ * The tests of one file share both and run in order.
+ */
+
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { existsSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import path from 'node:path';
+import { after, test } from 'node:test';
+
+// Unlike import, require searches NODE_PATH.
+const { chromium } = createRequire(import.meta.url)('playwright-core');
+
+/** Only has to detect hangs, also on a loaded machine. */
+const TIMEOUT_MILLIS = 60_000;
+const BROWSERS = ['chromium', 'chromium-browser', 'google-chrome'];
+
+/** The server's URL, without a trailing slash. */
+export const origin = `http://${process.argv[2]}`;
+
+const browser = await chromium.launch({
+  executablePath: findBrowser(),
+  // Chromium's sandbox does not work as root.
+  chromiumSandbox: process.getuid?.() !== 0,
+  args: ['--disable-gpu', '--disable-quic'],
+});
+
+after(async () => {
+  await browser.close();
+  process.stdin.destroy();
+});
+
+function findBrowser() {
+  const directories = process.env.PATH.split(path.delimiter);
+  const found = BROWSERS.flatMap((name) => directories.map((directory) => path.join(directory, name))).find(existsSync);
+  return found ?? assert.fail(`none of ${BROWSERS.join(', ')} is on the PATH`);
+}
+
+/**
+ * Defines a test with a page of its own. It fails on an uncaught exception, a dialog, a CSP violation, a logged error,
+ * or a request to another origin.
+ *
+ * @param {string} name
+ * @param {(page: import('playwright-core').Page) => Promise<void>} body
+ */
+export function browserTest(name, body) {
+  test(name, async () => {
+    const page = await browser.newPage({ baseURL: `${origin}/console/`, viewport: { width: 1280, height: 800 } });
+    page.setDefaultTimeout(TIMEOUT_MILLIS);
+    const problems = [];
+    page.on('pageerror', (error) => problems.push(error.stack));
+    page.on('dialog', (dialog) => {
+      problems.push(`dialog: ${dialog.message()}`);
+      return dialog.dismiss();
+    });
+    page.on('request', (request) => request.url().startsWith(origin) || problems.push(`request: ${request.url()}`));
+    page.on('console', (message) => {
+      // Chromium also logs each failed request, which the tests provoke.
+      if (message.type() === 'error' && !message.text().startsWith('Failed to load resource')) {
+        problems.push(message.text());
+      }
+    });
+    try {
+      await body(page);
+      assert.deepEqual(problems, []);
+    } catch (error) {
+      console.log(problems, (await page.locator('body').innerText()).slice(0, 3000));
+      throw error;
+    } finally {
+      await page.close();
+    }
+  });
+}
+
+/** Calls a method of the JSON gateway, and fails unless it succeeds. */
+export async function call(method, request = {}, token = undefined) {
+  const headers = { Connection: 'close', ...(token && { Authorization: token }) };
+  const response = await fetch(origin + method, { method: 'POST', headers, body: JSON.stringify(request) });
+  const body = await response.text();
+  assert.ok(response.ok, `${method}: ${body}`);
+  return JSON.parse(body);
+}
+
+/** Encodes a string or a buffer as a bytes field. */
+export function base64(bytes) {
+  return Buffer.from(bytes).toString('base64');
+}
+
+/** Writes a key and returns the revision. */
+export async function put(key, value, token = undefined) {
+  return (await call('/v3/kv/put', { key: base64(key), value: base64(value) }, token)).header.revision;
+}
+
+/** Enables authentication and returns root's token. Root's password is `root`. */
+export async function enableAuth() {
+  await call('/v3/auth/user/add', { name: 'root', password: 'root' });
+  await call('/v3/auth/user/grant', { user: 'root', role: 'root' });
+  await call('/v3/auth/enable');
+  return (await call('/v3/auth/authenticate', { name: 'root', password: 'root' })).token;
+}
+
+/** Submits the login form. */
+export async function logIn(page, user, password = user) {
+  await page.getByLabel('User').fill(user);
+  await page.getByLabel('Password').fill(password);
+  await page.keyboard.press('Enter');
+}
+
+/**
+ * Asks ConsoleTest to act on the server process, and waits until it has.
+ *
+ * @param {'kill' | 'start'} command
+ */
+export async function server(command) {
+  console.log(`\nserver: ${command}`);
+  await once(process.stdin, 'data');
+}

@@ -1,0 +1,78 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.verify.console;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.nightjar.verify.driver.Commands;
+import dev.nightjar.verify.driver.FreshServer;
+import dev.nightjar.verify.driver.ServerKind;
+import dev.nightjar.verify.driver.ToolCache;
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.io.Writer;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Runs each file of browser tests in {@code verify/clients/console} against a new server. */
+@Tag("node")
+@Tag("chromium")
+@Timeout(value = 15, unit = TimeUnit.MINUTES)
+class ConsoleTest {
+    private static final Path SOURCES = ToolCache.clients().resolve("console");
+    private static final Duration SCRIPT_TIMEOUT = Duration.ofMinutes(10);
+
+    @RegisterExtension
+    final FreshServer fresh = new FreshServer(ServerKind.NIGHTJAR);
+
+    @ParameterizedTest
+    @ValueSource(strings = {"shell.mjs"})
+    void browser_tests_pass(String script) throws IOException, InterruptedException {
+        ProcessBuilder builder = new ProcessBuilder(
+                        "node", script, fresh.server().endpoint())
+                .directory(SOURCES.toFile())
+                .redirectErrorStream(true);
+        builder.environment().put("NODE_PATH", ToolCache.nodeModules("console").toString());
+        Process node = builder.start();
+        Commands.destroyOnJvmExit(node);
+        // Reading the output cannot be interrupted, so a hung script has to be killed.
+        var _ = node.onExit()
+                .orTimeout(SCRIPT_TIMEOUT.toSeconds(), TimeUnit.SECONDS)
+                .exceptionally(_ -> node.destroyForcibly());
+        try {
+            String output = serveCommands(node);
+            assertThat(node.waitFor()).as(output).isZero();
+        } finally {
+            node.destroy();
+        }
+    }
+
+    /** Executes and acknowledges the script's commands until it exits, and returns its other output. */
+    private String serveCommands(Process node) throws IOException {
+        StringBuilder output = new StringBuilder();
+        try (BufferedReader lines = node.inputReader(StandardCharsets.UTF_8);
+                Writer acknowledgements = node.outputWriter(StandardCharsets.UTF_8)) {
+            for (String line = lines.readLine(); line != null; line = lines.readLine()) {
+                switch (line) {
+                    case "server: kill" -> fresh.server().kill();
+                    case "server: start" -> fresh.server().start();
+                    default -> {
+                        output.append(line).append('\n');
+                        continue;
+                    }
+                }
+                acknowledgements.append('\n').flush();
+            }
+        }
+        return output.toString();
+    }
+}
