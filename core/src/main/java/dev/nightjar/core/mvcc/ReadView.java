@@ -5,6 +5,7 @@
 package dev.nightjar.core.mvcc;
 
 import dev.nightjar.core.mvcc.index.KeyBytes;
+import dev.nightjar.core.storage.RecordStore;
 import java.util.Arrays;
 import java.util.Map;
 import java.util.Objects;
@@ -84,6 +85,14 @@ public final class ReadView implements AutoCloseable {
         return RangeCursor.open(reader, cursorScope, budget);
     }
 
+    /**
+     * Returns the changes after this view's revision, including future ones. Once the view is closed, they count as
+     * compacted.
+     */
+    public ChangeHistory history() {
+        return new History();
+    }
+
     /** Returns whether this view delays a compaction. */
     public boolean blocksCompaction() {
         return open.get() && scope.published().isObsolete(revision);
@@ -95,6 +104,45 @@ public final class ReadView implements AutoCloseable {
         if (open.getAndSet(false)) {
             scope.published().unpin(revision);
             scope.close();
+        }
+    }
+
+    /** Each read takes its snapshot of the log before it checks the pin, so the view can be closed concurrently. */
+    private final class History implements ChangeHistory {
+        @Override
+        public long publishedRevision() {
+            return scope.published().revision();
+        }
+
+        @Override
+        public long compactedRevision() {
+            return open.get() ? revision + 1 : Long.MAX_VALUE;
+        }
+
+        @Override
+        public long scan(long fromRevision, long toRevision, Visitor visitor) {
+            try (ReadScope read = scope.factory().tryOpen()) {
+                if (read == null) {
+                    return COMPACTED;
+                }
+                RecordStore.Snapshot log = read.log();
+                return fromRevision < compactedRevision()
+                        ? COMPACTED
+                        : log.scan(fromRevision, toRevision, record -> visitor.visit(new Change(record, read)));
+            }
+        }
+
+        @Override
+        public @Nullable RevisionChanges revisions(long fromRevision, long toRevision) {
+            try (ReadScope read = scope.factory().tryOpen()) {
+                if (read == null) {
+                    return null;
+                }
+                RecordStore.Snapshot log = read.log();
+                return fromRevision < compactedRevision()
+                        ? null
+                        : StoreChanges.LogIterator.tryOpen(read, log, fromRevision, toRevision);
+            }
         }
     }
 

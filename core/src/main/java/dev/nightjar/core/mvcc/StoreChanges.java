@@ -207,7 +207,7 @@ final class StoreChanges implements ChangeSource {
     }
 
     /** Iterates over one snapshot of the log. */
-    private static final class LogIterator implements RevisionChanges {
+    static final class LogIterator implements RevisionChanges {
 
         private final RecordStore.Snapshot snapshot;
         private final ReadScope scope;

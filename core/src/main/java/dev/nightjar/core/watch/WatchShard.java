@@ -4,6 +4,7 @@
  */
 package dev.nightjar.core.watch;
 
+import dev.nightjar.core.mvcc.ChangeHistory;
 import dev.nightjar.core.watch.history.WatchHistory;
 import dev.nightjar.core.watch.model.WatchLimits;
 import dev.nightjar.core.watch.stats.WatchStats;
@@ -95,6 +96,19 @@ public final class WatchShard {
     /** Returns whether all events up to a revision have been written to the synced watchers. */
     public boolean hasDispatched(long revision) {
         return !watchers.isActive() || (synced.cursor() >= revision && notifier.isIdle());
+    }
+
+    /**
+     * Lets lagging watchers read compacted revisions from a history whose owner has pinned them, with their previous
+     * values.
+     */
+    public void addPinnedHistory(ChangeHistory pinned) {
+        history.addPinned(pinned);
+    }
+
+    /** Reverts {@link #addPinnedHistory}. Must be called before the pin is released. */
+    public void removePinnedHistory(ChangeHistory pinned) {
+        history.removePinned(pinned);
     }
 
     /** Cancels every watcher as if its history had been compacted. For fault injection. */

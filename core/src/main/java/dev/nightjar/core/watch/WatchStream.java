@@ -6,6 +6,7 @@ package dev.nightjar.core.watch;
 
 import dev.nightjar.core.watch.history.WatchHistory;
 import dev.nightjar.core.watch.model.WatchCreate;
+import dev.nightjar.core.watch.model.WatcherState;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -100,6 +101,24 @@ public final class WatchStream {
         if (!isClosed() && stream.watchers.size() > 0) {
             progress.request(stream);
         }
+    }
+
+    /**
+     * Returns the revision up to which a watcher's events have been passed to the sink, or 0 if there is no such
+     * watcher. Unlike a progress notification, this also covers a watcher that is lagging.
+     */
+    public long deliveredRevision(long watchId) {
+        Watcher watcher = stream.watchers.get(watchId);
+        if (watcher == null) {
+            return 0;
+        }
+        boolean atCursor = watcher.state() == WatcherState.SYNCED && stream.pending.isEmpty();
+        return Math.max(watcher.nextRevision() - 1, atCursor ? notifier.cursor() : 0);
+    }
+
+    /** Returns whether all watchers of the stream are synced. */
+    public boolean isSynced() {
+        return stream.laggingWatchers == 0;
     }
 
     /** Signals that the sink has become writable again. */

@@ -12,6 +12,7 @@ import dev.nightjar.api.etcdserverpb.MaintenanceGrpc;
 import dev.nightjar.api.etcdserverpb.WatchGrpc;
 import dev.nightjar.api.health.HealthGrpc;
 import dev.nightjar.api.v1.AdminGrpc;
+import dev.nightjar.api.v1.SubscriptionGrpc;
 import dev.nightjar.api.v3electionpb.ElectionGrpc;
 import dev.nightjar.api.v3lockpb.LockGrpc;
 import dev.nightjar.server.config.ServerConfig;
@@ -21,6 +22,7 @@ import dev.nightjar.server.metrics.RequestMetrics;
 import dev.nightjar.server.node.Node;
 import dev.nightjar.server.rpc.Authenticator;
 import dev.nightjar.server.rpc.CallInterceptor;
+import dev.nightjar.server.rpc.ChunkedResponse.MinReadRate;
 import dev.nightjar.server.rpc.HeaderWriter;
 import dev.nightjar.server.rpc.RequestObserver;
 import dev.nightjar.server.rpc.RequestSizeLimit;
@@ -34,6 +36,7 @@ import dev.nightjar.server.rpc.kv.KvServer;
 import dev.nightjar.server.rpc.lease.ElectionServer;
 import dev.nightjar.server.rpc.lease.LeaseServer;
 import dev.nightjar.server.rpc.lease.LockServer;
+import dev.nightjar.server.rpc.subscribe.SubscriptionServer;
 import dev.nightjar.server.rpc.watch.WatchServer;
 import dev.nightjar.server.security.token.PasswordHasher;
 import dev.nightjar.server.security.token.TokenProvider;
@@ -67,6 +70,7 @@ public final class ClientServices {
     /** Methods whose calls last until the client ends them. */
     static final Set<String> LONG_LIVED_METHODS = Set.of(
             WatchGrpc.getWatchMethod().getFullMethodName(),
+            SubscriptionGrpc.getSubscribeMethod().getFullMethodName(),
             KEEP_ALIVE,
             ElectionGrpc.getObserveMethod().getFullMethodName(),
             HealthGrpc.getWatchMethod().getFullMethodName(),
@@ -113,6 +117,7 @@ public final class ClientServices {
                         interceptor, authenticator, config.monitoring().slowRequestThreshold())
                 .add(new KvServer(node, headers, observer, sizeLimit, requests.maxTxnOps()))
                 .add(new WatchServer(node, headers, observer))
+                .add(new SubscriptionServer(node, observer, requests.maxRequestBytes(), MinReadRate.DEFAULT))
                 .add(leases)
                 .add(new LockServer(node, headers, leases, sizeLimit))
                 .add(new ElectionServer(node, headers, leases, sizeLimit))
@@ -151,6 +156,7 @@ public final class ClientServices {
                 ElectionGrpc.getServiceDescriptor(),
                 LockGrpc.getServiceDescriptor(),
                 AdminGrpc.getServiceDescriptor(),
+                SubscriptionGrpc.getServiceDescriptor(),
                 HealthGrpc.getServiceDescriptor());
     }
 

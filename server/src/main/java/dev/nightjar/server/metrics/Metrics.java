@@ -195,6 +195,12 @@ public final class Metrics {
     final CallbackMetric stalledStreams = registry.callbackGauge(
             "nightjar_watch_stalled_streams",
             "Watch streams with pending events that have not been read for 30 seconds.");
+    final Gauge subscriptions = registry.gauge(
+            "nightjar_subscriptions", "Open subscriptions. Each also counts as a watch stream with one watcher.");
+    final Counter subscriptionResets = registry.counter(
+            "nightjar_subscription_resets_total",
+            "Snapshots started by subscriptions, by reason: initial, compacted or diverged.",
+            "reason");
     final Counter watchBytesSent =
             registry.counter("nightjar_watch_sent_bytes_total", "Bytes of watch responses sent.");
     final CallbackMetric catchUpScans =

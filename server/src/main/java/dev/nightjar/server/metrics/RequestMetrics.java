@@ -6,6 +6,7 @@ package dev.nightjar.server.metrics;
 
 import dev.nightjar.api.etcdserverpb.RangeRequest;
 import dev.nightjar.api.etcdserverpb.TxnRequest;
+import dev.nightjar.api.v1.Reset;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.AuthChange;
 import dev.nightjar.core.apply.CommandType;
@@ -16,6 +17,7 @@ import io.prometheus.metrics.core.datapoints.DistributionDataPoint;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.HashMap;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.function.Function;
@@ -72,6 +74,9 @@ public final class RequestMetrics implements RequestObserver {
         this.rangeReads = new Series(success -> metrics.rangeDuration.labelValues(success.toString()));
         this.watchRequestsFailed = metrics.streamFailures.labelValues("watch", "receive");
         this.counts = counts;
+        // Exports the series from the start, so that the first reset shows as an increase.
+        Stream.of(Reset.Reason.INITIAL, Reset.Reason.COMPACTED, Reset.Reason.DIVERGED)
+                .forEach(reason -> resets(metrics, reason));
     }
 
     private static Series requestSeries(Metrics metrics, String type) {
@@ -122,5 +127,19 @@ public final class RequestMetrics implements RequestObserver {
     @Override
     public void onWatchRequestFailed() {
         watchRequestsFailed.inc();
+    }
+
+    @Override
+    public void onSubscriptionCountChanged(int delta) {
+        metrics.subscriptions.inc(delta);
+    }
+
+    @Override
+    public void onSubscriptionReset(Reset.Reason reason) {
+        resets(metrics, reason).inc();
+    }
+
+    private static CounterDataPoint resets(Metrics metrics, Reset.Reason reason) {
+        return metrics.subscriptionResets.labelValues(reason.name().toLowerCase(Locale.ROOT));
     }
 }

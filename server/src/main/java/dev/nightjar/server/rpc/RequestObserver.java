@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.rpc;
 
+import dev.nightjar.api.v1.Reset;
 import dev.nightjar.core.ApiError;
 import org.jspecify.annotations.Nullable;
 
@@ -35,4 +36,10 @@ public interface RequestObserver {
 
     /** Called when a watch stream ends because a request is malformed or too large. */
     void onWatchRequestFailed();
+
+    /** Called with 1 when a subscription has been authorized, and with -1 when it ends. */
+    void onSubscriptionCountChanged(int delta);
+
+    /** Called when a subscription begins a snapshot. */
+    void onSubscriptionReset(Reset.Reason reason);
 }

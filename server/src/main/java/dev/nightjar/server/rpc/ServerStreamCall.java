@@ -37,6 +37,11 @@ public abstract class ServerStreamCall<M extends Message> implements RawCall.Lis
     /** Called once when the call finishes or is canceled. */
     protected void onClose(boolean ok) {}
 
+    /** Returns the status for a request that cannot be parsed; by default the one that etcd reports. */
+    protected Status malformed(InvalidProtocolBufferException cause) {
+        return Errors.malformed(cause);
+    }
+
     @Override
     public final void onMessage(ByteBuf message) {
         if (requestReceived) {
@@ -48,7 +53,7 @@ public abstract class ServerStreamCall<M extends Message> implements RawCall.Lis
         try {
             request = ProtoParser.parseRequest(parser, message.nioBuffer());
         } catch (InvalidProtocolBufferException e) {
-            finish(Errors.malformed(e));
+            finish(malformed(e));
             return;
         }
         onRequest(request);

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.rpc;
 
+import dev.nightjar.api.v1.Reset;
 import dev.nightjar.core.ApiError;
 import org.jspecify.annotations.Nullable;
 
@@ -29,4 +30,10 @@ public final class NoopRequestObserver implements RequestObserver {
 
     @Override
     public void onWatchRequestFailed() {}
+
+    @Override
+    public void onSubscriptionCountChanged(int delta) {}
+
+    @Override
+    public void onSubscriptionReset(Reset.Reason reason) {}
 }

@@ -8,13 +8,15 @@ import dev.nightjar.core.mvcc.ChangeHistory;
 import dev.nightjar.core.mvcc.ChangeSource;
 import dev.nightjar.core.mvcc.RevisionChanges;
 import java.util.Queue;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * All history available to the watchers of one shard: the in-memory {@link EventHistory}, the store, and the history
- * retained from before recent compactions.
+ * All history available to the watchers of one shard: the in-memory {@link EventHistory}, the store, the history
+ * retained from before recent compactions, and the history that subscriptions have pinned.
  *
  * <p>etcd cancels every unsynced watcher that a compaction overtakes. A retained history spares those that are only
  * slightly behind. It is released when the shard's cursor has passed it, or up to ten seconds after the compaction if
@@ -38,6 +40,7 @@ public final class WatchHistory {
     private final ChangeSource store;
     private final EventHistory recent;
     private final Queue<Retained> retained = new ConcurrentLinkedQueue<>();
+    private final Set<ChangeHistory> pinned = ConcurrentHashMap.newKeySet();
 
     public WatchHistory(ChangeSource store, EventHistory recent) {
         this.store = store;
@@ -67,21 +70,46 @@ public final class WatchHistory {
 
     /** Returns whether compaction may have removed the previous values of a revision that is read from disk. */
     public boolean mayLackPrevKv(long revision) {
-        return revision < store.compactedRevision() && revision < recent.oldestRevision();
+        return revision < store.compactedRevision()
+                && revision < recent.oldestRevision()
+                && pinnedSourceOf(revision) == null;
     }
 
-    /** Returns the store or the retained history that has a revision on disk, or null if it is compacted. */
+    /**
+     * Returns the store, or the retained or pinned history, that has a revision on disk, or null if it is compacted.
+     */
     public @Nullable ChangeHistory sourceOf(long revision) {
         if (revision >= store.compactedRevision()) {
             return store;
         }
         for (Retained entry : retained) {
-            ChangeHistory history = entry.history;
-            if (history.compactedRevision() <= revision && revision <= history.publishedRevision()) {
+            if (covers(entry.history, revision)) {
+                return entry.history;
+            }
+        }
+        return pinnedSourceOf(revision);
+    }
+
+    private @Nullable ChangeHistory pinnedSourceOf(long revision) {
+        for (ChangeHistory history : pinned) {
+            if (covers(history, revision)) {
                 return history;
             }
         }
         return null;
+    }
+
+    private static boolean covers(ChangeHistory history, long revision) {
+        return history.compactedRevision() <= revision && revision <= history.publishedRevision();
+    }
+
+    /** Adds a history that compaction does not affect. It has the previous values of all its changes. */
+    public void addPinned(ChangeHistory history) {
+        pinned.add(history);
+    }
+
+    public void removePinned(ChangeHistory history) {
+        pinned.remove(history);
     }
 
     /**

@@ -8,7 +8,9 @@ import com.google.protobuf.CodedOutputStream;
 import dev.nightjar.core.mvcc.Change;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
@@ -27,6 +29,7 @@ public final class EventBatch {
     private final int from;
     private final int to;
     private byte @Nullable [] encoded;
+    private @Nullable Map<Format, byte[]> otherEncodings;
     private boolean encodedBefore;
     private long encodedBytes = -1;
 
@@ -87,6 +90,22 @@ public final class EventBatch {
             encoded = Arrays.copyOfRange(source, begin, end);
         }
         encodedBefore = true;
+    }
+
+    /**
+     * Returns the events in another format than etcd's. They are encoded once for all watchers, and must not be
+     * modified.
+     */
+    public byte[] encodedAs(Format format) {
+        if (otherEncodings == null) {
+            otherEncodings = HashMap.newHashMap(1);
+        }
+        return otherEncodings.computeIfAbsent(format, key -> key.encode(this));
+    }
+
+    /** A wire format of events. Equal formats produce equal bytes. */
+    public interface Format {
+        byte[] encode(EventBatch batch);
     }
 
     /** Returns a view of the events in {@code [fromIndex, toIndex)}. */

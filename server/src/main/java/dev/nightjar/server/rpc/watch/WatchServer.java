@@ -12,6 +12,7 @@ import dev.nightjar.server.rpc.HeaderWriter;
 import dev.nightjar.server.rpc.RequestObserver;
 import dev.nightjar.server.rpc.ServiceRegistry;
 import dev.nightjar.server.rpc.watch.WatchEncoder.ResponseBuffer;
+import dev.nightjar.wire.CallConnection;
 import dev.nightjar.wire.RawCall;
 import io.netty.util.AttributeKey;
 import io.netty.util.concurrent.FastThreadLocal;
@@ -44,8 +45,13 @@ public final class WatchServer implements ServiceRegistry.Service {
     }
 
     RawCall.Listener watch(RawCall call, Authorization authorization) {
-        WatcherQuota quota = call.connectionAttribute(WATCHERS, () -> new WatcherQuota(node.watchersPerConnection()));
+        WatcherQuota quota = quota(call, node);
         return new ServerWatchStream(
                 call, encoder, buffers.get(), node.watchShard(call.eventLoop()), quota, observer, authorization);
+    }
+
+    /** Returns the watcher quota of a connection, which its watch streams and subscriptions share. */
+    public static WatcherQuota quota(CallConnection connection, Node node) {
+        return connection.connectionAttribute(WATCHERS, () -> new WatcherQuota(node.watchersPerConnection()));
     }
 }

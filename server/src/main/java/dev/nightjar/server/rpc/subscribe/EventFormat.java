@@ -1,0 +1,68 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.rpc.subscribe;
+
+import com.google.protobuf.InvalidProtocolBufferException;
+import dev.nightjar.api.v1.Event;
+import dev.nightjar.api.v1.KeyValue;
+import dev.nightjar.core.watch.model.EventBatch;
+import dev.nightjar.server.rpc.ProtoEncoding;
+import java.io.ByteArrayOutputStream;
+
+/** Encodes events as elements of {@code Changes.events}. Stored key-values are already in wire format. */
+enum EventFormat implements EventBatch.Format {
+    WITH_VALUES,
+    KEYS_ONLY;
+
+    private static final int TAG_EVENT = 0x0a;
+    private static final int TAG_TYPE = 0x08;
+    private static final int TAG_KV = 0x12;
+    private static final int TAG_PREV_KV = 0x1a;
+    private static final int TYPE_FIELD_BYTES = 2;
+
+    @Override
+    public byte[] encode(EventBatch batch) {
+        ByteArrayOutputStream events = new ByteArrayOutputStream();
+        for (int i = 0; i < batch.size(); i++) {
+            events.writeBytes(encode(batch, i));
+        }
+        return events.toByteArray();
+    }
+
+    /** Encodes one event, including its tag and length. */
+    byte[] encode(EventBatch batch, int index) {
+        boolean delete = batch.change(index).isDelete();
+        byte[] kv = project(batch.change(index).keyValue());
+        byte[] storedPrevious = batch.prevKv(index);
+        byte[] previous = storedPrevious == null ? null : project(storedPrevious);
+        int length = (delete ? TYPE_FIELD_BYTES : 0)
+                + ProtoEncoding.bytesFieldSize(kv.length)
+                + (previous == null ? 0 : ProtoEncoding.bytesFieldSize(previous.length));
+        byte[] event = new byte[ProtoEncoding.bytesFieldSize(length)];
+        int end = ProtoEncoding.putVarintField(event, 0, TAG_EVENT, length);
+        end = ProtoEncoding.putVarintField(
+                event, end, TAG_TYPE, delete ? Event.Type.DELETE_VALUE : Event.Type.PUT_VALUE);
+        end = ProtoEncoding.putBytesField(event, end, TAG_KV, kv);
+        if (previous != null) {
+            ProtoEncoding.putBytesField(event, end, TAG_PREV_KV, previous);
+        }
+        return event;
+    }
+
+    private byte[] project(byte[] keyValue) {
+        return this == KEYS_ONLY
+                ? parse(keyValue).toBuilder().clearValue().build().toByteArray()
+                : keyValue;
+    }
+
+    /** Parses a stored key-value. */
+    static KeyValue parse(byte[] keyValue) {
+        try {
+            return KeyValue.parseFrom(keyValue);
+        } catch (InvalidProtocolBufferException e) {
+            throw new IllegalStateException("malformed key-value in the store", e);
+        }
+    }
+}

@@ -1,0 +1,77 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.rpc.subscribe;
+
+import com.google.protobuf.InvalidProtocolBufferException;
+import dev.nightjar.api.v1.SubscribeRequest;
+import dev.nightjar.core.ApiError;
+import dev.nightjar.core.ProtoParser.TooManyElementsException;
+import dev.nightjar.core.auth.AuthView;
+import dev.nightjar.core.watch.model.KeyRangeSet;
+import dev.nightjar.server.rpc.Authorization;
+import dev.nightjar.server.rpc.ServerStreamCall;
+import dev.nightjar.wire.RawCall;
+import io.grpc.Status;
+import io.grpc.StatusException;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Validates and authorizes the request of a Subscribe call, and then leaves the call to a {@link Subscriber}. Confined
+ * to the call's event loop.
+ */
+final class SubscribeCall extends ServerStreamCall<SubscribeRequest> {
+
+    private final SubscribeContext context;
+    private @Nullable Subscriber subscriber;
+
+    SubscribeCall(RawCall call, Authorization authorization, SubscribeContext context) {
+        super(call, authorization, SubscribeRequest.parser(), "a subscription");
+        this.context = context;
+    }
+
+    @Override
+    protected Status malformed(InvalidProtocolBufferException cause) {
+        return Status.INVALID_ARGUMENT.withDescription(
+                cause instanceof TooManyElementsException
+                        ? "ranges: must have from 1 to " + KeyRangeSet.MAX_RANGES + " elements"
+                        : "request: not a valid SubscribeRequest: " + cause.getMessage());
+    }
+
+    @Override
+    protected void onRequest(SubscribeRequest request) {
+        SubscribeOptions options;
+        try {
+            options = SubscribeOptions.of(request, context.maxKeyBytes());
+        } catch (StatusException e) {
+            finish(e.getStatus());
+            return;
+        }
+        AuthView view = context.node().registries().auth().view();
+        ApiError denied =
+                authorization.check(permissions -> options.checkRead(permissions.view(), permissions.caller()));
+        if (denied == null) {
+            ReadPermission permission =
+                    new ReadPermission(options, authorization.caller().user(), view);
+            subscriber = new Subscriber(call, options, request.getResumeAfter(), permission, context, this::finish);
+            subscriber.open(request.getClusterId());
+        } else if (!retryAfterBarrier()) {
+            fail(denied);
+        }
+    }
+
+    @Override
+    public void onWritable() {
+        if (subscriber != null) {
+            subscriber.advance();
+        }
+    }
+
+    @Override
+    protected void onClose(boolean ok) {
+        if (subscriber != null) {
+            subscriber.close();
+        }
+    }
+}

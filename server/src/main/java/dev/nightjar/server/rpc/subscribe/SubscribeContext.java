@@ -1,0 +1,18 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.rpc.subscribe;
+
+import dev.nightjar.server.node.Node;
+import dev.nightjar.server.rpc.ChunkedResponse.MinReadRate;
+import dev.nightjar.server.rpc.RequestObserver;
+
+/** The settings and collaborators that the subscriptions of one event loop share. */
+record SubscribeContext(
+        Node node,
+        RequestObserver observer,
+        int maxKeyBytes,
+        MinReadRate minReadRate,
+        PermissionMonitor permissions,
+        SnapshotQueue snapshots) {}

@@ -1,0 +1,238 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.rpc.subscribe;
+
+import dev.nightjar.api.v1.Reset;
+import dev.nightjar.core.ApiError;
+import dev.nightjar.core.mvcc.ReadView;
+import dev.nightjar.server.node.Node;
+import dev.nightjar.server.rpc.Errors;
+import dev.nightjar.wire.RawCall;
+import io.grpc.Status;
+import java.util.Objects;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The state machine of one authorized subscription. Confined to the call's event loop.
+ *
+ * <pre>
+ *   From       To         When
+ *   waiting    snapshot   the call is writable, and the client needs a reset
+ *   waiting    changes    the call is writable, and the client can resume
+ *   snapshot   changes    the synced marker has been sent
+ *   any        waiting    history is lost, or the client has stalled while it delays a compaction
+ * </pre>
+ *
+ * <p>A waiting subscriber holds nothing in the store or the watch engine. A {@link SnapshotSender} sends the snapshot,
+ * a {@link ChangeFeed} sends the changes, and a {@link SnapshotPin} keeps compaction from coming between them.
+ */
+final class Subscriber implements SubscriptionControl {
+    private static final Logger LOG = LoggerFactory.getLogger(Subscriber.class);
+
+    private final RawCall call;
+    private final SubscribeOptions options;
+    private final ReadPermission permission;
+    private final SubscribeContext context;
+    private final Node node;
+    private final Consumer<Status> finish;
+    private final ResponseSender responses;
+
+    /** Why the next start needs a snapshot; null if it may resume. */
+    private Reset.@Nullable Reason resetReason;
+
+    private @Nullable ChangeFeed feed;
+    private @Nullable SnapshotSender snapshot;
+    private @Nullable SnapshotPin pin;
+    private @Nullable Future<?> bookmarkTimer;
+    private boolean awaitingBarrier;
+    private boolean closed;
+
+    /** @param finish ends the call, which must {@link #close} this subscriber */
+    Subscriber(
+            RawCall call,
+            SubscribeOptions options,
+            long resumeAfter,
+            ReadPermission permission,
+            SubscribeContext context,
+            Consumer<Status> finish) {
+        this.call = call;
+        this.options = options;
+        this.permission = permission;
+        this.context = context;
+        this.node = context.node();
+        this.finish = finish;
+        responses = new ResponseSender(call, node.identity().clusterId(), resumeAfter);
+    }
+
+    /**
+     * Starts the subscription. Only one that this member can resume skips the read barrier: a first snapshot is
+     * linearizable, and a revision that is unknown here may merely not be applied yet.
+     *
+     * @param clusterId the cluster that the client's revision comes from, or 0
+     */
+    void open(long clusterId) {
+        context.observer().onSubscriptionCountChanged(1);
+        context.permissions().add(this);
+        scheduleBookmark(options.bookmarkIntervalNanos());
+        if (initialResetReason(clusterId) == null) {
+            advance();
+            return;
+        }
+        awaitingBarrier = true;
+        node.afterReadBarrier(call.eventLoop(), error -> {
+            awaitingBarrier = false;
+            if (error == null) {
+                resetReason = initialResetReason(clusterId);
+                run(this::advance);
+            } else {
+                finish.accept(Errors.status(error));
+            }
+        });
+    }
+
+    private Reset.@Nullable Reason initialResetReason(long clusterId) {
+        long resumeAfter = responses.resumeRevision();
+        if (resumeAfter == 0) {
+            return Reset.Reason.INITIAL;
+        }
+        boolean foreign = clusterId != 0 && clusterId != node.identity().clusterId();
+        if (foreign || resumeAfter > node.store().publishedRevision()) {
+            return Reset.Reason.DIVERGED;
+        }
+        return isResumable() ? null : Reset.Reason.COMPACTED;
+    }
+
+    private boolean isResumable() {
+        long revision = responses.resumeRevision();
+        return revision != 0 && revision >= node.store().compactedRevision();
+    }
+
+    /** Continues in the current state, if the call is writable. */
+    void advance() {
+        if (closed || awaitingBarrier || !call.isWritable()) {
+            return;
+        }
+        if (snapshot != null) {
+            snapshot.advance();
+        } else if (feed != null) {
+            feed.resume();
+        } else if (checkPermission()) {
+            start();
+        }
+    }
+
+    private void start() {
+        ChangeFeed changes = new ChangeFeed(call, responses, options, node, this);
+        feed = changes;
+        if (resetReason != null || !isResumable()) {
+            startSnapshot(changes, Objects.requireNonNullElse(resetReason, Reset.Reason.COMPACTED));
+        } else if (tryWatch(changes, responses.resumeRevision())) {
+            responses.bookmark(responses.resumeRevision());
+            changes.resume();
+        }
+    }
+
+    private void startSnapshot(ChangeFeed changes, Reset.Reason reason) {
+        ReadView view = node.store().view(0);
+        pin = new SnapshotPin(view, call, responses, changes, context.minReadRate(), this);
+        if (tryWatch(changes, view.revision())) {
+            resetReason = null;
+            snapshot = new SnapshotSender(
+                    call, responses, new SnapshotReader(options), view, context, this, this::onSnapshotComplete);
+            context.observer().onSubscriptionReset(reason);
+            responses.reset(reason);
+            advance();
+        }
+    }
+
+    /** Returns false if the call has ended or restarted instead. */
+    private boolean tryWatch(ChangeFeed changes, long revision) {
+        String exceededLimit = changes.watchAfter(revision);
+        if (exceededLimit != null) {
+            finish.accept(Status.RESOURCE_EXHAUSTED.withDescription(exceededLimit));
+        }
+        return feed != null;
+    }
+
+    private void onSnapshotComplete() {
+        snapshot = null;
+        if (pin != null && feed != null) {
+            pin.onSnapshotComplete();
+            feed.resume();
+        }
+    }
+
+    private void scheduleBookmark(long delayNanos) {
+        bookmarkTimer = call.eventLoop().schedule(() -> run(this::onBookmarkTimer), delayNanos, TimeUnit.NANOSECONDS);
+    }
+
+    /** Responses do not reset the timer, which would cost a timer operation for each of them. */
+    private void onBookmarkTimer() {
+        long remainingNanos = options.bookmarkIntervalNanos() - responses.idleNanos();
+        scheduleBookmark(remainingNanos > 0 ? remainingNanos : options.bookmarkIntervalNanos());
+        if (remainingNanos <= 0 && feed != null) {
+            feed.sendBookmark();
+        }
+    }
+
+    /**
+     * An auth change is visible before any later revision is, so data that passes this check was written before a
+     * revocation.
+     */
+    @Override
+    public boolean checkPermission() {
+        ApiError denied = permission.check(node.registries().auth().view());
+        if (denied != null) {
+            finish.accept(Errors.status(denied));
+        }
+        return !closed;
+    }
+
+    @Override
+    public void restart(boolean historyLost) {
+        if (historyLost && resetReason == null) {
+            resetReason = Reset.Reason.COMPACTED;
+        }
+        release();
+        // In a task of its own, because the watch engine is not reentrant.
+        call.eventLoop().execute(() -> run(this::advance));
+    }
+
+    @Override
+    public void abort(Throwable cause) {
+        LOG.atError().setCause(cause).log("subscription failed");
+        finish.accept(Errors.status(cause, Errors.INTERNAL_ERROR));
+    }
+
+    void close() {
+        closed = true;
+        release();
+        if (bookmarkTimer != null) {
+            bookmarkTimer.cancel(false);
+        }
+        context.permissions().remove(this);
+        context.observer().onSubscriptionCountChanged(-1);
+    }
+
+    private void release() {
+        if (snapshot != null) {
+            snapshot.close();
+            snapshot = null;
+        }
+        if (pin != null) {
+            pin.close();
+            pin = null;
+        }
+        if (feed != null) {
+            feed.close();
+            feed = null;
+        }
+    }
+}

@@ -1,0 +1,52 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.rpc.subscribe;
+
+import dev.nightjar.api.v1.SubscriptionGrpc;
+import dev.nightjar.server.node.Node;
+import dev.nightjar.server.rpc.AccessPolicy;
+import dev.nightjar.server.rpc.Authorization;
+import dev.nightjar.server.rpc.ChunkedResponse.MinReadRate;
+import dev.nightjar.server.rpc.RequestObserver;
+import dev.nightjar.server.rpc.ServiceRegistry;
+import dev.nightjar.wire.RawCall;
+import io.netty.channel.EventLoop;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+
+/** The {@code nightjar.v1.Subscription} service. Starts a {@link SubscribeCall} for each call. Thread-safe. */
+public final class SubscriptionServer implements ServiceRegistry.Service {
+    private final Node node;
+    private final RequestObserver observer;
+    private final int maxKeyBytes;
+    private final MinReadRate minReadRate;
+    private final Map<EventLoop, SubscribeContext> contexts = new ConcurrentHashMap<>();
+
+    /**
+     * @param maxKeyBytes the limit for all keys and range ends of one request together
+     * @param minReadRate what a client must read while its snapshot delays a compaction
+     */
+    public SubscriptionServer(Node node, RequestObserver observer, int maxKeyBytes, MinReadRate minReadRate) {
+        this.node = node;
+        this.observer = observer;
+        this.maxKeyBytes = maxKeyBytes;
+        this.minReadRate = minReadRate;
+    }
+
+    @Override
+    public void register(ServiceRegistry registry) {
+        registry.serverStream(SubscriptionGrpc.getSubscribeMethod(), AccessPolicy.USER, this::subscribe);
+    }
+
+    RawCall.Listener subscribe(RawCall call, Authorization authorization) {
+        return new SubscribeCall(call, authorization, contexts.computeIfAbsent(call.eventLoop(), this::newContext));
+    }
+
+    private SubscribeContext newContext(EventLoop eventLoop) {
+        PermissionMonitor permissions =
+                new PermissionMonitor(eventLoop, node.registries().auth()::view);
+        return new SubscribeContext(node, observer, maxKeyBytes, minReadRate, permissions, new SnapshotQueue());
+    }
+}

@@ -1,0 +1,256 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.rpc.subscribe;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.protobuf.ByteString;
+import com.google.protobuf.MessageLite;
+import dev.nightjar.api.etcdserverpb.AuthGrpc;
+import dev.nightjar.api.etcdserverpb.AuthenticateRequest;
+import dev.nightjar.api.etcdserverpb.CompactionRequest;
+import dev.nightjar.api.etcdserverpb.DeleteRangeRequest;
+import dev.nightjar.api.etcdserverpb.KVGrpc;
+import dev.nightjar.api.etcdserverpb.Member;
+import dev.nightjar.api.etcdserverpb.TxnRequest;
+import dev.nightjar.api.v1.SubscribeRequest;
+import dev.nightjar.api.v1.SubscriptionGrpc;
+import dev.nightjar.consensus.ConsensusConfig;
+import dev.nightjar.consensus.LogObserver;
+import dev.nightjar.consensus.MemberId;
+import dev.nightjar.core.apply.Applier.ApplyObserver;
+import dev.nightjar.core.watch.WatchObserver;
+import dev.nightjar.core.watch.model.WatchLimits;
+import dev.nightjar.server.config.ServerConfig;
+import dev.nightjar.server.node.Node;
+import dev.nightjar.server.node.NodeSettings;
+import dev.nightjar.server.node.TestNodes;
+import dev.nightjar.server.node.datadir.Identity;
+import dev.nightjar.server.node.datadir.MemberDisk;
+import dev.nightjar.server.node.maintenance.MaintenanceObserver;
+import dev.nightjar.server.rpc.Authenticator;
+import dev.nightjar.server.rpc.CallInterceptor;
+import dev.nightjar.server.rpc.ChunkedResponse.MinReadRate;
+import dev.nightjar.server.rpc.HeaderWriter;
+import dev.nightjar.server.rpc.NoopRequestObserver;
+import dev.nightjar.server.rpc.RequestObserver;
+import dev.nightjar.server.rpc.RequestSizeLimit;
+import dev.nightjar.server.rpc.ServiceRegistry;
+import dev.nightjar.server.rpc.admin.AuthServer;
+import dev.nightjar.server.rpc.kv.KvServer;
+import dev.nightjar.server.rpc.watch.WatchServer;
+import dev.nightjar.server.security.token.PasswordHasher;
+import dev.nightjar.server.security.token.TokenProvider;
+import dev.nightjar.wire.EventLoops;
+import dev.nightjar.wire.RawHandler;
+import dev.nightjar.wire.RequestBudget;
+import dev.nightjar.wire.WireObserver;
+import dev.nightjar.wire.inprocess.InProcessChannel;
+import dev.nightjar.wire.inprocess.InProcessResponses;
+import io.grpc.MethodDescriptor;
+import io.netty.channel.EventLoop;
+import java.io.ByteArrayInputStream;
+import java.nio.file.Path;
+import java.security.SecureRandom;
+import java.time.Duration;
+import java.time.InstantSource;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import java.util.stream.IntStream;
+
+/** A single member with the KV, Auth, Watch and Subscription services on an in-process channel. */
+final class TestMember implements AutoCloseable {
+    static final long CLUSTER_ID = 3;
+    static final int MAX_REQUEST_BYTES = 2 << 20;
+    static final int MAX_WATCHERS = 10_001;
+
+    /** So small that a lagging subscriber reads its history from the store. */
+    private static final long HISTORY_BYTES = 64 << 10;
+
+    private static final MemberId SELF = new MemberId(5);
+
+    final Node node;
+    private final EventLoops loops = EventLoops.create(1);
+    private final InProcessChannel channel;
+
+    /** The metadata of every call that names none of its own. */
+    private Map<String, String> credentials = Map.of();
+
+    TestMember(Path directory, MinReadRate minReadRate) throws Exception {
+        TokenProvider tokens = TokenProvider.create(
+                new ServerConfig.Auth("simple", Duration.ofMinutes(5), 4),
+                SecureRandom::new,
+                System::nanoTime,
+                InstantSource.system());
+        Node.Observers observers = new Node.Observers(
+                LogObserver.NONE, WatchObserver.NONE, MaintenanceObserver.NONE, ApplyObserver.NONE, tokens);
+        node = Node.start(settings(directory), loops.all(), TestNodes.noNetwork(), MemberDisk.REAL, observers);
+        node.publish(List.of()).join();
+        HeaderWriter headers = new HeaderWriter(CLUSTER_ID, SELF.value(), node::term);
+        RequestObserver observer = new NoopRequestObserver();
+        RequestSizeLimit sizeLimit = new RequestSizeLimit(SELF.value(), MAX_REQUEST_BYTES);
+        PasswordHasher passwords = new PasswordHasher(4, SecureRandom::new, node.passwordExecutor());
+        Map<String, RawHandler> handlers = new ServiceRegistry(
+                        new CallInterceptor(() -> false, _ -> true, (_, _) -> {}),
+                        new Authenticator(node, tokens, false),
+                        Duration.ofHours(1))
+                .add(new KvServer(node, headers, observer, sizeLimit, 10_000))
+                .add(new AuthServer(node, headers, observer, tokens, passwords, sizeLimit))
+                .add(new WatchServer(node, headers, observer))
+                .add(new SubscriptionServer(node, observer, MAX_REQUEST_BYTES, minReadRate))
+                .handlers();
+        channel = new InProcessChannel(
+                handlers,
+                loops,
+                new WireObserver() {},
+                RequestBudget.ofHeap(2 * MAX_REQUEST_BYTES),
+                2 * MAX_REQUEST_BYTES);
+    }
+
+    private static NodeSettings settings(Path directory) {
+        WatchLimits defaults = WatchLimits.DEFAULT;
+        WatchLimits.Stream stream = defaults.stream();
+        WatchLimits limits = new WatchLimits(
+                HISTORY_BYTES,
+                defaults.dispatch(),
+                defaults.catchUp(),
+                defaults.revision(),
+                new WatchLimits.Stream(
+                        stream.watchersPerStream(),
+                        MAX_WATCHERS,
+                        stream.responseBytes(),
+                        stream.fragmentBytes(),
+                        stream.compactedIds()),
+                defaults.progressInterval(),
+                defaults.maxThrottleDelay());
+        return new NodeSettings(
+                directory.resolve("data"),
+                null,
+                new Identity(CLUSTER_ID, SELF),
+                Member.getDefaultInstance(),
+                List.of(SELF),
+                new ConsensusConfig.Timing(Duration.ofMillis(1000), Duration.ofMillis(100)),
+                1 << 30,
+                false,
+                100_000,
+                limits,
+                false,
+                TestNodes.DEFAULT_COMPACTION,
+                new NodeSettings.ReadReplicas(false, 0));
+    }
+
+    static ByteString bytes(String text) {
+        return ByteString.copyFromUtf8(text);
+    }
+
+    /** Returns the end of the range of keys that start with an ASCII prefix. */
+    static ByteString prefixEnd(String prefix) {
+        int last = prefix.length() - 1;
+        return bytes(prefix.substring(0, last) + (char) (prefix.charAt(last) + 1));
+    }
+
+    /** Returns a request for prefixes, without periodic bookmarks. */
+    static SubscribeRequest.Builder prefixes(String... prefixes) {
+        SubscribeRequest.Builder request = SubscribeRequest.newBuilder().setBookmarkIntervalMs(3_600_000);
+        for (String prefix : prefixes) {
+            request.addRangesBuilder().setKey(bytes(prefix)).setRangeEnd(prefixEnd(prefix));
+        }
+        return request;
+    }
+
+    TestSubscription subscribe(SubscribeRequest.Builder request) {
+        return subscribe(request.build().toByteArray(), credentials);
+    }
+
+    TestSubscription subscribe(byte[] request, Map<String, String> metadata) {
+        return new TestSubscription(
+                channel.call(SubscriptionGrpc.getSubscribeMethod().getFullMethodName(), metadata, request));
+    }
+
+    InProcessResponses start(MethodDescriptor<?, ?> method, MessageLite.Builder request) {
+        return channel.call(
+                method.getFullMethodName(), credentials, request.build().toByteArray());
+    }
+
+    /** Makes a unary call, which must succeed. */
+    <R> R call(MethodDescriptor<?, R> method, MessageLite.Builder request) throws Exception {
+        InProcessResponses responses = start(method, request);
+        byte[] response = responses.take(TestSubscription.TIMEOUT_NANOS);
+        assertThat(response).as("%s", responses.status()).isNotNull();
+        return method.parseResponse(new ByteArrayInputStream(response));
+    }
+
+    /** Returns the metadata with a new token of a user whose password is its name. */
+    Map<String, String> login(String user) throws Exception {
+        return Map.of(
+                "token",
+                call(
+                                AuthGrpc.getAuthenticateMethod(),
+                                AuthenticateRequest.newBuilder().setName(user).setPassword(user))
+                        .getToken());
+    }
+
+    void useCredentials(Map<String, String> metadata) {
+        credentials = metadata;
+    }
+
+    /** Puts keys in one transaction and returns its revision. */
+    long put(String value, List<String> keys) throws Exception {
+        TxnRequest.Builder txn = TxnRequest.newBuilder();
+        keys.forEach(key -> txn.addSuccessBuilder()
+                .getRequestPutBuilder()
+                .setKey(bytes(key))
+                .setValue(bytes(value)));
+        return call(KVGrpc.getTxnMethod(), txn).getHeader().getRevision();
+    }
+
+    long put(String key, String value) throws Exception {
+        return put(value, List.of(key));
+    }
+
+    /** Puts numbered keys in transactions of about 500 KB, and returns the last revision. */
+    long fill(String prefix, int keys, int valueBytes) throws Exception {
+        int perTxn = Math.max(1, 500_000 / (valueBytes + 100));
+        long revision = 0;
+        for (int first = 0; first < keys; first += perTxn) {
+            revision = put(
+                    "v".repeat(valueBytes),
+                    IntStream.range(first, Math.min(keys, first + perTxn))
+                            .mapToObj(i -> prefix + (1_000_000 + i))
+                            .toList());
+        }
+        return revision;
+    }
+
+    long deletePrefix(String prefix) throws Exception {
+        return call(
+                        KVGrpc.getDeleteRangeMethod(),
+                        DeleteRangeRequest.newBuilder().setKey(bytes(prefix)).setRangeEnd(prefixEnd(prefix)))
+                .getHeader()
+                .getRevision();
+    }
+
+    /** @param physical whether to wait until the history is removed, which a pin prevents */
+    void compact(long revision, boolean physical) throws Exception {
+        call(
+                KVGrpc.getCompactMethod(),
+                CompactionRequest.newBuilder().setRevision(revision).setPhysical(physical));
+    }
+
+    /** Runs a task on the member's event loop, after the tasks that are already queued. */
+    void onEventLoop(Consumer<EventLoop> task) {
+        EventLoop loop = loops.all().getFirst();
+        CompletableFuture.runAsync(() -> task.accept(loop), loop).join();
+    }
+
+    @Override
+    public void close() {
+        channel.close();
+        node.close();
+        loops.close();
+    }
+}
