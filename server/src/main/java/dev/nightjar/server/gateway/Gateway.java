@@ -4,6 +4,8 @@
  */
 package dev.nightjar.server.gateway;
 
+import dev.nightjar.api.v1.SubscriptionGrpc;
+import dev.nightjar.wire.HttpCall;
 import dev.nightjar.wire.HttpExchange;
 import dev.nightjar.wire.HttpHandler;
 import dev.nightjar.wire.RawHandler;
@@ -11,11 +13,13 @@ import dev.nightjar.wire.WireObserver;
 import dev.nightjar.wire.grpc.GrpcHeaders;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
+import io.grpc.StatusException;
 import io.netty.handler.codec.http2.DefaultHttp2Headers;
 import io.netty.handler.codec.http2.Http2Headers;
 import java.nio.charset.StandardCharsets;
 import java.util.Map;
 import java.util.concurrent.Executor;
+import java.util.function.BiFunction;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -33,6 +37,7 @@ public final class Gateway implements HttpHandler {
     private static final String OPEN_API = "/v3/openapi.json";
     private static final String METADATA_PREFIX = "grpc-metadata-";
     private static final String BEARER = "Bearer";
+    private static final String HAS_LEADER = "hasleader";
 
     private static final Status NOT_FOUND = Status.NOT_FOUND.withDescription("Not Found");
     private static final Status NOT_ALLOWED = Status.UNIMPLEMENTED.withDescription("Method Not Allowed");
@@ -76,17 +81,50 @@ public final class Gateway implements HttpHandler {
             exchange.respond(200, "application/json", OpenApi.DOCUMENT.getBytes(StandardCharsets.UTF_8), Map.of());
             return;
         }
+        if (path.equals(SubscribeQuery.PATH)) {
+            subscribe(exchange);
+            return;
+        }
         MethodDescriptor<?, ?> method = Route.METHODS.get(path);
         if (method == null) {
             reject(exchange, NOT_FOUND);
         } else if (exchange.method().equals("POST") || exchange.isWebSocketUpgrade()) {
-            call(exchange, method);
+            Http2Headers metadata = metadata(exchange);
+            open(exchange, method, (http, route) -> new JsonCall(http, route, new GrpcGatewayFormat(route), metadata));
         } else {
             reject(exchange, NOT_ALLOWED);
         }
     }
 
-    private void call(HttpExchange exchange, MethodDescriptor<?, ?> method) {
+    /** Serves a subscription as Server-Sent Events. */
+    private void subscribe(HttpExchange exchange) {
+        if (!exchange.method().equals("GET") || exchange.isWebSocketUpgrade()) {
+            reject(exchange, Status.UNIMPLEMENTED.withDescription("Method Not Allowed; use a plain GET"));
+            return;
+        }
+        SubscribeQuery query;
+        try {
+            query = SubscribeQuery.parse(exchange.target(), exchange.header(SubscribeQuery.LAST_EVENT_ID));
+        } catch (StatusException e) {
+            reject(exchange, e.getStatus());
+            return;
+        }
+        Http2Headers metadata = metadata(exchange);
+        if (!query.token().isEmpty() && !metadata.contains("authorization")) {
+            metadata.set("authorization", query.token());
+        }
+        if (!metadata.contains(HAS_LEADER)) {
+            metadata.set(HAS_LEADER, "true"); // moves a client behind a load balancer off a partitioned member
+        }
+        open(exchange, SubscriptionGrpc.getSubscribeMethod(), (http, route) -> {
+            var call = new JsonCall(http, route, new EventStreamFormat(query.encoding()), metadata);
+            call.useRequest(query.request());
+            return call;
+        });
+    }
+
+    private void open(
+            HttpExchange exchange, MethodDescriptor<?, ?> method, BiFunction<HttpCall, Route, JsonCall> factory) {
         RawHandler handler = handlers.get(method.getFullMethodName());
         if (handler == null) {
             reject(
@@ -103,7 +141,7 @@ public final class Gateway implements HttpHandler {
         }
         var route = new Route(method, handler, observer, maxMessageBytes, conversionExecutor);
         exchange.open(http -> {
-            var call = new JsonCall(http, route, metadata(exchange));
+            JsonCall call = factory.apply(http, route);
             if (authEnabled.getAsBoolean()) {
                 call.startBeforeParsing();
             } else {

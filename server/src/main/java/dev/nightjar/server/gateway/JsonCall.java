@@ -6,6 +6,7 @@ package dev.nightjar.server.gateway;
 
 import static dev.nightjar.wire.grpc.MessageDeframer.PREFIX_BYTES;
 
+import com.google.protobuf.Message;
 import dev.nightjar.wire.HttpCall;
 import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.RequestBudget;
@@ -13,6 +14,7 @@ import dev.nightjar.wire.TimeSlicedQueue;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
+import io.netty.buffer.Unpooled;
 import io.netty.channel.EventLoop;
 import io.netty.handler.codec.http2.Http2Headers;
 import io.netty.util.AttributeKey;
@@ -66,12 +68,12 @@ final class JsonCall implements RawCall, HttpCall.Listener, JsonRequestReader.Si
     private Listener listener = Listener.NOOP;
     private @Nullable Future<?> deadline;
 
-    JsonCall(HttpCall http, Route route, Http2Headers headers) {
+    JsonCall(HttpCall http, Route route, ResponseFormat format, Http2Headers headers) {
         this.http = http;
         this.route = route;
         this.headers = headers;
         reader = new JsonRequestReader(http, route, this::offload, this);
-        writer = new JsonResponseWriter(http, route, this::offload, this::onDrained);
+        writer = new JsonResponseWriter(http, route, format, this::offload, this::onDrained);
         delivered = http.reserve(() -> fail(RequestBudget.TOO_MANY_BYTES));
         http.read();
     }
@@ -84,6 +86,15 @@ final class JsonCall implements RawCall, HttpCall.Listener, JsonRequestReader.Si
     /** Starts the handler on the first bytes of the body, so that it can reject the call before they are parsed. */
     void startBeforeParsing() {
         startsEarly = true;
+    }
+
+    /** Delivers a request that was taken from the URL, once the HTTP call has been opened. A body is discarded. */
+    void useRequest(Message request) {
+        reader.close();
+        http.eventLoop().execute(() -> {
+            onRequest(Unpooled.wrappedBuffer(request.toByteArray()));
+            onLastRequest();
+        });
     }
 
     // ---- HttpCall.Listener and JsonRequestReader.Sink

@@ -14,7 +14,6 @@ import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
 import java.util.ArrayDeque;
-import java.util.Base64;
 import java.util.Objects;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -34,14 +33,9 @@ import org.jspecify.annotations.Nullable;
  */
 final class JsonResponseEncoder {
 
-    private static final Base64.Encoder BASE64 = Base64.getEncoder();
-
-    /** Base64 encodes groups of three bytes without padding. */
-    private static final int BASE64_BYTES = 3;
-
     private final Descriptor type;
-    private final String prefix;
-    private final String suffix;
+    private final Envelope envelope;
+    private final BytesEncoding bytesEncoding;
 
     /** The messages being converted, innermost first. */
     private final ArrayDeque<MessageState> stack = new ArrayDeque<>();
@@ -51,6 +45,29 @@ final class JsonResponseEncoder {
 
     /** The bytes of that field that are still to be converted. */
     private long fieldRemainingBytes;
+
+    /** Supplies the ASCII text around the JSON of each message. */
+    interface Envelope {
+
+        /**
+         * Returns the text before a message, or null if more of the message is needed to determine it.
+         *
+         * @param start the available input from the message's first field on; must not be consumed
+         */
+        @Nullable
+        String prefix(ByteBuf start, long messageBytes);
+
+        /** Returns the text after the message. */
+        String suffix();
+    }
+
+    private record FixedEnvelope(String prefix, String suffix) implements Envelope {
+
+        @Override
+        public String prefix(ByteBuf start, long messageBytes) {
+            return prefix;
+        }
+    }
 
     /** The state of a partially converted message. */
     private static final class MessageState {
@@ -72,12 +89,19 @@ final class JsonResponseEncoder {
 
     /** Creates an encoder that writes each message of the given type between {@code prefix} and {@code suffix}. */
     JsonResponseEncoder(Descriptor type, String prefix, String suffix) {
-        this.type = type;
-        this.prefix = prefix;
-        this.suffix = suffix;
+        this(type, new FixedEnvelope(prefix, suffix), BytesEncoding.BASE64);
     }
 
-    /** Converts as much input as possible. An incomplete prefix, field header or base64 group is left in {@code in}. */
+    JsonResponseEncoder(Descriptor type, Envelope envelope, BytesEncoding bytesEncoding) {
+        this.type = type;
+        this.envelope = envelope;
+        this.bytesEncoding = bytesEncoding;
+    }
+
+    /**
+     * Converts as much input as possible. An incomplete prefix, field header, base64 group or character is left in
+     * {@code in}.
+     */
     void write(ByteBuf in, ByteBuf out) {
         boolean ended;
         do {
@@ -104,7 +128,7 @@ final class JsonResponseEncoder {
 
     /** Starts a message that has no length prefix and lasts until {@link #endMessage}. */
     void beginMessage(ByteBuf out) {
-        begin(Long.MAX_VALUE, out);
+        var _ = begin(Unpooled.EMPTY_BUFFER, Long.MAX_VALUE, out);
     }
 
     /** Ends a message without a length prefix. The input must have ended at a field boundary. */
@@ -121,15 +145,23 @@ final class JsonResponseEncoder {
         if (in.readableBytes() < PREFIX_BYTES) {
             return false;
         }
-        in.skipBytes(1);
-        begin(in.readUnsignedInt(), out);
-        return true;
+        ByteBuf start = in.slice().skipBytes(PREFIX_BYTES);
+        boolean begun = begin(start, in.getUnsignedInt(in.readerIndex() + 1), out);
+        if (begun) {
+            in.skipBytes(PREFIX_BYTES);
+        }
+        return begun;
     }
 
-    private void begin(long messageBytes, ByteBuf out) {
+    private boolean begin(ByteBuf start, long messageBytes, ByteBuf out) {
+        String prefix = envelope.prefix(start, messageBytes);
+        if (prefix == null) {
+            return false;
+        }
         stack.push(new MessageState(type, messageBytes));
         writeAscii(out, prefix);
         out.writeByte('{');
+        return true;
     }
 
     private void end(MessageState message, ByteBuf out) {
@@ -137,7 +169,7 @@ final class JsonResponseEncoder {
         out.writeByte('}');
         stack.pop();
         if (stack.isEmpty()) {
-            writeAscii(out, suffix);
+            writeAscii(out, envelope.suffix());
         }
     }
 
@@ -221,41 +253,21 @@ final class JsonResponseEncoder {
     }
 
     private boolean writeFieldContent(FieldDescriptor field, ByteBuf in, ByteBuf out) {
-        boolean binary = field.getType() == FieldDescriptor.Type.BYTES;
         int available = (int) Math.min(fieldRemainingBytes, in.readableBytes());
-        if (binary && available < fieldRemainingBytes) {
-            available -= available % BASE64_BYTES;
-        }
-        if (available == 0 && fieldRemainingBytes > 0) {
+        ByteBuf content = in.slice(in.readerIndex(), available);
+        BytesEncoding encoding = field.getType() == FieldDescriptor.Type.BYTES ? bytesEncoding : BytesEncoding.TEXT;
+        encoding.write(content, available == fieldRemainingBytes, out);
+        int converted = content.readerIndex();
+        if (converted == 0 && fieldRemainingBytes > 0) {
             return false;
         }
-        byte[] bytes = new byte[available];
-        in.readBytes(bytes);
-        if (binary) {
-            out.writeBytes(BASE64.encode(bytes));
-        } else {
-            escape(bytes, out);
-        }
-        fieldRemainingBytes -= available;
+        in.skipBytes(converted);
+        fieldRemainingBytes -= converted;
         if (fieldRemainingBytes == 0) {
             currentField = null;
             out.writeByte('"');
         }
         return true;
-    }
-
-    /** Works on bytes: all escaped characters are ASCII, which never occurs inside a multi-byte UTF-8 sequence. */
-    private static void escape(byte[] utf8, ByteBuf out) {
-        for (byte next : utf8) {
-            if (next >= 0 && next < ' ') {
-                writeAscii(out, "\\u%04x".formatted(next));
-            } else {
-                if (next == '"' || next == '\\') {
-                    out.writeByte('\\');
-                }
-                out.writeByte(next);
-            }
-        }
     }
 
     /** Returns whether two complete varints are readable. */

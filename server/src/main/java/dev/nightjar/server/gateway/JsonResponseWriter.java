@@ -18,31 +18,25 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Writes the responses of a gateway call as JSON to the HTTP body. Not thread-safe; confined to the event loop.
- *
- * <pre>
- *   unary       {"header":…}              error   {"code":5,"message":"…"}
- *   streaming   {"result":{"header":…}}   error   {"error":{"code":5,"message":"…"}}
- *               {"result":…}
- * </pre>
+ * Writes the responses of a gateway call as JSON to the HTTP body, in a {@link ResponseFormat}. Not thread-safe;
+ * confined to the event loop.
  *
  * <p>Up to {@link #BATCH_BYTES} are converted on the event loop. A larger backlog is offloaded one batch at a time, and
  * only while the connection is writable, so a client that does not read costs no CPU time.
  *
- * <p>Over HTTP/1.1 each message of a stream is exactly one chunk, because clients such as etcd3gw parse chunk by chunk.
+ * <p>Over HTTP/1.1 each message of a line-delimited stream is exactly one chunk, because clients such as etcd3gw parse
+ * chunk by chunk.
  */
 final class JsonResponseWriter {
 
     /** The input of one conversion step, which takes a fraction of a millisecond. */
     static final int BATCH_BYTES = 64 * 1024;
 
-    private static final String JSON = "application/json";
-    private static final Map<String, String> GRPC_HEADERS = Map.of("Grpc-Metadata-Content-Type", "application/grpc");
-
     private final Consumer<Supplier<Runnable>> offloader;
     private final Runnable onDrained;
     private final HttpCall http;
     private final Route route;
+    private final ResponseFormat format;
 
     /** Owned by the conversion thread while a batch is offloaded. */
     private final JsonResponseEncoder encoder;
@@ -67,23 +61,23 @@ final class JsonResponseWriter {
     /** The status to end with once the backlog has drained. */
     private @Nullable Status pendingStatus;
 
-    JsonResponseWriter(HttpCall http, Route route, Consumer<Supplier<Runnable>> offloader, Runnable onDrained) {
+    JsonResponseWriter(
+            HttpCall http,
+            Route route,
+            ResponseFormat format,
+            Consumer<Supplier<Runnable>> offloader,
+            Runnable onDrained) {
         this.offloader = offloader;
         this.onDrained = onDrained;
         this.http = http;
         this.route = route;
-        encoder = newEncoder(route);
-        lineEncoder = new SizedLineEncoder(encoder, () -> new Meter(newEncoder(route)), BATCH_BYTES);
-    }
-
-    private static JsonResponseEncoder newEncoder(Route route) {
-        return route.hasUnaryResponse()
-                ? new JsonResponseEncoder(route.responsePrototype().getDescriptorForType(), "", "")
-                : new JsonResponseEncoder(route.responsePrototype().getDescriptorForType(), "{\"result\":", "}\n");
+        this.format = format;
+        encoder = format.newEncoder();
+        lineEncoder = new SizedLineEncoder(encoder, () -> new Meter(format.newEncoder()), BATCH_BYTES);
     }
 
     private boolean isChunkPerMessage() {
-        return !route.hasUnaryResponse() && http.isChunked();
+        return format.isLineDelimited() && http.isChunked();
     }
 
     /** See {@link dev.nightjar.wire.RawCall#newMeter}. */
@@ -92,7 +86,7 @@ final class JsonResponseWriter {
         if (!isChunkPerMessage()) {
             return null;
         }
-        partsMeter = new Meter(newEncoder(route));
+        partsMeter = new Meter(format.newEncoder());
         return partsMeter::add;
     }
 
@@ -122,7 +116,7 @@ final class JsonResponseWriter {
             return;
         }
         try {
-            respond(200, convertBatch(framed, 0), GRPC_HEADERS);
+            respond(200, convertBatch(framed, 0), GrpcGatewayFormat.HEADERS);
         } finally {
             framed.release();
         }
@@ -211,7 +205,7 @@ final class JsonResponseWriter {
     private void writeJson(ByteBuf json) {
         if (json.isReadable() && !headersSent) {
             headersSent = true;
-            http.sendHeaders(200, JSON, GRPC_HEADERS);
+            format.begin(http);
         }
         if (isChunkPerMessage()) {
             http.sendLines(json, lineEncoder.remainingLineBytes());
@@ -236,14 +230,23 @@ final class JsonResponseWriter {
         if (encoder.isInMessage()) {
             http.abort(); // a normal end would make the truncated message look complete
         } else if (headersSent) {
-            http.send(status.isOk() ? http.buffer(0) : error(status));
-            http.end();
+            endBody(status);
         } else if (status.isOk()) {
-            respond(200, http.buffer(0), GRPC_HEADERS);
+            respond(200, http.buffer(0), GrpcGatewayFormat.HEADERS);
+        } else if (format.isHttpError(status)) {
+            respond(httpStatus(status.getCode()), text(format.errorBody(status)), errorHeaders(status));
         } else {
-            respond(httpStatus(status.getCode()), error(status), errorHeaders(status));
+            format.begin(http);
+            endBody(status);
         }
         close();
+    }
+
+    private void endBody(Status status) {
+        if (!status.isOk()) {
+            http.send(text(format.errorTrailer(status)));
+        }
+        http.end();
     }
 
     /** Discards the backlog and stops sending. */
@@ -271,19 +274,9 @@ final class JsonResponseWriter {
     private void respond(int status, ByteBuf body, Map<String, String> extraHeaders) {
         Map<String, String> headers = new HashMap<>(extraHeaders);
         headers.put("Content-Length", Integer.toString(body.readableBytes()));
-        http.sendHeaders(status, JSON, headers);
+        http.sendHeaders(status, GrpcGatewayFormat.CONTENT_TYPE, headers);
         http.send(body);
         http.end();
-    }
-
-    private ByteBuf error(Status status) {
-        JsonObject body = errorBody(status);
-        if (route.hasUnaryResponse()) {
-            return text(body.toString());
-        }
-        JsonObject line = new JsonObject();
-        line.add("error", body);
-        return text(line + "\n");
     }
 
     private ByteBuf text(String text) {

@@ -9,6 +9,8 @@ import com.google.gson.GsonBuilder;
 import com.google.protobuf.Descriptors.Descriptor;
 import com.google.protobuf.Descriptors.EnumValueDescriptor;
 import com.google.protobuf.Descriptors.FieldDescriptor;
+import dev.nightjar.api.v1.SubscribeResponse;
+import dev.nightjar.api.v1.SubscriptionGrpc;
 import io.grpc.MethodDescriptor;
 import io.grpc.protobuf.ProtoMethodDescriptorSupplier;
 import java.util.LinkedHashMap;
@@ -41,6 +43,7 @@ final class OpenApi {
         Map<String, Object> paths = new LinkedHashMap<>();
         Route.METHODS.forEach((path, method) -> paths.put(path, object("post", operation(path, method))));
 
+        paths.put(SubscribeQuery.PATH, object("get", subscribeOperation()));
         String description =
                 "Keys and values are base64-encoded. 64-bit integers are strings in responses, and strings or"
                         + " numbers in requests. Fields with default values are omitted.";
@@ -69,6 +72,33 @@ final class OpenApi {
         String id = path.substring("/v3/".length()).replace('/', '_');
         String summary = method.getFullMethodName();
         return object("operationId", id, "summary", summary, "requestBody", requestBody, "responses", responses);
+    }
+
+    private Object subscribeOperation() {
+        Object strings = object("type", "array", "items", type("string"));
+        List<Object> parameters = List.of(
+                parameter("prefix", strings),
+                parameter("key", strings),
+                parameter("range_end", type("string")),
+                parameter("keys_only", type("boolean")),
+                parameter("prev_kv", type("boolean")),
+                parameter("resume_after", type("integer")),
+                parameter("bookmark_interval_ms", type("integer")),
+                parameter("cluster_id", object("type", "string", "format", "uint64")),
+                parameter("encoding", object("type", "string", "enum", List.of("base64", "text"))),
+                parameter("token", type("string")),
+                object("name", SubscribeQuery.LAST_EVENT_ID, "in", "header", "schema", type("string")));
+        Object content =
+                object(EventStreamFormat.CONTENT_TYPE, object("schema", message(SubscribeResponse.getDescriptor())));
+        Object events = object(
+                "description", "Server-Sent Events, each with one response object as its data", "content", content);
+        Object responses = object("200", events, "default", body("An error", reference("Error")));
+        String summary = SubscriptionGrpc.getSubscribeMethod().getFullMethodName();
+        return object("operationId", "subscribe", "summary", summary, "parameters", parameters, "responses", responses);
+    }
+
+    private static Object parameter(String name, Object schema) {
+        return object("name", name, "in", "query", "schema", schema);
     }
 
     /** Returns a reference to a message's schema, and adds the schema if it is new. */

@@ -11,6 +11,7 @@ import dev.nightjar.api.etcdserverpb.KVGrpc;
 import dev.nightjar.api.etcdserverpb.LeaseGrpc;
 import dev.nightjar.api.etcdserverpb.MaintenanceGrpc;
 import dev.nightjar.api.etcdserverpb.WatchGrpc;
+import dev.nightjar.api.v1.SubscriptionGrpc;
 import dev.nightjar.api.v3electionpb.ElectionGrpc;
 import dev.nightjar.api.v3lockpb.LockGrpc;
 import dev.nightjar.wire.RawHandler;
@@ -47,6 +48,7 @@ record Route(
 
     private static final Set<MethodDescriptor<?, ?>> WAITING_METHODS = Set.of(
             WatchGrpc.getWatchMethod(),
+            SubscriptionGrpc.getSubscribeMethod(),
             LockGrpc.getLockMethod(),
             ElectionGrpc.getCampaignMethod(),
             ElectionGrpc.getObserveMethod());

@@ -57,13 +57,19 @@ public final class AccessController implements HttpHandler {
         if (origin != null && !exchange.path().startsWith(DEBUG_PREFIX)) {
             exchange.setResponseHeader("Access-Control-Allow-Methods", "POST, GET, OPTIONS, PUT, DELETE");
             exchange.setResponseHeader("Access-Control-Allow-Origin", origin);
-            exchange.setResponseHeader("Access-Control-Allow-Headers", "accept, content-type, authorization");
+            exchange.setResponseHeader("Access-Control-Allow-Headers", allowedHeaders(exchange.path()));
         }
         if (exchange.method().equals("OPTIONS")) {
             Response.text(200, "").send(exchange);
         } else {
             next.handle(exchange);
         }
+    }
+
+    /** Clients of Server-Sent Events add two headers to etcd's list. */
+    private static String allowedHeaders(String path) {
+        String headers = "accept, content-type, authorization";
+        return path.startsWith("/nightjar/") ? headers + ", last-event-id, cache-control" : headers;
     }
 
     private @Nullable String allowedOrigin(@Nullable String origin) {

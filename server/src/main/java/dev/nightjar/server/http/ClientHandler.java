@@ -6,11 +6,14 @@ package dev.nightjar.server.http;
 
 import dev.nightjar.wire.HttpExchange;
 import dev.nightjar.wire.HttpHandler;
+import java.util.List;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** Routes the HTTP requests of the client listeners. Called on event loops. */
 public final class ClientHandler implements HttpHandler {
+
+    private static final List<String> GATEWAY_PREFIXES = List.of("/v3/", "/v3beta/", "/nightjar/v1/");
 
     private final Supplier<@Nullable String> clusterVersion;
     private final MonitoringHandler monitoring;
@@ -45,7 +48,7 @@ public final class ClientHandler implements HttpHandler {
             Response.requireGet(exchange, debug);
         } else if (gateway != null && path.equals("/v3")) {
             Response.redirect(exchange, "/v3/").send(exchange);
-        } else if (gateway != null && (path.startsWith("/v3/") || path.startsWith("/v3beta/"))) {
+        } else if (gateway != null && GATEWAY_PREFIXES.stream().anyMatch(path::startsWith)) {
             gateway.handle(exchange);
         } else if (console != null && ConsoleHandler.accepts(exchange)) {
             console.handle(exchange);

@@ -151,7 +151,7 @@ final class Samples {
                 Map.entry("RoleAdd", Template.field(1, Template.repeat(16, Template.text("r")))));
     }
 
-    /** Returns the methods of the JSON gateway by path, read from its OpenAPI document. */
+    /** Returns the POST methods of the JSON gateway by path, read from its OpenAPI document. */
     static Map<String, MethodDescriptor> gatewayPaths() {
         Map<String, MethodDescriptor> byName = METHODS.stream().collect(Collectors.toMap(Samples::path, m -> m));
         Map<String, MethodDescriptor> byPath = new LinkedHashMap<>();
@@ -160,11 +160,11 @@ final class Samples {
             JsonObject paths =
                     JsonParser.parseString(document).getAsJsonObject().getAsJsonObject("paths");
             for (String path : paths.keySet()) {
-                String name = paths.getAsJsonObject(path)
-                        .getAsJsonObject("post")
-                        .get("summary")
-                        .getAsString();
-                byPath.put(path, Objects.requireNonNull(byName.get("/" + name), name));
+                JsonObject post = paths.getAsJsonObject(path).getAsJsonObject("post");
+                if (post != null) {
+                    String name = post.get("summary").getAsString();
+                    byPath.put(path, Objects.requireNonNull(byName.get("/" + name), name));
+                }
             }
         } catch (IOException e) {
             throw new UncheckedIOException(e);

@@ -93,7 +93,7 @@ public abstract class AbstractHttpExchange implements HttpExchange {
         try {
             connection.config().http().handle(this);
         } catch (RuntimeException e) {
-            LOG.error("{} {} failed", method(), pathAndQuery, e);
+            LOG.error("{} {} failed", method(), path, e); // the query may contain a token
             fail(HttpResponseStatus.INTERNAL_SERVER_ERROR);
         }
     }
