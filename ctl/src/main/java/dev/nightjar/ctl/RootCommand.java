@@ -31,6 +31,7 @@ import dev.nightjar.ctl.command.lease.ElectCommand;
 import dev.nightjar.ctl.command.lease.LeaseCommand;
 import dev.nightjar.ctl.command.lease.LockCommand;
 import dev.nightjar.ctl.command.mirror.MakeMirrorCommand;
+import dev.nightjar.ctl.command.watch.SubscribeCommand;
 import dev.nightjar.ctl.command.watch.WatchCommand;
 import dev.nightjar.ctl.command.watch.WatchersCommand;
 import java.util.List;
@@ -58,6 +59,7 @@ final class RootCommand extends CommandGroup {
             Map.entry("del", DelCommand.class),
             Map.entry("txn", TxnCommand.class),
             Map.entry("watch", WatchCommand.class),
+            Map.entry("subscribe", SubscribeCommand.class),
             Map.entry("lease", LeaseCommand.class),
             Map.entry("lock", LockCommand.class),
             Map.entry("elect", ElectCommand.class),

@@ -13,6 +13,7 @@ import dev.nightjar.api.etcdserverpb.KVGrpc;
 import dev.nightjar.api.etcdserverpb.LeaseGrpc;
 import dev.nightjar.api.etcdserverpb.MaintenanceGrpc;
 import dev.nightjar.api.etcdserverpb.WatchGrpc;
+import dev.nightjar.api.v1.SubscriptionGrpc;
 import io.grpc.Grpc;
 import io.grpc.Metadata;
 import io.grpc.Server;
@@ -63,6 +64,7 @@ final class ScriptedServer implements AutoCloseable {
         List.of(
                         KVGrpc.getServiceDescriptor(),
                         WatchGrpc.getServiceDescriptor(),
+                        SubscriptionGrpc.getServiceDescriptor(),
                         ClusterGrpc.getServiceDescriptor(),
                         MaintenanceGrpc.getServiceDescriptor(),
                         LeaseGrpc.getServiceDescriptor(),
@@ -155,7 +157,7 @@ final class ScriptedServer implements AutoCloseable {
 
         Handler(io.grpc.MethodDescriptor<Message, Message> method) {
             String full = method.getFullMethodName();
-            this.name = full.substring(full.indexOf('.') + 1);
+            this.name = full.substring(full.lastIndexOf('.') + 1);
             this.streaming = !method.getType().serverSendsOneMessage();
             MethodDescriptor descriptor = ((ProtoMethodDescriptorSupplier)
                             Objects.requireNonNull(method.getSchemaDescriptor()))

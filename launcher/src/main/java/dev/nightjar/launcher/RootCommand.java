@@ -47,6 +47,7 @@ final class RootCommand extends Subcommand {
             "del",
             "txn",
             "watch",
+            "subscribe",
             "lease",
             "lock",
             "elect",

@@ -20,7 +20,6 @@ import io.grpc.MethodDescriptor;
 import io.grpc.MethodDescriptor.MethodType;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
-import java.util.Set;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -34,12 +33,6 @@ final class AuthInterceptor implements ClientInterceptor {
 
     private static final Metadata.Key<String> TOKEN = Metadata.Key.of("token", Metadata.ASCII_STRING_MARSHALLER);
     private static final String NOT_ENABLED = "etcdserver: authentication is not enabled";
-
-    /** Errors for a stale or missing token. Only the message text distinguishes them from other errors. */
-    private static final Set<String> TOKEN_ERRORS = Set.of(
-            "etcdserver: invalid auth token",
-            "etcdserver: revision of auth store is old",
-            "etcdserver: user name is empty");
 
     private final Credentials credentials;
     private final Supplier<AuthBlockingStub> authStub;
@@ -87,7 +80,7 @@ final class AuthInterceptor implements ClientInterceptor {
      * @return whether the call should be retried
      */
     synchronized boolean tryReauthenticate(@Nullable String error, String usedToken) {
-        if (error == null || !TOKEN_ERRORS.contains(error) || !(credentials instanceof Password)) {
+        if (!RpcErrors.isTokenError(error) || !(credentials instanceof Password)) {
             return false;
         }
         if (token.equals(usedToken)) {

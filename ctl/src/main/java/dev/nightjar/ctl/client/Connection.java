@@ -12,6 +12,7 @@ import dev.nightjar.api.etcdserverpb.MaintenanceGrpc;
 import dev.nightjar.api.etcdserverpb.WatchCreateRequest;
 import dev.nightjar.api.etcdserverpb.WatchGrpc;
 import dev.nightjar.api.v1.AdminGrpc;
+import dev.nightjar.api.v1.SubscriptionGrpc;
 import dev.nightjar.ctl.client.ConnectionOptions.Credentials;
 import io.grpc.ManagedChannel;
 import io.grpc.Metadata;
@@ -132,6 +133,14 @@ public final class Connection implements AutoCloseable {
     /** Returns a Watch stub without a deadline. Its streams fail when the member loses its leader. */
     public WatchGrpc.WatchStub watch() {
         return requireLeader(withHeaders(WatchGrpc.newStub(channel)).withWaitForReady());
+    }
+
+    /**
+     * Returns a Subscription stub without a deadline. Its streams fail if no server is reachable, and when the member
+     * loses its leader.
+     */
+    public SubscriptionGrpc.SubscriptionBlockingV2Stub subscriptions() {
+        return requireLeader(withHeaders(SubscriptionGrpc.newBlockingV2Stub(channel)));
     }
 
     /** Creates a single watcher on a dedicated stream. */

@@ -29,6 +29,7 @@ import dev.nightjar.api.etcdserverpb.TxnResponse;
 import dev.nightjar.api.etcdserverpb.WatchResponse;
 import dev.nightjar.api.mvccpb.Event;
 import dev.nightjar.api.mvccpb.KeyValue;
+import dev.nightjar.api.v1.SubscribeResponse;
 import java.util.List;
 import java.util.stream.Collectors;
 
@@ -83,14 +84,31 @@ final class FieldsPrinter extends Printer {
     @Override
     public void watch(WatchResponse response) {
         header(response.getHeader());
-        for (Event event : response.getEventsList()) {
-            field("Type", Formats.eventType(event));
-            if (event.hasPrevKv()) {
-                keyValue("Prev", event.getPrevKv());
-            }
-            keyValue("", event.getKv());
-        }
+        response.getEventsList().forEach(this::event);
         output.flush();
+    }
+
+    @Override
+    public void subscription(SubscribeResponse response) {
+        field("Kind", response.getKindCase().name());
+        if (response.getClusterId() != 0) {
+            field("ClusterID", id(response.getClusterId()));
+        }
+        if (response.hasReset()) {
+            field("Reason", response.getReset().getReason().name());
+        }
+        Formats.keyValues(response).forEach(kv -> keyValue("", kv));
+        Formats.events(response).forEach(this::event);
+        field("ResumeRevision", Long.toString(response.getResumeRevision()));
+        output.flush();
+    }
+
+    private void event(Event event) {
+        field("Type", Formats.eventType(event));
+        if (event.hasPrevKv()) {
+            keyValue("Prev", event.getPrevKv());
+        }
+        keyValue("", event.getKv());
     }
 
     @Override

@@ -5,11 +5,17 @@
 package dev.nightjar.ctl.print;
 
 import com.google.protobuf.ByteString;
+import com.google.protobuf.InvalidProtocolBufferException;
+import com.google.protobuf.Message;
+import com.google.protobuf.Parser;
 import dev.nightjar.api.etcdserverpb.AlarmMember;
 import dev.nightjar.api.etcdserverpb.AlarmType;
 import dev.nightjar.api.mvccpb.Event;
+import dev.nightjar.api.mvccpb.KeyValue;
+import dev.nightjar.api.v1.SubscribeResponse;
 import dev.nightjar.ctl.client.KeyRange;
 import java.math.BigInteger;
+import java.util.List;
 
 /** Formats individual values like etcdctl. */
 public final class Formats {
@@ -27,6 +33,28 @@ public final class Formats {
             case DELETE -> "DELETE";
             case UNRECOGNIZED -> Integer.toString(event.getTypeValue());
         };
+    }
+
+    /** Returns the keys of a snapshot chunk as etcd's messages. */
+    static List<KeyValue> keyValues(SubscribeResponse response) {
+        return response.getSnapshot().getKvsList().stream()
+                .map(kv -> convert(kv, KeyValue.parser()))
+                .toList();
+    }
+
+    /** Returns the changes of a subscription as etcd's messages. */
+    static List<Event> events(SubscribeResponse response) {
+        return response.getChanges().getEventsList().stream()
+                .map(event -> convert(event, Event.parser()))
+                .toList();
+    }
+
+    private static <M> M convert(Message message, Parser<M> wireCompatible) {
+        try {
+            return wireCompatible.parseFrom(message.toByteString());
+        } catch (InvalidProtocolBufferException e) {
+            throw new IllegalArgumentException(e);
+        }
     }
 
     /** Formats a key range like etcdctl, which omits the closing bracket of an unbounded range. */

@@ -49,6 +49,15 @@ final class JsonEncoder {
         writer.endObject();
     }
 
+    /** Like {@link #message}, but without an object around a oneof field of the outermost message. */
+    void flatMessage(Message message) throws IOException {
+        writer.beginObject();
+        for (Map.Entry<FieldDescriptor, Object> entry : message.getAllFields().entrySet()) {
+            property(entry.getKey(), entry.getValue());
+        }
+        writer.endObject();
+    }
+
     /** Writes the fields of a message into the currently open object. */
     void fields(Message message) throws IOException {
         for (Map.Entry<FieldDescriptor, Object> entry : message.getAllFields().entrySet()) {

@@ -17,6 +17,7 @@ import dev.nightjar.api.etcdserverpb.MemberListResponse;
 import dev.nightjar.api.etcdserverpb.ResponseHeader;
 import dev.nightjar.api.etcdserverpb.WatchResponse;
 import dev.nightjar.api.mvccpb.Event;
+import dev.nightjar.api.v1.SubscribeResponse;
 import java.io.IOException;
 import java.io.StringWriter;
 import java.io.UncheckedIOException;
@@ -63,6 +64,11 @@ final class JsonPrinter extends Printer {
             json.text(response.getCancelReason());
             json.writer().endObject();
         });
+    }
+
+    @Override
+    public void subscription(SubscribeResponse response) {
+        print(hex ? ID_FIELDS : Set.of(), json -> json.flatMessage(response));
     }
 
     @Override

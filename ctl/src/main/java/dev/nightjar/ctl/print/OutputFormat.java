@@ -64,6 +64,7 @@ public enum OutputFormat {
         return switch (kind) {
             case KV, LEASE, ALARM, ROLE -> this != TABLE;
             case USER, CLUSTER_CHANGE -> this != TABLE && this != FIELDS;
+            case SUBSCRIPTION -> this != TABLE && this != PROTOBUF;
             case MEMBER_LIST -> true;
             case ENDPOINT -> this != PROTOBUF;
             case WATCHERS -> this != PROTOBUF && this != FIELDS;

@@ -27,6 +27,7 @@ import dev.nightjar.api.etcdserverpb.StatusResponse;
 import dev.nightjar.api.etcdserverpb.TxnResponse;
 import dev.nightjar.api.etcdserverpb.WatchResponse;
 import dev.nightjar.api.v1.AddReplicaResponse;
+import dev.nightjar.api.v1.SubscribeResponse;
 import java.util.List;
 
 /**
@@ -41,6 +42,7 @@ public abstract class Printer {
     /** The groups of responses for which a format declares support. */
     public enum Kind {
         KV,
+        SUBSCRIPTION,
         LEASE,
         ALARM,
         /** Roles, and changes to users or roles. */
@@ -92,6 +94,10 @@ public abstract class Printer {
 
     public void watch(WatchResponse response) {
         print(response);
+    }
+
+    public void subscription(SubscribeResponse response) {
+        throw new UnsupportedOperationException();
     }
 
     public void alarms(AlarmResponse response) {

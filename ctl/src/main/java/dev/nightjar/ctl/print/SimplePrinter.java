@@ -30,6 +30,7 @@ import dev.nightjar.api.etcdserverpb.WatchResponse;
 import dev.nightjar.api.mvccpb.Event;
 import dev.nightjar.api.mvccpb.KeyValue;
 import dev.nightjar.api.v1.AddReplicaResponse;
+import dev.nightjar.api.v1.SubscribeResponse;
 import dev.nightjar.ctl.client.KeyRange;
 import java.util.List;
 import java.util.stream.Collectors;
@@ -89,14 +90,35 @@ public final class SimplePrinter extends Printer {
 
     @Override
     public void watch(WatchResponse response) {
-        for (Event event : response.getEventsList()) {
-            output.line(Formats.eventType(event));
-            if (event.hasPrevKv()) {
-                keyValue(event.getPrevKv(), false);
+        response.getEventsList().forEach(this::event);
+        output.flush();
+    }
+
+    @Override
+    public void subscription(SubscribeResponse response) {
+        long revision = response.getResumeRevision();
+        switch (response.getKindCase()) {
+            case RESET -> output.line("RESET " + response.getReset().getReason());
+            case SNAPSHOT -> Formats.keyValues(response).forEach(kv -> keyValue(kv, false));
+            case SYNCED -> output.line("SYNCED " + revision);
+            case CHANGES -> {
+                Formats.events(response).forEach(this::event);
+                if (revision != 0) {
+                    output.line("REVISION " + revision);
+                }
             }
-            keyValue(event.getKv(), false);
+            case BOOKMARK -> output.line("BOOKMARK " + revision);
+            case KIND_NOT_SET -> {}
         }
         output.flush();
+    }
+
+    private void event(Event event) {
+        output.line(Formats.eventType(event));
+        if (event.hasPrevKv()) {
+            keyValue(event.getPrevKv(), false);
+        }
+        keyValue(event.getKv(), false);
     }
 
     @Override
