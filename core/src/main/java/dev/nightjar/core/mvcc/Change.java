@@ -23,6 +23,7 @@ public final class Change {
     public static final int OVERHEAD_BYTES = 144;
 
     private final long revision;
+    private final int sub;
     private final boolean isDelete;
     private final byte[] key;
     private final int keyValueBytes;
@@ -47,13 +48,14 @@ public final class Change {
      * @param keyValue the encoded KeyValue; for a delete, only key and mod_revision
      * @param previousAddress address of the key's previous record, or 0 if there is none
      */
-    public Change(long revision, boolean isDelete, byte[] key, byte[] keyValue, long previousAddress) {
-        this(revision, isDelete, key, keyValue, previousAddress, null);
+    public Change(long revision, int sub, boolean isDelete, byte[] key, byte[] keyValue, long previousAddress) {
+        this(revision, sub, isDelete, key, keyValue, previousAddress, null);
     }
 
     /** Creates a change that has just been written. */
     Change(
             long revision,
+            int sub,
             boolean isDelete,
             byte[] key,
             byte[] keyValue,
@@ -61,6 +63,7 @@ public final class Change {
             ReadScope.@Nullable Factory origin) {
         this.origin = origin;
         this.revision = revision;
+        this.sub = sub;
         this.isDelete = isDelete;
         this.key = key;
         this.keyValue = keyValue;
@@ -75,6 +78,7 @@ public final class Change {
         this.scope = scope;
         origin = scope.factory();
         revision = stored.revision();
+        sub = stored.sub();
         isDelete = stored.type() == RecordType.TOMBSTONE;
         key = stored.key();
         keyValueBytes = stored.bodyLength();
@@ -84,7 +88,7 @@ public final class Change {
 
     /** Returns a list head that marks all changes up to and including {@code revision} as omitted. */
     public static Change gap(long revision) {
-        return new Change(revision, false, new byte[0], new byte[0], 0);
+        return new Change(revision, 0, false, new byte[0], new byte[0], 0);
     }
 
     /**
@@ -102,6 +106,11 @@ public final class Change {
 
     public long revision() {
         return revision;
+    }
+
+    /** Returns the position of the change in its transaction, from 0; etcd's sub revision. */
+    public int sub() {
+        return sub;
     }
 
     public boolean isDelete() {

@@ -4,21 +4,29 @@
  */
 package dev.nightjar.core.mvcc;
 
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** The store's history as the watch engine reads it. Thread-safe, except for {@link #retainHistory}. */
 public interface ChangeSource extends ChangeHistory {
 
     /**
-     * Like {@link #scan}, but finds the changes of a key range through the index, so the cost does not depend on writes
+     * Like {@link #scan}, but finds the changes of key ranges through the index, so the cost does not depend on writes
      * to other keys. Holds the index's read lock for some tens of microseconds.
+     *
+     * @param ranges must not overlap
+     * @return the same as {@link #scan}, or {@link #TOO_MANY_CHANGES} if the ranges together have too many keys or
+     *     changes, in which case nothing was visited
+     */
+    long scanKeys(List<Bounds> ranges, long fromRevision, long toRevision, Visitor visitor);
+
+    /**
+     * A range of keys for {@link #scanKeys}.
      *
      * @param from first key, inclusive
      * @param end last key, exclusive; null for no upper bound
-     * @return the same as {@link #scan}, or {@link #TOO_MANY_CHANGES} if the range has too many keys or changes, in
-     *     which case nothing was visited
      */
-    long scanKeys(byte[] from, byte @Nullable [] end, long fromRevision, long toRevision, Visitor visitor);
+    record Bounds(byte[] from, byte @Nullable [] end) {}
 
     /** Result of {@link #scanKeys} when the caller must fall back to {@link #scan}. */
     long TOO_MANY_CHANGES = -2;

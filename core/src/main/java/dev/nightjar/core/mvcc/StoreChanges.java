@@ -57,18 +57,17 @@ final class StoreChanges implements ChangeSource {
     }
 
     @Override
-    public long scanKeys(byte[] from, byte @Nullable [] end, long fromRevision, long toRevision, Visitor visitor) {
+    public long scanKeys(List<Bounds> ranges, long fromRevision, long toRevision, Visitor visitor) {
         try (ReadScope scope = scopes.get()) {
             KeyIndex index = scope.index();
-            ChangeScan changes = new ChangeScan(index, from, end, fromRevision, toRevision);
+            ChangeLookup changes = new ChangeLookup(fromRevision, toRevision);
             RecordStore.Snapshot log;
             long stamp = index.lock().readLock();
             try {
                 if (fromRevision < scope.published().compactedRevision()) {
                     return COMPACTED;
                 }
-                changes.readChunk();
-                if (!changes.isComplete()) {
+                if (!changes.find(index, ranges)) {
                     return TOO_MANY_CHANGES;
                 }
                 log = scope.log();
@@ -119,38 +118,47 @@ final class StoreChanges implements ChangeSource {
     }
 
     /**
-     * Finds the changes of a key range in the index. The index has every change from the compacted revision on, because
+     * Finds the changes of key ranges in the index. The index has every change from the compacted revision on, because
      * a transaction changes each key at most once.
      */
-    private static final class ChangeScan extends IndexScan {
+    private static final class ChangeLookup {
 
         private record Location(long revision, long address) {}
 
         private final long fromRevision;
         private final long toRevision;
         private final List<Location> found = new ArrayList<>();
-        private final ChangeVisitor collector = this::collect;
+        private final IndexScan.ChangeVisitor collector = this::collect;
 
-        ChangeScan(KeyIndex index, byte[] from, byte @Nullable [] end, long fromRevision, long toRevision) {
-            super(index, from, end);
+        ChangeLookup(long fromRevision, long toRevision) {
             this.fromRevision = fromRevision;
             this.toRevision = toRevision;
         }
 
-        @Override
-        protected void visit(Entry entry) {
-            if (found.size() <= MAX_KEY_CHANGES) {
-                entry.forEachChange(fromRevision, toRevision, collector);
+        /** Returns false if there are too many keys or changes. The caller holds the index's lock. */
+        boolean find(KeyIndex index, List<Bounds> ranges) {
+            long entries = 0;
+            for (Bounds range : ranges) {
+                IndexScan scan = new IndexScan(index, range.from(), range.end()) {
+                    @Override
+                    protected void visit(Entry entry) {
+                        if (found.size() <= MAX_KEY_CHANGES) {
+                            entry.forEachChange(fromRevision, toRevision, collector);
+                        }
+                    }
+                };
+                scan.readChunk();
+                entries += scan.visitedEntries();
+                if (!scan.isDone() || entries > IndexScan.CHUNK_ENTRIES || found.size() > MAX_KEY_CHANGES) {
+                    return false;
+                }
             }
+            return true;
         }
 
         private boolean collect(long word, long address) {
             found.add(new Location(ChangeWord.revision(word), address));
             return found.size() <= MAX_KEY_CHANGES;
-        }
-
-        boolean isComplete() {
-            return isDone() && found.size() <= MAX_KEY_CHANGES;
         }
 
         /**

@@ -7,6 +7,7 @@ package dev.nightjar.core.mvcc;
 import dev.nightjar.core.mvcc.index.IndexSnapshot;
 import dev.nightjar.core.mvcc.rows.Rows;
 import dev.nightjar.core.storage.Frame;
+import dev.nightjar.core.storage.Frame.RecordFields;
 import dev.nightjar.core.storage.FrameInfo;
 import dev.nightjar.core.storage.RecordStore;
 import dev.nightjar.core.storage.StoredRecord;
@@ -102,10 +103,12 @@ final class WriteBatch implements IndexSnapshot.FrameCounter {
     }
 
     /** Accounts for the change that has just been appended to the pending frame at {@code address}. */
-    void addChange(long revision, boolean delete, byte[] key, long address, long previousAddress) {
+    void addChange(RecordFields fields, boolean delete, byte[] key, long address, long previousAddress) {
+        long revision = fields.revision;
         Frame pending = frame();
         if (revision > omittedRevision) {
-            Change change = new Change(revision, delete, key, pending.body(address), previousAddress, scopes);
+            Change change =
+                    new Change(revision, fields.sub, delete, key, pending.body(address), previousAddress, scopes);
             listedBytes += change.chargedBytes();
             if (listedBytes > MAX_LISTED_BYTES) {
                 omittedRevision = revision;

@@ -113,7 +113,7 @@ public final class WriteTxn {
         }
         long address = frame.nextAddress();
         frame.put(fields, key, value);
-        batch.addChange(revision, false, key, address, previousAddress);
+        batch.addChange(fields, false, key, address, previousAddress);
         nextSub++;
     }
 
@@ -196,7 +196,7 @@ public final class WriteTxn {
         }
         long address = frame.nextAddress();
         frame.tombstone(fields, key);
-        batch.addChange(revision, true, key, address, previousAddress);
+        batch.addChange(fields, true, key, address, previousAddress);
         nextSub++;
         return address;
     }

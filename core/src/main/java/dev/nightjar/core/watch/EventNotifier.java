@@ -16,7 +16,6 @@ import dev.nightjar.core.watch.model.WatchLimits;
 import dev.nightjar.core.watch.model.WatcherState;
 import java.util.ArrayDeque;
 import java.util.Objects;
-import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -68,13 +67,11 @@ final class EventNotifier {
     private final WatchLimits limits;
     private final MatchCollector<Watcher> collector;
     private final ChangeHistory.Visitor visitor = this::visit;
-    private final Consumer<WatchedRange<Watcher>> onMatch = this::collect;
     private final ArrayDeque<StreamState> pendingStreams = new ArrayDeque<>();
     private Phase phase = Phase.IDLE;
 
     // Matching
     private @Nullable HistoryFetch fetched;
-    private @Nullable Change current;
     private long visitedRevision;
     private int visitedChanges;
     private long visitedBytes;
@@ -250,14 +247,9 @@ final class EventNotifier {
         visitedRevision = change.revision();
         visitedBytes += change.keyValueBytes();
         if (visitedChanges++ >= alreadyMatched) {
-            current = change;
-            synced.match(change.key(), onMatch);
+            synced.match(change, collector);
         }
         return true;
-    }
-
-    private void collect(WatchedRange<Watcher> range) {
-        collector.add(range, Objects.requireNonNull(current));
     }
 
     /** If matching stopped inside the round's first revision, arranges to continue there and returns true. */
@@ -271,12 +263,12 @@ final class EventNotifier {
     }
 
     private void finishMatching(long endRevision) {
-        current = null;
         visitedChanges = 0;
         synced.setMatchedRevision(endRevision - 1);
         if (visitedRevision >= endRevision) {
             collector.truncate(endRevision);
         }
+        collector.combineParts();
         phase = Phase.QUEUING;
         nextRange = 0;
         queueWatchers();

@@ -4,9 +4,10 @@
  */
 package dev.nightjar.core.watch;
 
+import dev.nightjar.core.mvcc.Change;
+import dev.nightjar.core.watch.match.MatchCollector;
 import dev.nightjar.core.watch.match.RangeIndex;
 import dev.nightjar.core.watch.match.WatchedRange;
-import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -67,9 +68,9 @@ final class SyncedGroup {
         return index.size() == 0;
     }
 
-    /** Visits the ranges that contain a key. */
-    void match(byte[] key, Consumer<WatchedRange<Watcher>> visitor) {
-        index.match(key, visitor);
+    /** Adds a change to the matches of the ranges that contain its key. */
+    void match(Change change, MatchCollector<Watcher> collector) {
+        collector.match(index, change);
     }
 
     /** Starts an iteration over the watchers of a range. It may span tasks and tolerates removals. */

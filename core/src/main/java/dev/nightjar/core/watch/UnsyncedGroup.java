@@ -149,8 +149,10 @@ final class UnsyncedGroup {
 
     private @Nullable KeyLookup<Watcher> newLookup(Predicate<Watcher> eligible) {
         KeyLookup<Watcher> lookup = null;
-        for (int polled = 0; polled < limits.catchUp().watchers() && !distant.isEmpty(); polled++) {
+        int polled = 0;
+        while (polled < limits.catchUp().watchers() && !distant.isEmpty()) {
             Watcher watcher = Objects.requireNonNull(distant.poll());
+            polled += watcher.range().keys().size();
             if (!eligible.test(watcher)) {
                 continue;
             }
@@ -203,7 +205,7 @@ final class UnsyncedGroup {
                 entry = byRevision.higherEntry(entry.getKey());
                 continue;
             }
-            polled++;
+            polled += watcher.range().keys().size();
             if (eligible.test(watcher)) {
                 if (scan == null) {
                     scan = new HistoryScan<>(history, limits, hashSeed, watcher.nextRevision(), inline);

@@ -171,6 +171,10 @@ class MvccStoreModelTest {
         store.publish();
         for (int i = 0; i < changes.size(); i++) {
             assertEvent(store, changes.get(i), events.get(i));
+            boolean startsTransaction =
+                    i == 0 || changes.get(i - 1).revision() != changes.get(i).revision();
+            assertThat(changes.get(i).sub())
+                    .isEqualTo(startsTransaction ? 0 : changes.get(i - 1).sub() + 1);
         }
         assertThat(store.publishedRevision()).isEqualTo(model.revision).isEqualTo(store.currentRevision());
     }
@@ -297,19 +301,33 @@ class MvccStoreModelTest {
         return random.nextBoolean() ? 0 : 1 + random.nextLong(model.revision + 1);
     }
 
-    private void checkChangesOfKeys(MvccStore store) {
+    /** Returns one range, or two that do not overlap. */
+    private List<ChangeSource.Bounds> bounds() {
         byte[] from = key();
         byte[] end = random.nextBoolean() ? KeyBytes.successor(from) : random.nextBoolean() ? key() : null;
+        ChangeSource.Bounds range = new ChangeSource.Bounds(from, end);
+        byte[] below = key();
+        return Arrays.compareUnsigned(below, from) < 0
+                ? List.of(new ChangeSource.Bounds(below, KeyBytes.successor(below)), range)
+                : List.of(range);
+    }
+
+    private static boolean contains(ChangeSource.Bounds range, byte[] key) {
+        return Arrays.compareUnsigned(range.from(), key) <= 0
+                && (range.end() == null || Arrays.compareUnsigned(key, range.end()) < 0);
+    }
+
+    private void checkChangesOfKeys(MvccStore store) {
+        List<ChangeSource.Bounds> ranges = bounds();
         long first = Math.max(model.compacted, 0) + random.nextLong(model.revision - Math.max(model.compacted, 0) + 1);
         long last = first + random.nextLong(model.revision - first + 1);
         List<Model.Event> expected = model.events.stream()
                 .filter(event -> event.now().mod() >= first && event.now().mod() <= last)
-                .filter(event -> Arrays.compareUnsigned(from, event.now().key()) <= 0)
-                .filter(event ->
-                        end == null || Arrays.compareUnsigned(event.now().key(), end) < 0)
+                .filter(event -> ranges.stream()
+                        .anyMatch(range -> contains(range, event.now().key())))
                 .toList();
         List<Change> seen = new ArrayList<>();
-        long reached = store.changes().scanKeys(from, end, first, last, seen::add);
+        long reached = store.changes().scanKeys(ranges, first, last, seen::add);
         if (reached == ChangeSource.TOO_MANY_CHANGES) {
             assertThat(keys.size()).as("few keys with few changes").isGreaterThan(IndexScan.CHUNK_ENTRIES);
             return;

@@ -96,20 +96,19 @@ class MvccStoreTest {
     @Test
     void key_scan_finds_changes_up_to_its_limit() throws IOException {
         try (MvccStore store = MvccStore.open(records)) {
-            byte[] end = KeyBytes.successor(bytes("a"));
+            List<ChangeSource.Bounds> key =
+                    List.of(new ChangeSource.Bounds(bytes("a"), KeyBytes.successor(bytes("a"))));
             for (int i = 0; i < StoreChanges.MAX_KEY_CHANGES; i++) {
                 put(store, "a", "");
             }
             List<Change> seen = new ArrayList<>();
             long last = store.publishedRevision();
-            assertThat(store.changes().scanKeys(bytes("a"), end, 2, last, seen::add))
-                    .isEqualTo(last + 1);
+            assertThat(store.changes().scanKeys(key, 2, last, seen::add)).isEqualTo(last + 1);
             assertThat(seen).hasSize(StoreChanges.MAX_KEY_CHANGES);
-            assertThat(store.changes().scanKeys(bytes("a"), end, 2, last, change -> change.revision() < 10))
+            assertThat(store.changes().scanKeys(key, 2, last, change -> change.revision() < 10))
                     .isEqualTo(10);
             put(store, "a", "");
-            assertThat(store.changes().scanKeys(bytes("a"), end, 2, last + 1, seen::add))
-                    .isEqualTo(ChangeSource.TOO_MANY_CHANGES);
+            assertThat(store.changes().scanKeys(key, 2, last + 1, seen::add)).isEqualTo(ChangeSource.TOO_MANY_CHANGES);
         }
     }
 

@@ -9,8 +9,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import dev.nightjar.core.mvcc.Change;
 import dev.nightjar.core.watch.model.EventBatch;
+import dev.nightjar.core.watch.model.KeyRange;
 import dev.nightjar.core.watch.model.WatchCreate;
 import java.util.Arrays;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -19,6 +21,9 @@ import org.jspecify.annotations.Nullable;
  */
 final class CheckedWatch {
     private final MemoryStore store;
+    /** As the client chose them, so that the check does not depend on {@link KeyRangeSet}. */
+    private final List<KeyRange> ranges;
+
     private WatchCreate request;
     private long id;
     private long createdRevision;
@@ -33,8 +38,9 @@ final class CheckedWatch {
     private int seenBefore;
     private long revisionBefore;
 
-    CheckedWatch(MemoryStore store, WatchCreate request) {
+    CheckedWatch(MemoryStore store, List<KeyRange> ranges, WatchCreate request) {
         this.store = store;
+        this.ranges = ranges;
         this.request = request;
     }
 
@@ -56,9 +62,7 @@ final class CheckedWatch {
     }
 
     boolean isValid() {
-        return !request.ranges().isEmpty()
-                && request.startRevision() >= 0
-                && request.watchId() != WatchStream.NO_WATCHER;
+        return !ranges.isEmpty() && request.startRevision() >= 0 && request.watchId() != WatchStream.NO_WATCHER;
     }
 
     void created(long watchId) {
@@ -188,7 +192,7 @@ final class CheckedWatch {
 
     private boolean matches(Change change) {
         return change.revision() >= firstRevision
-                && request.ranges().contains(change.key())
+                && ranges.stream().anyMatch(range -> range.contains(change.key()))
                 && !(change.isDelete()
                         ? request.options().noDelete()
                         : request.options().noPut());

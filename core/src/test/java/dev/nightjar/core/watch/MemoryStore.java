@@ -72,8 +72,8 @@ public class MemoryStore implements ChangeSource, ChangeSource.RetainedHistory {
                             before == null ? 1 : before.version() + 1,
                             bytes(value));
             int previousAddress = before == null ? 0 : addresses.getOrDefault(op.key(), 0);
-            Change change =
-                    new Change(revision, value == null, next.key().toByteArray(), next.encode(), previousAddress);
+            Change change = new Change(
+                    revision, changes.size(), value == null, next.key().toByteArray(), next.encode(), previousAddress);
             changes.add(change);
             records.add(change);
             log.add(change);
@@ -192,7 +192,7 @@ public class MemoryStore implements ChangeSource, ChangeSource.RetainedHistory {
     }
 
     @Override
-    public long scanKeys(byte[] from, byte @Nullable [] end, long fromRevision, long toRevision, Visitor visitor) {
+    public long scanKeys(List<Bounds> ranges, long fromRevision, long toRevision, Visitor visitor) {
         if (scanFailure != null) {
             throw scanFailure;
         }
@@ -201,8 +201,9 @@ public class MemoryStore implements ChangeSource, ChangeSource.RetainedHistory {
         }
         keyScans++;
         List<Change> changes = copy(fromRevision, toRevision).stream()
-                .filter(change -> Arrays.compareUnsigned(from, change.key()) <= 0
-                        && (end == null || Arrays.compareUnsigned(change.key(), end) < 0))
+                .filter(change -> ranges.stream()
+                        .anyMatch(range -> Arrays.compareUnsigned(range.from(), change.key()) <= 0
+                                && (range.end() == null || Arrays.compareUnsigned(change.key(), range.end()) < 0)))
                 .toList();
         if (changes.size() > MAX_LOOKUP_CHANGES) {
             return TOO_MANY_CHANGES;
@@ -232,6 +233,7 @@ public class MemoryStore implements ChangeSource, ChangeSource.RetainedHistory {
             if (change != null && change.revision() >= from && change.revision() <= to) {
                 copy.add(new Change(
                         change.revision(),
+                        change.sub(),
                         change.isDelete(),
                         change.key(),
                         change.keyValue(),
@@ -314,7 +316,7 @@ public class MemoryStore implements ChangeSource, ChangeSource.RetainedHistory {
         return out.toByteString();
     }
 
-    static String text(ByteString bytes) {
+    public static String text(ByteString bytes) {
         StringBuilder text = new StringBuilder();
         for (byte b : bytes.toByteArray()) {
             if (b >= ' ' && b < 127) {

@@ -6,6 +6,8 @@ package dev.nightjar.core.watch;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.core.watch.model.KeyRange;
+import dev.nightjar.core.watch.model.KeyRangeSet;
 import dev.nightjar.core.watch.model.WatchCreate;
 import dev.nightjar.core.watch.model.WatchOptions;
 import java.util.ArrayList;
@@ -42,9 +44,7 @@ final class ModelClient {
     }
 
     void create() {
-        byte[] key = MemoryStore.bytes(ModelRun.KEYS.get(random.nextInt(ModelRun.KEYS.size())))
-                .toByteArray();
-        byte[] end = MemoryStore.bytes(ENDS.get(random.nextInt(ENDS.size()))).toByteArray();
+        List<KeyRange> ranges = ranges();
         long published = store.publishedRevision();
         long start = switch (random.nextInt(6)) {
             case 0 -> 0;
@@ -59,9 +59,26 @@ final class ModelClient {
                 random.nextInt(5) == 0,
                 random.nextBoolean(),
                 random.nextBoolean());
-        CheckedWatch watch = new CheckedWatch(store, new WatchCreate(key, end, start, id, options));
+        CheckedWatch watch =
+                new CheckedWatch(store, ranges, new WatchCreate(KeyRangeSet.of(ranges), start, id, options));
         sink.creating(watch);
         stream.create(watch.request());
+    }
+
+    /** Returns up to four ranges, which may overlap. Several ranges are mostly single keys, so that gaps remain. */
+    private List<KeyRange> ranges() {
+        int count = random.nextBoolean() ? 1 : 2 + random.nextInt(3);
+        List<KeyRange> ranges = new ArrayList<>();
+        for (int i = 0; i < count; i++) {
+            String key = ModelRun.KEYS.get(random.nextInt(ModelRun.KEYS.size()));
+            String end = random.nextInt(count) == 0 ? ENDS.get(random.nextInt(ENDS.size())) : "";
+            KeyRange range = KeyRange.of(
+                    MemoryStore.bytes(key).toByteArray(), MemoryStore.bytes(end).toByteArray());
+            if (range != null) {
+                ranges.add(range);
+            }
+        }
+        return ranges;
     }
 
     /** Cancels a live, compacted or unknown watch ID. */

@@ -11,6 +11,7 @@ import dev.nightjar.core.watch.model.WatchLimits;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Collections;
 import java.util.List;
 import java.util.Random;
 import java.util.function.Function;
@@ -156,6 +157,7 @@ final class ModelRun {
                 ops.add(new MemoryStore.Op(key, value));
             }
         }
+        Collections.shuffle(ops, random);
         List<Change> changes = store.write(ops);
         if (!changes.isEmpty()) {
             if (listed) {

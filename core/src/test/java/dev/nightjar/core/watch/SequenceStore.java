@@ -44,7 +44,7 @@ final class SequenceStore implements ChangeSource, ChangeSource.RetainedHistory 
     }
 
     private static Change change(long revision, byte[] key, int period) {
-        return new Change(revision, false, key, value(revision), revision > period + 1 ? revision - period : 0);
+        return new Change(revision, 0, false, key, value(revision), revision > period + 1 ? revision - period : 0);
     }
 
     static byte[] value(long revision) {
@@ -87,7 +87,7 @@ final class SequenceStore implements ChangeSource, ChangeSource.RetainedHistory 
 
     /** Always declines, which forces a scan. */
     @Override
-    public long scanKeys(byte[] from, byte @Nullable [] end, long fromRevision, long toRevision, Visitor visitor) {
+    public long scanKeys(List<Bounds> ranges, long fromRevision, long toRevision, Visitor visitor) {
         return fromRevision < compacted ? -1 : MANY;
     }
 

@@ -261,7 +261,7 @@ class WatchBenchmarkTest {
         long revision = published;
         for (int i = 0; i < count; i++) {
             revision++;
-            watchable.append(List.of(new Change(revision, false, key, new byte[300], 0)));
+            watchable.append(List.of(new Change(revision, 0, false, key, new byte[300], 0)));
         }
         store.publish(revision);
         watchable.wake();

@@ -32,6 +32,7 @@ import org.jspecify.annotations.Nullable;
  *   wait MILLIS           advances the clock
  *   hold, run             stops and resumes running tasks
  *   STREAM create KEY [to=END] [start=N] [id=N] [noput] [nodelete] [prev] [progress] [fragment]
+ *   STREAM create KEY[..END],KEY[..END]... [options]
  *   STREAM cancel ID, STREAM progress, STREAM close
  *   STREAM allow N|all    the stream accepts N more responses
  *   STREAM chunks yes|no  whether the sink prefers chunked responses
@@ -249,17 +250,23 @@ final class WatchScript {
         String end = option(options, "to=");
         String start = option(options, "start=");
         String id = option(options, "id=");
+        long startRevision = start == null ? 0 : Long.parseLong(start);
+        long watchId = id == null ? 0 : Long.parseLong(id);
+        WatchOptions flags = new WatchOptions(
+                options.contains("progress"),
+                options.contains("noput"),
+                options.contains("nodelete"),
+                options.contains("prev"),
+                options.contains("fragment"));
+        if (words[1].contains(",")) {
+            return new WatchCreate(RangeSets.parse(words[1]), startRevision, watchId, flags);
+        }
         return new WatchCreate(
                 MemoryStore.bytes(words[1].equals("-") ? "" : words[1]).toByteArray(),
                 MemoryStore.bytes(end == null ? "" : end).toByteArray(),
-                start == null ? 0 : Long.parseLong(start),
-                id == null ? 0 : Long.parseLong(id),
-                new WatchOptions(
-                        options.contains("progress"),
-                        options.contains("noput"),
-                        options.contains("nodelete"),
-                        options.contains("prev"),
-                        options.contains("fragment")));
+                startRevision,
+                watchId,
+                flags);
     }
 
     private static @Nullable String option(List<String> options, String prefix) {

@@ -12,6 +12,7 @@ import dev.nightjar.core.watch.match.WatchedRange;
 import dev.nightjar.core.watch.model.WatchLimits;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
+import java.util.List;
 import java.util.Set;
 
 /**
@@ -46,8 +47,10 @@ public final class KeyLookup<W> extends CatchUpPass<W> {
     private void lookUp(WatchedRange<Entry<W>> range) {
         long from = range.minRevision();
         visitedRevision = 0;
-        long end = history.store()
-                .scanKeys(range.key(), range.upperBound(), from, publishedRevision, change -> visit(range, change));
+        List<ChangeSource.Bounds> bounds = range.keys().ranges().stream()
+                .map(part -> new ChangeSource.Bounds(part.key(), part.upperBound()))
+                .toList();
+        long end = history.store().scanKeys(bounds, from, publishedRevision, change -> visit(range, change));
         if (end == ChangeSource.TOO_MANY_CHANGES) {
             denseRanges.add(range);
         } else if (end > from) {
@@ -62,7 +65,7 @@ public final class KeyLookup<W> extends CatchUpPass<W> {
             }
             visitedRevision = change.revision();
         }
-        onChangeRead(change, range.keys().contains(change.key()) && collector.add(range, change));
+        onChangeRead(change, collector.add(range, change));
         return true;
     }
 

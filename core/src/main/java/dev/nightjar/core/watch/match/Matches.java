@@ -11,6 +11,7 @@ import dev.nightjar.core.watch.model.EventBatch;
 import dev.nightjar.core.watch.model.WatchOptions;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Comparator;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -20,6 +21,9 @@ public final class Matches {
     static final int MAX_SHARED_BATCHES = 16;
 
     private static final int INITIAL_CAPACITY = 4;
+
+    private static final Comparator<Change> ORDER =
+            Comparator.comparingLong(Change::revision).thenComparingInt(Change::sub);
 
     private record SharedBatch(
             int from, WatchOptions options, @Nullable EventBatch batch) {}
@@ -84,6 +88,47 @@ public final class Matches {
             cutoffRevision = 0;
             oversized = false;
         }
+    }
+
+    /** Returns the changes of this and a disjoint range in their original order, up to the earlier cutoff. */
+    Matches merge(Matches other) {
+        Matches merged = new Matches();
+        int mine = 0;
+        int theirs = 0;
+        while (mine < size || theirs < other.size) {
+            boolean takeMine =
+                    theirs == other.size || (mine < size && ORDER.compare(changes[mine], other.changes[theirs]) < 0);
+            merged.add(takeMine ? changes[mine++] : other.changes[theirs++]);
+        }
+        merged.limitTo(this);
+        merged.limitTo(other);
+        return merged;
+    }
+
+    private void limitTo(Matches part) {
+        if (part.cutoffRevision != 0 && (cutoffRevision == 0 || part.cutoffRevision < cutoffRevision)) {
+            truncate(part.cutoffRevision);
+            cutoffRevision = part.cutoffRevision;
+        }
+        oversized |= part.oversized && part.cutoffRevision == cutoffRevision;
+    }
+
+    /**
+     * Returns matches without changes, cut off at the first revision that affects either range. Neither may be empty.
+     */
+    Matches cutOffWith(Matches other) {
+        Matches none = new Matches();
+        none.cutoffRevision = Math.min(firstRevision(), other.firstRevision());
+        return none;
+    }
+
+    private long firstRevision() {
+        return size == 0 ? cutoffRevision : revision(0);
+    }
+
+    /** Returns the bytes charged for all changes. */
+    long chargedBytes() {
+        return Arrays.stream(changes, 0, size).mapToLong(Change::chargedBytes).sum();
     }
 
     public boolean isEmpty() {

@@ -57,17 +57,32 @@ public final class RangeIndex<M extends WatchedRange.Member<M>> {
         }
     }
 
-    /** Visits every range that contains the key, in no particular order. */
+    /** Visits every range and set of ranges that contains the key, once each and in no particular order. */
     public void match(byte[] key, Consumer<WatchedRange<M>> visitor) {
+        matchSingleRanges(key, visitor);
+        if (sets != null) {
+            sets.match(key, visitor);
+        }
+    }
+
+    /** Like {@link #match}, but instead of the sets it visits their matching range, once for all sets that have it. */
+    void match(
+            byte[] key,
+            Consumer<WatchedRange<M>> visitor,
+            Consumer<WatchedRange<WatchedRangeSet.Part<M>>> partVisitor) {
+        matchSingleRanges(key, visitor);
+        if (sets != null) {
+            sets.matchParts(key, partVisitor);
+        }
+    }
+
+    private void matchSingleRanges(byte[] key, Consumer<WatchedRange<M>> visitor) {
         prefixes.match(key, visitor);
         WatchedRange<M> single = keys.get(key);
         if (single != null) {
             visitor.accept(single);
         }
         intervals.match(key, visitor);
-        if (sets != null) {
-            sets.match(key, visitor);
-        }
         if (!openEnded.isEmpty()) {
             openEnded.headMap(key, true).values().forEach(visitor);
         }

@@ -59,6 +59,11 @@ final class RangeSetIndex<M extends WatchedRange.Member<M>> {
         });
     }
 
+    /** Visits the distinct ranges that contain the key. */
+    void matchParts(byte[] key, Consumer<WatchedRange<Part<M>>> visitor) {
+        parts.match(key, visitor);
+    }
+
     boolean isEmpty() {
         return parts.hasNoRanges();
     }

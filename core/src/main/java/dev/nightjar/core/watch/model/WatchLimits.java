@@ -48,7 +48,7 @@ public record WatchLimits(
      *
      * @param changes changes read; also the lag in revisions from which a watcher first tries a lookup by key
      * @param bytes size of the matching changes, which are held until their responses are written
-     * @param watchers watchers that share the pass
+     * @param watchers watchers that share the pass, each counted once per range
      * @param inlineRevisions watchers that lag by no more than this catch up on the event loop, from memory
      */
     public record CatchUp(int changes, long bytes, int watchers, int inlineRevisions) {
@@ -71,7 +71,7 @@ public record WatchLimits(
      * Bounds one watch stream.
      *
      * @param watchersPerStream further watchers are rejected
-     * @param watchersPerConnection the same, over all streams of a connection
+     * @param watchersPerConnection the same over all streams of a connection, with each watcher counted once per range
      * @param responseBytes a response with several revisions ends with the revision that reaches this size
      * @param fragmentBytes a response of this size is split if the watcher allows fragments
      * @param compactedIds IDs remembered after cancellation by compaction, to acknowledge the client's own cancel

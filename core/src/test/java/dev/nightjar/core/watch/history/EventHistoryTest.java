@@ -19,7 +19,7 @@ class EventHistoryTest {
     private static final int SIZE = Change.OVERHEAD_BYTES + 3;
 
     private static Change change(long revision, int valueBytes) {
-        return new Change(revision, false, new byte[] {'k'}, new byte[valueBytes], 0);
+        return new Change(revision, 0, false, new byte[] {'k'}, new byte[valueBytes], 0);
     }
 
     private static List<Change> revision(long revision, int changes) {
@@ -98,7 +98,7 @@ class EventHistoryTest {
         EventHistory history = new EventHistory(10 * SIZE, 2);
         history.append(revision(3, 2));
         List<Change> changes = new ArrayList<>();
-        changes.add(new Change(5, false, new byte[0], new byte[0], 0));
+        changes.add(new Change(5, 0, false, new byte[0], new byte[0], 0));
         changes.addAll(revision(6, 2));
         history.append(changes);
         assertThat(history.oldestRevision()).isEqualTo(6);
@@ -110,12 +110,12 @@ class EventHistoryTest {
     @Test
     void previous_value_is_charged_in_advance() {
         EventHistory history = new EventHistory(1 << 20, 1);
-        Change update = new Change(2, false, new byte[] {'k'}, new byte[1000], 77);
+        Change update = new Change(2, 0, false, new byte[] {'k'}, new byte[1000], 77);
         history.append(List.of(update));
         assertThat(EventHistory.previousAllowance(update)).isEqualTo(1000);
         assertThat(history.bytes()).isEqualTo(Change.OVERHEAD_BYTES + 2001);
         assertThat(EventHistory.previousAllowance(change(3, 1000))).isZero();
-        assertThat(EventHistory.previousAllowance(new Change(4, true, new byte[1], new byte[3], 5)))
+        assertThat(EventHistory.previousAllowance(new Change(4, 0, true, new byte[1], new byte[3], 5)))
                 .isEqualTo(EventHistory.SMALL_PREVIOUS_BYTES);
     }
 

@@ -20,7 +20,7 @@ class EventBatchTest {
     private static EventBatch batch(int keyBytes, int events) {
         byte[] keyValue = new StoredValue(ByteString.copyFrom(new byte[keyBytes]), 0, 0, 0, ByteString.EMPTY).encode();
         Change[] changes = new Change[events];
-        Arrays.fill(changes, new Change(1, false, new byte[keyBytes], keyValue, 0));
+        Arrays.fill(changes, new Change(1, 0, false, new byte[keyBytes], keyValue, 0));
         return new EventBatch(changes, null, 0, events);
     }
 

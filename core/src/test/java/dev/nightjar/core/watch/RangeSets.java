@@ -1,0 +1,27 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.core.watch;
+
+import dev.nightjar.core.watch.model.KeyRange;
+import dev.nightjar.core.watch.model.KeyRangeSet;
+import java.util.Arrays;
+import java.util.Objects;
+
+/** Parses sets of ranges such as {@code a,c..e,x..\x00}. */
+public final class RangeSets {
+    private RangeSets() {}
+
+    public static KeyRangeSet parse(String text) {
+        return KeyRangeSet.of(
+                Arrays.stream(text.split(",", -1)).map(RangeSets::range).toList());
+    }
+
+    private static KeyRange range(String text) {
+        String[] bounds = text.split("\\.\\.", -1);
+        return Objects.requireNonNull(KeyRange.of(
+                MemoryStore.bytes(bounds[0]).toByteArray(),
+                MemoryStore.bytes(bounds.length > 1 ? bounds[1] : "").toByteArray()));
+    }
+}
