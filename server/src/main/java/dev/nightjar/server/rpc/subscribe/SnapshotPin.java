@@ -74,8 +74,9 @@ final class SnapshotPin {
     private void check() {
         long readBytes = responses.readBytes();
         long lag = catchingUp ? feed.lag() : Long.MAX_VALUE;
-        // A writable call is waiting for the server, not for its client.
-        boolean slow = readBytes - lastReadBytes < minReadRate.bytes() && !call.isWritable();
+        // Waiting for a reader thread is not the client's fault, and ends by itself.
+        boolean blocked = !call.isWritable() || !call.hasMemoryFor(SnapshotReader.CHUNK_BYTES);
+        boolean slow = blocked && readBytes - lastReadBytes < minReadRate.bytes();
         boolean expired = view.blocksCompaction() && (slow || (catchingUp && lag >= lastLag));
         lastReadBytes = readBytes;
         lastLag = lag;

@@ -28,7 +28,7 @@ final class SnapshotSender {
     private final Runnable onComplete;
     private boolean started;
 
-    /** Whether a chunk is waiting for memory or for the queue, or is being read. */
+    /** Whether a chunk is waiting for memory or for the queue, or is being read or sent. */
     private boolean busy;
 
     private boolean closed;
@@ -57,10 +57,10 @@ final class SnapshotSender {
         if (closed || busy || !call.isWritable()) {
             return;
         }
+        busy = true;
         if (!call.hasMemoryFor(SnapshotReader.CHUNK_BYTES)) {
             retryLater();
         } else if (started) {
-            busy = true;
             queue.submit(this::tryStartRead);
         } else {
             started = true;
@@ -74,7 +74,6 @@ final class SnapshotSender {
     }
 
     private void retryLater() {
-        busy = true;
         CallTasks.retryLater(call, () -> {
             busy = false;
             control.run(this::advance);
@@ -107,7 +106,6 @@ final class SnapshotSender {
     }
 
     private void onRead(Runnable step) {
-        busy = false;
         control.run(step);
         queue.release();
     }
@@ -127,6 +125,7 @@ final class SnapshotSender {
             responses.synced(view.revision());
             onComplete.run();
         } else {
+            busy = false;
             advance();
         }
     }

@@ -50,7 +50,6 @@ import dev.nightjar.wire.WireObserver;
 import dev.nightjar.wire.inprocess.InProcessChannel;
 import dev.nightjar.wire.inprocess.InProcessResponses;
 import io.grpc.MethodDescriptor;
-import io.netty.channel.EventLoop;
 import java.io.ByteArrayInputStream;
 import java.nio.file.Path;
 import java.security.SecureRandom;
@@ -59,8 +58,8 @@ import java.time.InstantSource;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.Consumer;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 
 /** A single member with the KV, Auth, Watch and Subscription services on an in-process channel. */
 final class TestMember implements AutoCloseable {
@@ -241,10 +240,11 @@ final class TestMember implements AutoCloseable {
                 CompactionRequest.newBuilder().setRevision(revision).setPhysical(physical));
     }
 
-    /** Runs a task on the member's event loop, after the tasks that are already queued. */
-    void onEventLoop(Consumer<EventLoop> task) {
-        EventLoop loop = loops.all().getFirst();
-        CompletableFuture.runAsync(() -> task.accept(loop), loop).join();
+    /** Removes the records that compaction has dropped from the files. */
+    void defragment() {
+        CompletableFuture<@Nullable Exception> failure = new CompletableFuture<>();
+        node.defragment(failure::complete);
+        assertThat(failure.join()).isNull();
     }
 
     @Override

@@ -1,0 +1,177 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.rpc.subscribe;
+
+import static dev.nightjar.server.rpc.subscribe.TestMember.prefixes;
+import static dev.nightjar.server.rpc.subscribe.TestSubscription.describe;
+import static dev.nightjar.server.rpc.subscribe.TestSubscription.entries;
+import static dev.nightjar.server.rpc.subscribe.TestSubscription.events;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.nightjar.api.v1.Event;
+import dev.nightjar.api.v1.SubscribeResponse;
+import dev.nightjar.server.rpc.ChunkedResponse.MinReadRate;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Subscribers that read more slowly than the store is written and compacted. */
+@Timeout(300)
+final class SlowSubscriberTest {
+    /** Never gives up a pin during a test. */
+    private static final MinReadRate PATIENT = new MinReadRate(TimeUnit.HOURS.toNanos(1), 1);
+
+    /** Gives up a pin as soon as it delays a compaction for a blocked client. */
+    private static final MinReadRate STRICT = new MinReadRate(TimeUnit.MILLISECONDS.toNanos(10), Long.MAX_VALUE);
+
+    /** More than the watch engine retains history for. */
+    private static final int COMPACTIONS = 20;
+
+    @TempDir
+    Path directory;
+
+    @Test
+    void a_reader_that_compactions_overtake_completes_its_snapshot_and_catches_up() throws Exception {
+        try (TestMember member = new TestMember(directory, PATIENT)) {
+            long snapshotRevision = member.fill("a", 2000, 1000);
+            TestSubscription subscription = member.subscribe(prefixes("a").setPrevKv(true));
+            assertThat(describe(subscription.next())).isEqualTo("reset INITIAL");
+            long revision = overwriteAndCompact(member, false);
+            member.defragment();
+
+            List<SubscribeResponse> snapshot = subscription.readUntil(response -> !response.hasSnapshot());
+            List<SubscribeResponse> changes = subscription.readTo(revision);
+
+            assertThat(describe(snapshot.getLast())).isEqualTo("synced @" + snapshotRevision);
+            assertThat(entries(snapshot)).hasSize(2000).allMatch(kv -> kv.getVersion() == 1);
+            assertThat(events(changes)).hasSize(COMPACTIONS * 100).allMatch(Event::hasPrevKv);
+            // Completes only once the pin is released.
+            member.compact(member.put("other", "1"), true);
+        }
+    }
+
+    @Test
+    void a_reader_that_stalls_in_its_snapshot_releases_its_pin_and_is_reset() throws Exception {
+        try (TestMember member = new TestMember(directory, STRICT)) {
+            member.fill("a", 2000, 1000);
+            TestSubscription subscription = member.subscribe(prefixes("a"));
+            subscription.next();
+            long revision = member.deletePrefix("a");
+
+            member.compact(revision, true);
+
+            assertThat(member.node.store().pinnedRevisions()).isZero();
+            assertThat(describe(subscription.readTo(revision)))
+                    .hasSizeLessThanOrEqualTo(3)
+                    .endsWith("reset COMPACTED", "synced @" + revision);
+        }
+    }
+
+    @Test
+    void a_reader_that_stalls_after_its_snapshot_releases_its_pin() throws Exception {
+        try (TestMember member = new TestMember(directory, STRICT)) {
+            member.fill("a", 2000, 1000);
+            TestSubscription subscription = member.subscribe(prefixes("a"));
+            subscription.next();
+            long revision = member.fill("a", 2000, 1000);
+            subscription.synced();
+
+            member.compact(revision, true);
+
+            assertThat(member.node.store().pinnedRevisions()).isZero();
+        }
+    }
+
+    @Test
+    void canceling_a_call_releases_its_pin() throws Exception {
+        try (TestMember member = new TestMember(directory, PATIENT)) {
+            member.fill("a", 2000, 1000);
+            TestSubscription subscription = member.subscribe(prefixes("a"));
+            subscription.next();
+            assertThat(member.node.store().pinnedRevisions()).isOne();
+
+            subscription.responses.cancel();
+
+            member.compact(member.put("a", "1"), true);
+        }
+    }
+
+    @Test
+    void a_reader_whose_changes_are_compacted_is_reset_and_then_follows_again() throws Exception {
+        try (TestMember member = new TestMember(directory, PATIENT)) {
+            TestSubscription subscription =
+                    member.subscribe(prefixes("a").setPrevKv(true)).synced();
+            subscription.responses.setPaused(true);
+            long revision = overwriteAndCompact(member, true);
+            subscription.responses.setPaused(false);
+
+            assertThat(describe(subscription.next())).isEqualTo("reset COMPACTED");
+            assertThat(entries(subscription.readTo(revision)))
+                    .hasSize(100)
+                    .allMatch(kv -> kv.getModRevision() == revision);
+            member.put("a", "1");
+            assertThat(describe(subscription.next())).isEqualTo("changes a=1 @" + (revision + 1));
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void a_previous_value_that_was_compacted_causes_a_reset(boolean delete) throws Exception {
+        try (TestMember member = new TestMember(directory, PATIENT)) {
+            member.put("a", "v".repeat(100_000));
+            TestSubscription withPrevKv =
+                    member.subscribe(prefixes("a").setPrevKv(true)).synced();
+            TestSubscription plain = member.subscribe(prefixes("a")).synced();
+            withPrevKv.responses.setPaused(true);
+            plain.responses.setPaused(true);
+            long revision = delete ? member.deletePrefix("a") : member.put("a", "2");
+            member.compact(revision, true);
+            member.defragment();
+
+            withPrevKv.responses.setPaused(false);
+            plain.responses.setPaused(false);
+
+            assertThat(describe(withPrevKv.next())).isEqualTo("reset COMPACTED");
+            assertThat(describe(plain.next())).isEqualTo(delete ? "changes -a @3" : "changes a=2 @3");
+        }
+    }
+
+    @Test
+    void bookmarks_do_not_queue_up_for_a_stalled_reader() throws Exception {
+        try (TestMember member = new TestMember(directory, PATIENT)) {
+            TestSubscription stalled =
+                    member.subscribe(prefixes("a").setBookmarkIntervalMs(10)).synced();
+            TestSubscription reading =
+                    member.subscribe(prefixes("b").setBookmarkIntervalMs(10)).synced();
+            for (int i = 0; i < 10; i++) {
+                reading.next();
+            }
+
+            stalled.responses.setPaused(true);
+
+            assertThat(Stream.generate(stalled.responses::poll)
+                            .takeWhile(Objects::nonNull)
+                            .count())
+                    .isLessThanOrEqualTo(2);
+        }
+    }
+
+    /** Returns the last revision, which is also the compacted one. */
+    private static long overwriteAndCompact(TestMember member, boolean physical) throws Exception {
+        long revision = 0;
+        for (int i = 1; i <= COMPACTIONS; i++) {
+            revision = member.fill("a", 100, 1000);
+            member.compact(revision, physical && i == COMPACTIONS);
+        }
+        return revision;
+    }
+}
