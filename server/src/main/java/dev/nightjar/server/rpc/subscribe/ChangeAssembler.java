@@ -53,7 +53,7 @@ final class ChangeAssembler {
      * @param resumeRevision the revision up to which the subscriber now has all events, or 0 if more follow
      */
     void add(EventBatch batch, long resumeRevision) {
-        if (pending == null && resumeRevision != 0 && batch.encodedBytes() <= MAX_SHARED_BYTES) {
+        if (pending == null && resumeRevision != 0 && format.maxEncodedBytes(batch) <= MAX_SHARED_BYTES) {
             responses.changes(Unpooled.wrappedBuffer(batch.encodedAs(format)), resumeRevision);
             return;
         }

@@ -22,6 +22,22 @@ enum EventFormat implements EventBatch.Format {
     private static final int TAG_PREV_KV = 0x1a;
     private static final int TYPE_FIELD_BYTES = 2;
 
+    /** An upper bound for the tags, lengths and numbers around one key. */
+    private static final int MAX_METADATA_BYTES = 64;
+
+    /** Returns an upper bound for the length of {@link #encode(EventBatch)}, without reading any value. */
+    long maxEncodedBytes(EventBatch batch) {
+        if (this == WITH_VALUES) {
+            return batch.encodedBytes();
+        }
+        long bytes = 0;
+        for (int i = 0; i < batch.size(); i++) {
+            long keyValues = batch.prevKv(i) == null ? 1 : 2;
+            bytes += keyValues * (batch.change(i).key().length + MAX_METADATA_BYTES);
+        }
+        return Math.min(bytes, batch.encodedBytes());
+    }
+
     @Override
     public byte[] encode(EventBatch batch) {
         ByteArrayOutputStream events = new ByteArrayOutputStream();

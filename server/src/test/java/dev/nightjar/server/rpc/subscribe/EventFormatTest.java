@@ -1,0 +1,36 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.rpc.subscribe;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.protobuf.ByteString;
+import dev.nightjar.api.v1.KeyValue;
+import dev.nightjar.core.mvcc.Change;
+import dev.nightjar.core.watch.model.EventBatch;
+import org.junit.jupiter.api.Test;
+
+class EventFormatTest {
+    @Test
+    void size_bound_of_keys_only_events_does_not_grow_with_their_values() {
+        ByteString key = ByteString.copyFromUtf8("key");
+        byte[] keyValue = KeyValue.newBuilder()
+                .setKey(key)
+                .setCreateRevision(Long.MAX_VALUE)
+                .setModRevision(Long.MAX_VALUE)
+                .setVersion(Long.MAX_VALUE)
+                .setLease(-1)
+                .setValue(ByteString.copyFrom(new byte[1 << 20]))
+                .build()
+                .toByteArray();
+        Change[] changes = {new Change(2, 0, false, key.toByteArray(), keyValue, 1)};
+        EventBatch batch = new EventBatch(changes, new byte[][] {keyValue}, 0, 1);
+
+        assertThat(EventFormat.KEYS_ONLY.maxEncodedBytes(batch))
+                .isBetween((long) EventFormat.KEYS_ONLY.encode(batch).length, 200L);
+        assertThat(EventFormat.WITH_VALUES.maxEncodedBytes(batch))
+                .isEqualTo(EventFormat.WITH_VALUES.encode(batch).length);
+    }
+}
