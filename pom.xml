@@ -53,6 +53,7 @@
     <bcrypt.version>0.10.2</bcrypt.version>
     <jose-jwt.version>10.10</jose-jwt.version>
     <picocli.version>4.7.7</picocli.version>
+    <pcollections.version>5.0.0</pcollections.version>
     <gson.version>2.14.0</gson.version>
     <jspecify.version>1.0.1</jspecify.version>
     <snakeyaml.version>3.2</snakeyaml.version>
@@ -252,6 +253,11 @@
         <groupId>org.webjars.npm</groupId>
         <artifactId>diff</artifactId>
         <version>${jsdiff.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.pcollections</groupId>
+        <artifactId>pcollections</artifactId>
+        <version>${pcollections.version}</version>
       </dependency>
       <dependency>
         <groupId>org.assertj</groupId>

@@ -158,6 +158,10 @@
           <groupId>dev.nightjar</groupId>
           <artifactId>nightjar-server</artifactId>
         </dependency>
+        <dependency>
+          <groupId>org.pcollections</groupId>
+          <artifactId>pcollections</artifactId>
+        </dependency>
       </dependencies>
     </profile>
   </profiles>

@@ -155,6 +155,10 @@
                     <shadedPattern>dev.nightjar.internal.org.apache.commons</shadedPattern>
                   </relocation>
                   <relocation>
+                    <pattern>org.pcollections</pattern>
+                    <shadedPattern>dev.nightjar.internal.org.pcollections</shadedPattern>
+                  </relocation>
+                  <relocation>
                     <pattern>org.slf4j</pattern>
                     <shadedPattern>dev.nightjar.internal.org.slf4j</shadedPattern>
                   </relocation>

@@ -12,7 +12,7 @@ import java.util.Optional;
  * @param type the kind of change
  * @param entry the key after a put; for a deletion only its key and {@code modRevision} are set
  * @param previous the key before the change, if it existed, was {@linkplain Watch#withPrevious requested}, and has not
- *     been compacted
+ *     been compacted; a {@link LocalCache} always provides it
  */
 public record Event(Type type, KeyValue entry, Optional<KeyValue> previous) {
     /** The kind of a change. */

@@ -93,7 +93,7 @@ public interface Nightjar extends AutoCloseable {
     CompletionStage<Void> stopped();
 
     /**
-     * Stops the server and waits for it to terminate. Calls and watches on {@link #store} fail with
+     * Stops the server and waits for it to terminate. Calls, streams and caches of {@link #store} fail with
      * {@link UnavailableException}, in-flight requests of network clients may finish, leadership is transferred, and a
      * temporary data directory is deleted. Callbacks still running after two seconds are interrupted. Idempotent. May
      * be called from a callback, in which case other callbacks are neither awaited nor interrupted.

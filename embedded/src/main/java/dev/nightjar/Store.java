@@ -136,4 +136,26 @@ public interface Store {
      * registered, and throws if it is rejected. Compaction is always reported to the listener.
      */
     WatchListener.Registration watch(Watch watch, WatchListener listener);
+
+    /**
+     * Streams the state of key ranges and then every change to them; see {@link SubscriptionMessage} for the sequence.
+     * To keep a copy in memory, {@link #cache} is simpler.
+     *
+     * <p>Unlike a watch, a subscription does not fail if history that it needs has been compacted: it starts again with
+     * a new snapshot. Threads, backpressure and partitions are as described for {@link #watch(Watch)}.
+     *
+     * @return a cold publisher that never completes normally. It fails with {@link AuthException} if the user lacks or
+     *     loses permission to read one of the ranges, {@link InvalidRequestException} if a range is malformed, or
+     *     {@link UnavailableException}, after which the subscriber can {@linkplain Subscription#withResumeAfter resume}
+     */
+    Flow.Publisher<SubscriptionMessage> subscribe(Subscription subscription);
+
+    /**
+     * Loads key ranges into a cache that stays current until it is closed. Returns once the cache is loaded.
+     *
+     * @param subscription the ranges, and whether to omit values; the cache chooses its own bookmark interval, and
+     *     always provides previous entries
+     * @throws IllegalArgumentException if the subscription has a revision to resume after
+     */
+    LocalCache cache(Subscription subscription);
 }

@@ -22,9 +22,9 @@ public interface WatchListener {
      */
     default void onError(NightjarException error) {}
 
-    /** A running watch. Thread-safe. */
+    /** The listener of a watch or of a {@link LocalCache}. Thread-safe. */
     interface Registration extends AutoCloseable {
-        /** Cancels the watch. Does not wait for a listener call that is in progress. Idempotent. */
+        /** Removes the listener and cancels its watch, if any. Does not wait for a call in progress. Idempotent. */
         @Override
         void close();
     }

@@ -22,6 +22,15 @@ final class Http {
         return Double.parseDouble(line.substring(name.length() + 1));
     }
 
+    /** Each attempt is an HTTP request; the test's timeout ends the loop. */
+    static void awaitMetric(Nightjar server, String name, int expected) throws IOException, InterruptedException {
+        while (metric(server, name) != expected) {
+            if (Thread.interrupted()) {
+                throw new InterruptedException(name + " is " + metric(server, name) + ", not " + expected);
+            }
+        }
+    }
+
     /** Calls the JSON gateway. */
     static String post(Nightjar server, String path, String json, String... token) throws IOException {
         HttpURLConnection connection = open(server, "/v3/" + path);

@@ -145,8 +145,13 @@ class NightjarTest {
                 first.store().put("a", "1");
                 second.store().put("a", "2");
                 assertThat(watch.take(2)).extracting(Event::revision).containsExactly(3L, 4L);
+                LocalCache cache = second.store().cache(Subscription.key("a"));
+                assertThat(cache.awaitRevision(first.store().put("a", "3").revision())
+                                .get("a"))
+                        .isEqualTo(first.store().get("a"));
 
                 removeWhenHealthy(first, second.memberId());
+                assertThatThrownBy(() -> cache.awaitRevision(99)).hasMessageContaining("server stopped");
                 assertThat(watch.error.get()).isInstanceOf(UnavailableException.class);
                 assertThatThrownBy(second.stopped().toCompletableFuture()::get)
                         .hasCauseInstanceOf(NightjarException.class)

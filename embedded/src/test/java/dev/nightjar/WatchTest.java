@@ -7,7 +7,6 @@ package dev.nightjar;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -86,7 +85,7 @@ class WatchTest {
             store.put("a", "x".repeat(10_000));
         }
         assertThat(eager.take(300)).hasSize(300);
-        awaitMetric(SLOW_WATCHERS, 1);
+        Http.awaitMetric(server, SLOW_WATCHERS, 1);
         assertThat(idle.batches).isEmpty();
 
         long next = 2;
@@ -96,14 +95,14 @@ class WatchTest {
             }
             assertThat(idle.batches).isEmpty();
         }
-        awaitMetric(SLOW_WATCHERS, 0);
+        Http.awaitMetric(server, SLOW_WATCHERS, 0);
     }
 
     @Test
     void nothing_is_buffered_for_a_subscriber_without_demand() throws Exception {
         Recorder idle = Recorder.subscribe(store, Watch.key("a"));
         store.put("a", "1");
-        awaitMetric(SLOW_WATCHERS, 1);
+        Http.awaitMetric(server, SLOW_WATCHERS, 1);
         assertThat(idle.request(1).take(1)).hasSize(1);
     }
 
@@ -135,7 +134,7 @@ class WatchTest {
             store.put("a", "x".repeat(10_000));
         }
         assertThat(other.take(100)).hasSize(100);
-        awaitMetric(SLOW_WATCHERS, 1);
+        Http.awaitMetric(server, SLOW_WATCHERS, 1);
 
         gate.release(100);
         for (long revision = 2; revision < 102; revision++) {
@@ -189,18 +188,18 @@ class WatchTest {
         assertThat(error.get()).hasRootCauseMessage("expected by the test");
         store.put("a", "2");
         assertThat(other.take(2)).hasSize(2);
-        awaitMetric(WATCHERS, 1);
+        Http.awaitMetric(server, WATCHERS, 1);
     }
 
     @Test
     void cancelling_removes_the_watcher() throws Exception {
         Recorder watch = Recorder.subscribe(store, Watch.key("a")).request(9);
         WatchListener.Registration registration = store.watch(Watch.key("a"), batch -> {});
-        awaitMetric(WATCHERS, 2);
+        Http.awaitMetric(server, WATCHERS, 2);
         watch.cancel();
         registration.close();
         registration.close();
-        awaitMetric(WATCHERS, 0);
+        Http.awaitMetric(server, WATCHERS, 0);
         store.put("a", "1");
         server.close();
         assertThat(watch.batches).isEmpty();
@@ -255,15 +254,6 @@ class WatchTest {
         }
         for (Recorder watch : watches) {
             assertThat(watch.take(5)).extracting(Event::revision).containsExactly(2L, 3L, 4L, 5L, 6L);
-        }
-    }
-
-    /** Each attempt is an HTTP request; the test's timeout ends the loop. */
-    private void awaitMetric(String name, int expected) throws IOException, InterruptedException {
-        while (Http.metric(server, name) != expected) {
-            if (Thread.interrupted()) {
-                throw new InterruptedException(name + " is " + Http.metric(server, name) + ", not " + expected);
-            }
         }
     }
 }

@@ -1,6 +1,8 @@
 package host;
 
+import dev.nightjar.LocalCache;
 import dev.nightjar.Nightjar;
+import dev.nightjar.Subscription;
 
 /** An application module that embeds a server with the flags in its arguments. */
 public final class Host {
@@ -14,6 +16,10 @@ public final class Host {
         }
         Nightjar server = builder.start();
         Runtime.getRuntime().addShutdownHook(new Thread(server::close));
+        if (Boolean.getBoolean("host.cache")) {
+            LocalCache cache = server.store().cache(Subscription.prefix("cached/"));
+            cache.addListener((snapshot, events) -> System.out.println("cache: " + cache.asMap().keySet()));
+        }
         System.out.println("ready to serve client requests");
         server.stopped().toCompletableFuture().join();
     }

@@ -7,6 +7,7 @@ package dev.nightjar.embedded;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Executor;
 import java.util.concurrent.SynchronousQueue;
 import java.util.concurrent.ThreadPoolExecutor;
@@ -25,6 +26,7 @@ final class CallbackThreads implements Executor {
     private final Set<Thread> threads = ConcurrentHashMap.newKeySet();
     private final @Nullable ClassLoader hostLoader = Thread.currentThread().getContextClassLoader();
     private final AtomicInteger nextNumber = new AtomicInteger();
+    private final CountDownLatch closed = new CountDownLatch(1);
     private final ThreadPoolExecutor pool = new ThreadPoolExecutor(
             0, Integer.MAX_VALUE, IDLE_SECONDS, TimeUnit.SECONDS, new SynchronousQueue<>(), this::newThread);
 
@@ -42,12 +44,18 @@ final class CallbackThreads implements Executor {
         pool.execute(task);
     }
 
+    /** Waits for at most a timeout, and returns whether {@link #close} has been called. */
+    boolean awaitClose(long timeoutMillis) throws InterruptedException {
+        return closed.await(timeoutMillis, TimeUnit.MILLISECONDS);
+    }
+
     /**
      * Stops the threads: waits for running callbacks, interrupts them after a timeout, and waits again. Does not wait
      * if called from a callback. Tasks submitted later still run, so that a late subscriber receives its error.
      */
     void close() {
         pool.setKeepAliveTime(1, TimeUnit.NANOSECONDS);
+        closed.countDown();
         if (!threads.contains(Thread.currentThread()) && !join()) {
             threads.forEach(Thread::interrupt);
             boolean unused = join();
@@ -58,8 +66,11 @@ final class CallbackThreads implements Executor {
         long deadline = System.nanoTime() + CLOSE_TIMEOUT_NANOS;
         boolean interrupted = Thread.interrupted();
         try {
-            for (Thread thread : List.copyOf(threads)) {
-                TimeUnit.NANOSECONDS.timedJoin(thread, deadline - System.nanoTime());
+            // A task may start another thread, as a failing cache does for its listeners.
+            while (isAnyAlive() && deadline - System.nanoTime() > 0) {
+                for (Thread thread : List.copyOf(threads)) {
+                    TimeUnit.NANOSECONDS.timedJoin(thread, deadline - System.nanoTime());
+                }
             }
         } catch (InterruptedException e) {
             interrupted = true;
@@ -67,6 +78,10 @@ final class CallbackThreads implements Executor {
         if (interrupted) {
             Thread.currentThread().interrupt();
         }
-        return threads.stream().noneMatch(Thread::isAlive);
+        return !isAnyAlive();
+    }
+
+    private boolean isAnyAlive() {
+        return threads.stream().anyMatch(Thread::isAlive);
     }
 }

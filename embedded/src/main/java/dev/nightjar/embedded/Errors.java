@@ -5,11 +5,13 @@
 package dev.nightjar.embedded;
 
 import dev.nightjar.AuthException;
+import dev.nightjar.CompactedException;
 import dev.nightjar.InvalidRequestException;
 import dev.nightjar.LeaseNotFoundException;
 import dev.nightjar.NightjarException;
 import dev.nightjar.NoSpaceException;
 import dev.nightjar.UnavailableException;
+import dev.nightjar.api.etcdserverpb.WatchResponse;
 import dev.nightjar.core.ApiError;
 import io.grpc.Status;
 import java.util.Objects;
@@ -29,8 +31,12 @@ final class Errors {
         return byCode(status.getCode(), text);
     }
 
-    /** Converts the cancel reason of a rejected watch. The reason may wrap the error text in a gRPC status string. */
-    static NightjarException ofRejectedWatch(String reason) {
+    /** Converts the last response of a watch. Its cancel reason may wrap the error text in a gRPC status string. */
+    static NightjarException ofCanceledWatch(WatchResponse response) {
+        if (response.getCompactRevision() > 0) {
+            return new CompactedException(ApiError.COMPACTED.text(), response.getCompactRevision());
+        }
+        String reason = response.getCancelReason();
         for (ApiError error : ApiError.values()) {
             if (reason.endsWith(error.text())) {
                 return of(error);
@@ -49,6 +55,11 @@ final class Errors {
                 new UnavailableException(error.text(), null);
             default -> byCode(Status.fromCodeValue(error.code()).getCode(), error.text());
         };
+    }
+
+    /** Returns whether an error only reports that the server has stopped, which is not worth logging. */
+    static boolean isStopped(Throwable error) {
+        return ApiError.STOPPED.text().equals(error.getMessage());
     }
 
     private static NightjarException byCode(Status.Code code, String text) {

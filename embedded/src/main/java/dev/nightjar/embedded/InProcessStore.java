@@ -5,10 +5,12 @@
 package dev.nightjar.embedded;
 
 import dev.nightjar.Lease;
-import dev.nightjar.NightjarException;
+import dev.nightjar.LocalCache;
 import dev.nightjar.Op;
 import dev.nightjar.Result;
 import dev.nightjar.Store;
+import dev.nightjar.Subscription;
+import dev.nightjar.SubscriptionMessage;
 import dev.nightjar.Watch;
 import dev.nightjar.WatchBatch;
 import dev.nightjar.WatchListener;
@@ -21,10 +23,16 @@ import dev.nightjar.api.etcdserverpb.LeaseLeasesRequest;
 import dev.nightjar.api.etcdserverpb.LeaseRevokeRequest;
 import dev.nightjar.api.etcdserverpb.LeaseStatus;
 import dev.nightjar.api.etcdserverpb.LeaseTimeToLiveRequest;
+import dev.nightjar.api.etcdserverpb.WatchGrpc;
+import dev.nightjar.api.etcdserverpb.WatchResponse;
+import dev.nightjar.api.v1.SubscribeRequest;
+import dev.nightjar.api.v1.SubscriptionGrpc;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.server.NightjarServer;
+import dev.nightjar.wire.inprocess.InProcessResponses;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.Flow;
@@ -40,6 +48,9 @@ public final class InProcessStore implements Store, AutoCloseable {
             return user;
         }
     }
+
+    /** Ends a stream when its member has no leader, so that a cache in a partition does not appear connected. */
+    private static final Map<String, String> REQUIRE_LEADER = Map.of("hasleader", "true");
 
     private final Rpc rpc;
     private final CallbackThreads callbacks;
@@ -152,28 +163,59 @@ public final class InProcessStore implements Store, AutoCloseable {
     @Override
     public Flow.Publisher<WatchBatch> watch(Watch watch) {
         Objects.requireNonNull(watch, "watch");
-        return subscriber -> {
-            Objects.requireNonNull(subscriber, "subscriber");
-            WatchSubscription subscription;
-            try {
-                subscription = WatchSubscription.open(rpc, watch, subscriber, callbacks);
-            } catch (NightjarException e) {
-                WatchSubscription.reject(subscriber, e);
-                return;
-            }
-            subscription.start();
-        };
+        return StreamSubscription.publisher(() -> open(watch));
     }
 
     @Override
     public WatchListener.Registration watch(Watch watch, WatchListener listener) {
-        WatchSubscription subscription =
-                WatchSubscription.open(rpc, watch, new ListenerSubscriber(watch, listener), callbacks);
-        subscription.start();
+        ListenerSubscriber subscriber = new ListenerSubscriber(watch, listener);
+        StreamSubscription<WatchBatch> subscription = open(watch);
+        subscription.start(subscriber);
         return subscription::cancel;
     }
 
-    /** Stops the callback threads. Close the server first, so that open watches receive their errors. */
+    /** Creates a watch and waits until it is registered. */
+    private StreamSubscription<WatchBatch> open(Watch watch) {
+        return rpc.authenticated(attempt -> {
+            InProcessResponses responses = attempt.start(WatchGrpc.getWatchMethod(), Messages.request(watch));
+            WatchResponse created = Rpc.parse(WatchResponse.parser(), attempt.take(responses));
+            if (created.getCanceled()) {
+                responses.cancel();
+                throw Errors.ofCanceledWatch(created);
+            }
+            return new StreamSubscription<>(responses, null, InProcessStore::decodeBatch, callbacks);
+        });
+    }
+
+    private static WatchBatch decodeBatch(byte[] message) {
+        WatchResponse response = Rpc.parse(WatchResponse.parser(), message);
+        if (response.getCanceled()) {
+            throw Errors.ofCanceledWatch(response);
+        }
+        return Messages.batch(response);
+    }
+
+    @Override
+    public Flow.Publisher<SubscriptionMessage> subscribe(Subscription subscription) {
+        return publisher(subscription, Map.of());
+    }
+
+    @Override
+    public LocalCache cache(Subscription subscription) {
+        return InProcessCache.load(
+                request -> publisher(request, REQUIRE_LEADER), subscription, callbacks, rpc.timeout());
+    }
+
+    private Flow.Publisher<SubscriptionMessage> publisher(Subscription subscription, Map<String, String> metadata) {
+        SubscribeRequest request = SubscriptionMessages.request(subscription);
+        return StreamSubscription.publisher(() -> rpc.authenticated(attempt -> {
+            InProcessResponses responses = attempt.start(SubscriptionGrpc.getSubscribeMethod(), request, metadata);
+            SubscriptionMessage first = SubscriptionMessages.decode(attempt.take(responses));
+            return new StreamSubscription<>(responses, first, SubscriptionMessages::decode, callbacks);
+        }));
+    }
+
+    /** Stops the callback threads. Close the server first, so that open streams and caches receive their errors. */
     @Override
     public void close() {
         callbacks.close();

@@ -8,7 +8,6 @@ import dev.nightjar.NightjarException;
 import dev.nightjar.Watch;
 import dev.nightjar.WatchBatch;
 import dev.nightjar.WatchListener;
-import dev.nightjar.core.ApiError;
 import java.util.Objects;
 import java.util.concurrent.Flow;
 import org.jspecify.annotations.Nullable;
@@ -46,7 +45,7 @@ final class ListenerSubscriber implements Flow.Subscriber<WatchBatch> {
 
     @Override
     public void onError(Throwable error) {
-        if (!ApiError.STOPPED.text().equals(error.getMessage())) {
+        if (!Errors.isStopped(error)) {
             LOG.warn("the watch of \"{}\" has ended", watch.range().key(), error);
         }
         listener.onError((NightjarException) error);

@@ -197,7 +197,7 @@ final class Messages {
         return bytes.isEmpty() ? Bytes.EMPTY : Bytes.of(bytes.asReadOnlyByteBuffer());
     }
 
-    private static ByteString wrap(Bytes bytes) {
+    static ByteString wrap(Bytes bytes) {
         return UnsafeByteOperations.unsafeWrap(bytes.toByteArray()); // the array is a private copy
     }
 }

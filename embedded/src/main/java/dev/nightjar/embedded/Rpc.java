@@ -20,6 +20,7 @@ import dev.nightjar.wire.inprocess.InProcessResponses;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
@@ -56,6 +57,10 @@ public final class Rpc {
         return new Rpc(server, other, timeout);
     }
 
+    Duration timeout() {
+        return timeout;
+    }
+
     /** Sends a request and returns the first response. */
     public <Q extends Message, R extends Message> R call(MethodDescriptor<Q, R> method, Q request) {
         return authenticated(attempt -> attempt.call(method, request));
@@ -90,7 +95,14 @@ public final class Rpc {
     /** One attempt of a request, with a fixed server and token. */
     record Attempt(NightjarServer server, @Nullable String token, long deadlineNanos) {
         InProcessResponses start(MethodDescriptor<?, ?> method, Message request) {
-            Map<String, String> metadata = token == null ? Map.of() : Map.of("token", token);
+            return start(method, request, Map.of());
+        }
+
+        InProcessResponses start(MethodDescriptor<?, ?> method, Message request, Map<String, String> extraMetadata) {
+            Map<String, String> metadata = new HashMap<>(extraMetadata);
+            if (token != null) {
+                metadata.put("token", token);
+            }
             return server.inProcess().call(method.getFullMethodName(), metadata, request.toByteArray());
         }
 

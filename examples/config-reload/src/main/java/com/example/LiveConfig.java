@@ -1,13 +1,10 @@
 package com.example;
 
-import dev.nightjar.Event;
-import dev.nightjar.KeyRange;
-import dev.nightjar.KeyValue;
-import dev.nightjar.Result;
+import static java.util.stream.Collectors.toUnmodifiableMap;
+
+import dev.nightjar.LocalCache;
 import dev.nightjar.Store;
-import dev.nightjar.Watch;
-import dev.nightjar.WatchListener;
-import java.util.HashMap;
+import dev.nightjar.Subscription;
 import java.util.Map;
 import java.util.function.Consumer;
 
@@ -15,26 +12,15 @@ import java.util.function.Consumer;
 public final class LiveConfig {
     private LiveConfig() {}
 
-    /** Passes the settings to {@code reload} now, and again after each change until the result is closed. */
-    public static WatchListener.Registration follow(Store store, String prefix, Consumer<Map<String, String>> reload) {
-        Map<String, String> settings = new HashMap<>();
-        Result.Range initial = store.range(KeyRange.prefix(prefix));
-        for (KeyValue entry : initial.entries()) {
-            settings.put(entry.key().toString(), entry.value().toString());
-        }
-        reload.accept(Map.copyOf(settings));
+    /** Passes the current settings to {@code reload}, and again after each change until the result is closed. */
+    public static LocalCache follow(Store store, String prefix, Consumer<Map<String, String>> reload) {
+        LocalCache cache = store.cache(Subscription.prefix(prefix));
+        cache.addListener((snapshot, events) -> reload.accept(settings(snapshot)));
+        return cache;
+    }
 
-        // Start just after the read, so that no change is missed or seen twice.
-        Watch changes = Watch.prefix(prefix).withStartRevision(initial.revision() + 1);
-        return store.watch(changes, batch -> {
-            for (Event event : batch.events()) {
-                switch (event.type()) {
-                    case PUT -> settings.put(event.key().toString(), event.value().toString());
-                    case DELETE -> settings.remove(event.key().toString());
-                }
-            }
-            // A transaction is never split across batches, so its changes take effect together.
-            reload.accept(Map.copyOf(settings));
-        });
+    private static Map<String, String> settings(LocalCache.Snapshot snapshot) {
+        return snapshot.entries().values().stream()
+                .collect(toUnmodifiableMap(entry -> entry.key().toString(), entry -> entry.value().toString()));
     }
 }

@@ -3,8 +3,10 @@ package com.example;
 import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
+import dev.nightjar.LocalCache;
 import dev.nightjar.Nightjar;
 import dev.nightjar.Store;
+import dev.nightjar.Subscription;
 import java.util.Map;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -26,6 +28,19 @@ class LiveConfigTest {
 
                 store.delete("config/colour");
                 assertEquals(Map.of("config/size", "10"), reloads.poll(30, SECONDS));
+            }
+        }
+    }
+
+    @Test
+    void readsItsOwnWrite() {
+        try (Nightjar server = Nightjar.builder().withoutClientPort().start()) {
+            Store store = server.store();
+            try (LocalCache cache = store.cache(Subscription.prefix("config/"))) {
+                long revision = store.put("config/colour", "green").revision();
+                cache.awaitRevision(revision);
+
+                assertEquals("green", cache.get("config/colour").orElseThrow().value().toString());
             }
         }
     }

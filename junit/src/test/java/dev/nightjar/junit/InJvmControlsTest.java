@@ -6,7 +6,10 @@ package dev.nightjar.junit;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.Bytes;
+import dev.nightjar.LocalCache;
 import dev.nightjar.Store;
+import dev.nightjar.Subscription;
 import java.nio.file.Path;
 import java.util.concurrent.FutureTask;
 import org.junit.jupiter.api.Test;
@@ -26,6 +29,33 @@ class InJvmControlsTest extends ControlsContract {
             store.put("key", "2");
 
             assertThat(cluster.get("key")).contains("2");
+        }
+    }
+
+    @Test
+    void cache_survives_a_restart_a_compaction_and_a_reset() {
+        try (NightjarCluster cluster = builder().auth().start();
+                LocalCache cache = cluster.store().cache(Subscription.prefix("k/"))) {
+            cluster.member(0).restart();
+            assertThat(cache.awaitRevision(cluster.put("k/a", "1")).get("k/a")).isPresent();
+
+            long compacted = cluster.compactUnderWatchers(() -> {
+                cluster.delete("k/a");
+                cluster.put("k/b", "1");
+            });
+            assertThat(cache.awaitRevision(compacted).entries()).containsOnlyKeys(Bytes.of("k/b"));
+
+            cluster.reset();
+            assertThat(cache.awaitRevision(cluster.revision()).entries()).isEmpty();
+        }
+    }
+
+    @Test
+    void cache_leaves_a_partitioned_leader() {
+        try (NightjarCluster cluster = builder().members(3).start();
+                LocalCache cache = cluster.store().cache(Subscription.prefix("k/"))) {
+            cluster.partition(cluster.leader());
+            assertThat(cache.awaitRevision(cluster.put("k/a", "1")).get("k/a")).isPresent();
         }
     }
 

@@ -89,6 +89,16 @@ class ShadedServerTest {
     }
 
     @Test
+    void local_cache_works() {
+        ServerUnderTest server = newEmbeddedServer("-Dhost.cache=true");
+        server.start();
+        try (ApiClient api = new ApiClient(server.endpoint())) {
+            var _ = api.put("cached/a", "1");
+        }
+        server.output().await("cache: [cached/a]", TIMEOUT);
+    }
+
+    @Test
     void gateway_metrics_profiles_reflection_and_tracing_work() throws IOException {
         try (TraceCollector collector = new TraceCollector()) {
             ServerUnderTest server = newEmbeddedServer(

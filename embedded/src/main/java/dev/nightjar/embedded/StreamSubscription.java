@@ -4,34 +4,32 @@
  */
 package dev.nightjar.embedded;
 
-import dev.nightjar.CompactedException;
 import dev.nightjar.NightjarException;
-import dev.nightjar.Watch;
-import dev.nightjar.WatchBatch;
-import dev.nightjar.api.etcdserverpb.WatchGrpc;
-import dev.nightjar.api.etcdserverpb.WatchResponse;
-import dev.nightjar.core.ApiError;
 import dev.nightjar.wire.inprocess.InProcessResponses;
 import io.grpc.Status;
+import java.util.Objects;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Flow;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Function;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The subscription of one watch, on a dedicated in-process stream. Thread-safe.
+ * Delivers the responses of one in-process Watch or Subscribe stream to a {@link Flow.Subscriber}. Thread-safe.
  *
  * <p>The stream is paused while there is no demand. The watch engine then applies the same backpressure as to a network
  * client that stops reading: the watcher becomes a victim, retains only its next revision, and catches up from history
  * when demand returns.
  */
-final class WatchSubscription implements Flow.Subscription {
-    private static final Logger LOG = LoggerFactory.getLogger(WatchSubscription.class);
+final class StreamSubscription<T> implements Flow.Subscription {
+    private static final Logger LOG = LoggerFactory.getLogger(StreamSubscription.class);
 
     private final InProcessResponses responses;
+    private final Function<byte[], T> decoder;
     private final Executor callbacks;
     private final AtomicLong demand = new AtomicLong();
 
@@ -40,42 +38,45 @@ final class WatchSubscription implements Flow.Subscription {
      */
     private final AtomicInteger pendingSignals = new AtomicInteger(1);
 
-    /** Null once the subscription has ended. */
-    private volatile Flow.@Nullable Subscriber<? super WatchBatch> subscriber;
+    /** Null before {@link #start} and once the subscription has ended. */
+    private volatile Flow.@Nullable Subscriber<? super T> subscriber;
 
     private volatile @Nullable IllegalArgumentException badRequest;
 
-    /** A dequeued batch that is waiting for demand. Accessed only by the drain. */
-    private @Nullable WatchBatch next;
-
-    private WatchSubscription(
-            InProcessResponses responses, Flow.Subscriber<? super WatchBatch> subscriber, Executor callbacks) {
-        this.responses = responses;
-        this.subscriber = subscriber;
-        this.callbacks = callbacks;
-    }
+    /** A dequeued item that is waiting for demand. Accessed only by the drain. */
+    private @Nullable T next;
 
     /**
-     * Creates a watch and waits until it is registered. The subscriber is not called before {@link #start}.
+     * Takes over a stream that the server has accepted. The subscriber is not called before {@link #start}.
      *
-     * @throws NightjarException if the watch is rejected
+     * @param first an item that has already been taken from the stream, or null
+     * @param decoder converts a response, or throws {@link NightjarException} if it ends the stream
      */
-    static WatchSubscription open(
-            Rpc rpc, Watch watch, Flow.Subscriber<? super WatchBatch> subscriber, Executor callbacks) {
-        return rpc.authenticated(attempt -> {
-            InProcessResponses responses = attempt.start(WatchGrpc.getWatchMethod(), Messages.request(watch));
-            WatchResponse created = Rpc.parse(WatchResponse.parser(), attempt.take(responses));
-            if (created.getCanceled()) {
-                responses.cancel();
-                throw error(created);
-            }
-            responses.setPaused(true);
-            return new WatchSubscription(responses, subscriber, callbacks);
-        });
+    StreamSubscription(
+            InProcessResponses responses, @Nullable T first, Function<byte[], T> decoder, Executor callbacks) {
+        this.responses = responses;
+        this.next = first;
+        this.decoder = decoder;
+        this.callbacks = callbacks;
+        responses.setPaused(true);
     }
 
-    /** Signals that a watch could not be created. */
-    static void reject(Flow.Subscriber<?> subscriber, NightjarException error) {
+    /** Returns a cold publisher that opens a stream for each subscriber, and signals a rejection as an error. */
+    static <T> Flow.Publisher<T> publisher(Supplier<StreamSubscription<T>> opener) {
+        return subscriber -> {
+            Objects.requireNonNull(subscriber, "subscriber");
+            StreamSubscription<T> subscription;
+            try {
+                subscription = opener.get();
+            } catch (NightjarException e) {
+                reject(subscriber, e);
+                return;
+            }
+            subscription.start(subscriber);
+        };
+    }
+
+    private static void reject(Flow.Subscriber<?> subscriber, NightjarException error) {
         subscriber.onSubscribe(new Flow.Subscription() {
             @Override
             public void request(long count) {}
@@ -87,13 +88,11 @@ final class WatchSubscription implements Flow.Subscription {
     }
 
     /** Calls {@code onSubscribe} on this thread. All other signals follow it, on callback threads. */
-    void start() {
+    void start(Flow.Subscriber<? super T> target) {
+        subscriber = target;
         responses.onChange(this::signal);
-        var target = subscriber;
         try {
-            if (target != null) {
-                target.onSubscribe(this);
-            }
+            target.onSubscribe(this);
         } catch (Throwable e) {
             abandon(e);
         }
@@ -135,26 +134,26 @@ final class WatchSubscription implements Flow.Subscription {
     /** A subscriber that throws has broken the contract of {@link Flow}, and counts as cancelled. */
     private void abandon(Throwable failure) {
         cancel();
-        LOG.error("a watch subscriber threw an exception and was cancelled", failure);
+        LOG.error("a subscriber threw an exception and was cancelled", failure);
     }
 
     private void deliver() {
         for (var target = subscriber; target != null; target = subscriber) {
             Status status = responses.status(); // read first: no message arrives after it is set
-            WatchBatch batch;
+            T item;
             try {
-                batch = peek();
+                item = peek();
             } catch (NightjarException e) {
                 fail(target, e);
                 return;
             }
             if (badRequest != null) {
                 fail(target, badRequest);
-            } else if (batch != null && demand.get() > 0) {
+            } else if (item != null && demand.get() > 0) {
                 next = null;
                 demand.decrementAndGet();
                 responses.setPaused(demand.get() == 0);
-                target.onNext(batch);
+                target.onNext(item);
             } else if (status != null && subscriber != null) {
                 fail(target, Errors.of(status));
             } else {
@@ -165,35 +164,25 @@ final class WatchSubscription implements Flow.Subscription {
     }
 
     /**
-     * Returns the next batch without removing it, or null if there is none yet.
+     * Returns the next item without removing it, or null if there is none yet.
      *
-     * @throws NightjarException if the watch cannot continue
+     * @throws NightjarException if the stream cannot continue
      */
-    private @Nullable WatchBatch peek() {
+    private @Nullable T peek() {
         byte[] message = next == null ? responses.poll() : null;
         if (message == null) {
             return next;
         }
         try {
-            WatchResponse response = Rpc.parse(WatchResponse.parser(), message);
-            if (response.getCanceled()) {
-                throw error(response);
-            }
-            next = Messages.batch(response);
+            next = decoder.apply(message);
             return next;
         } catch (OutOfMemoryError e) {
-            throw new NightjarException("no memory for a batch of " + message.length + " bytes", e);
+            throw new NightjarException("no memory for a response of " + message.length + " bytes", e);
         }
     }
 
     private void fail(Flow.Subscriber<?> target, RuntimeException error) {
         cancel();
         target.onError(error);
-    }
-
-    private static NightjarException error(WatchResponse canceled) {
-        return canceled.getCompactRevision() > 0
-                ? new CompactedException(ApiError.COMPACTED.text(), canceled.getCompactRevision())
-                : Errors.ofRejectedWatch(canceled.getCancelReason());
     }
 }

@@ -1,0 +1,173 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.nightjar.SubscriptionMessage.Bookmark;
+import dev.nightjar.SubscriptionMessage.Changes;
+import dev.nightjar.SubscriptionMessage.Reset;
+import dev.nightjar.SubscriptionMessage.SnapshotChunk;
+import dev.nightjar.SubscriptionMessage.Synced;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Flow;
+import java.util.concurrent.LinkedBlockingQueue;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+class SubscriptionTest {
+    private final Nightjar server = Nightjar.builder().fsync(false).start();
+    private final Store store = server.store();
+
+    @AfterEach
+    void close() {
+        server.close();
+    }
+
+    @Test
+    void delivers_a_snapshot_and_then_each_change_of_overlapping_ranges_once() throws Exception {
+        store.put("k/a", "1");
+        KeyValue before = store.get("k/a").orElseThrow();
+        Reader reader = subscribe(Subscription.of(KeyRange.prefix("k/"), KeyRange.of("k/a"), KeyRange.of("z"))
+                .withPrevious()
+                .withBookmarkInterval(Duration.ofHours(1)));
+        assertThat(reader.next()).isEqualTo(new Reset(Reset.Reason.INITIAL));
+        assertThat(reader.next()).isEqualTo(new SnapshotChunk(List.of(before)));
+        assertThat(reader.next()).isEqualTo(new Synced(2));
+
+        store.txn(Op.when().then(Op.delete("k/a"), Op.put("other", "1"), Op.put("z", "1")));
+        KeyValue tombstone = new KeyValue(before.key(), Bytes.EMPTY, 0, 3, 0, 0);
+        List<Event> events = List.of(
+                new Event(Event.Type.DELETE, tombstone, Optional.of(before)),
+                new Event(Event.Type.PUT, store.get("z").orElseThrow(), Optional.empty()));
+        assertThat(reader.next()).isEqualTo(new Changes(events, OptionalLong.of(3)));
+    }
+
+    @Test
+    void resumes_without_a_snapshot_and_omits_values() throws Exception {
+        store.put("a", "1");
+        store.put("a", "2");
+        Reader reader = subscribe(Subscription.key("a").withKeysOnly().withResumeAfter(2));
+        assertThat(reader.next()).isEqualTo(new Bookmark(2));
+        assertThat(((Changes) reader.next()).events())
+                .extracting(Event::entry)
+                .containsExactly(new KeyValue(Bytes.of("a"), Bytes.EMPTY, 2, 3, 2, 0));
+    }
+
+    @Test
+    void resets_if_the_resume_revision_is_compacted_or_in_the_future() throws Exception {
+        for (int i = 0; i < 4; i++) {
+            store.put("a", "1");
+        }
+        store.compact(5);
+        assertThat(subscribe(Subscription.key("a").withPrevious().withResumeAfter(2))
+                        .nextReset())
+                .isEqualTo(Reset.Reason.COMPACTED);
+        assertThat(subscribe(Subscription.key("a").withResumeAfter(99)).nextReset())
+                .isEqualTo(Reset.Reason.DIVERGED);
+    }
+
+    @Test
+    void only_the_last_part_of_a_large_transaction_has_a_resume_revision() throws Exception {
+        String value = "x".repeat(600_000);
+        store.txn(Op.when().then(Op.put("a", value), Op.put("b", value)));
+        Reader reader = subscribe(Subscription.prefix("").withResumeAfter(1));
+        assertThat(List.of(reader.next(), reader.next(), reader.next()))
+                .extracting(SubscriptionMessage::resumeRevision)
+                .containsExactly(OptionalLong.of(1), OptionalLong.empty(), OptionalLong.of(2));
+    }
+
+    @Test
+    void subscriber_without_demand_becomes_a_slow_watcher_and_catches_up() throws Exception {
+        Reader reader = subscribe(Subscription.key("a").withResumeAfter(1));
+        assertThat(reader.next()).isEqualTo(new Bookmark(1));
+        store.put("a", "first");
+        assertThat(reader.next().resumeRevision()).hasValue(2);
+        for (int i = 0; i < 20; i++) {
+            store.put("a", "x".repeat(10_000));
+        }
+        Http.awaitMetric(server, "etcd_debugging_mvcc_slow_watcher_total", 1);
+        assertThat(reader.messages).isEmpty();
+
+        long next = 3;
+        while (next <= 22) {
+            if (reader.next() instanceof Changes changes) {
+                for (Event event : changes.events()) {
+                    assertThat(event.revision()).isEqualTo(next++);
+                }
+            }
+        }
+    }
+
+    @Test
+    void rejection_and_server_close_are_signalled_without_demand() {
+        assertThat(subscribe(Subscription.key("")).error.join()).isInstanceOf(InvalidRequestException.class);
+        Reader reader = subscribe(Subscription.key("a"));
+        server.close();
+        assertThat(reader.error.join()).isInstanceOf(UnavailableException.class);
+    }
+
+    @Test
+    void options_outside_their_limits_are_rejected() {
+        Subscription valid = Subscription.key("a");
+        assertThatThrownBy(Subscription::of).hasMessageContaining("from 1 to 128 ranges");
+        assertThatThrownBy(() -> Subscription.of(Collections.nCopies(129, KeyRange.all())))
+                .hasMessageContaining("from 1 to 128 ranges");
+        assertThatThrownBy(() -> valid.withResumeAfter(-1)).hasMessageContaining("negative");
+        assertThatThrownBy(() -> valid.withBookmarkInterval(Duration.ZERO)).hasMessageContaining("bookmark interval");
+        assertThatThrownBy(() -> valid.withBookmarkInterval(Duration.ofDays(1)))
+                .hasMessageContaining("bookmark interval");
+    }
+
+    private Reader subscribe(Subscription subscription) {
+        Reader reader = new Reader();
+        store.subscribe(subscription).subscribe(reader);
+        return reader;
+    }
+
+    /** Requests one message at a time. */
+    private static final class Reader implements Flow.Subscriber<SubscriptionMessage> {
+        final BlockingQueue<SubscriptionMessage> messages = new LinkedBlockingQueue<>();
+        final CompletableFuture<Throwable> error = new CompletableFuture<>();
+        private final CompletableFuture<Flow.Subscription> subscription = new CompletableFuture<>();
+
+        SubscriptionMessage next() throws InterruptedException {
+            subscription.join().request(1);
+            return messages.take();
+        }
+
+        Reset.Reason nextReset() throws InterruptedException {
+            SubscriptionMessage message = next();
+            return ((Reset) (message instanceof Bookmark ? next() : message)).reason();
+        }
+
+        @Override
+        public void onSubscribe(Flow.Subscription started) {
+            subscription.complete(started);
+        }
+
+        @Override
+        public void onNext(SubscriptionMessage message) {
+            messages.add(message);
+        }
+
+        @Override
+        public void onError(Throwable failure) {
+            error.complete(failure);
+        }
+
+        @Override
+        public void onComplete() {
+            error.completeExceptionally(new AssertionError("a subscription completed"));
+        }
+    }
+}

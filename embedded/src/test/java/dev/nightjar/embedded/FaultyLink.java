@@ -1,0 +1,95 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.embedded;
+
+import dev.nightjar.LocalCache;
+import dev.nightjar.Store;
+import dev.nightjar.Subscription;
+import dev.nightjar.SubscriptionMessage;
+import dev.nightjar.UnavailableException;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Flow;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Predicate;
+
+/** Connects a cache to a real store through streams that a test can cut, and that send no idle bookmarks. */
+final class FaultyLink implements AutoCloseable {
+    /** Cuts a stream of the cache in place of each message that matches. */
+    volatile Predicate<SubscriptionMessage> cut = message -> false;
+
+    /** Rejects new streams while it is set. */
+    volatile boolean down;
+
+    final AtomicInteger resets = new AtomicInteger();
+
+    private final Store store;
+    private final CallbackThreads callbacks = new CallbackThreads();
+
+    FaultyLink(Store store) {
+        this.store = store;
+    }
+
+    LocalCache cache(Subscription subscription) {
+        return InProcessCache.load(this::publisher, subscription, callbacks, Duration.ofMinutes(1));
+    }
+
+    private Flow.Publisher<SubscriptionMessage> publisher(Subscription subscription) {
+        if (down) {
+            return StreamSubscription.publisher(() -> {
+                throw new UnavailableException("the link is down", null);
+            });
+        }
+        boolean probe = subscription.keysOnly();
+        if (probe) {
+            return store.subscribe(subscription);
+        }
+        return target -> store.subscribe(subscription.withBookmarkInterval(Duration.ofHours(1)))
+                .subscribe(new Relay(target));
+    }
+
+    @Override
+    public void close() {
+        callbacks.close();
+    }
+
+    private final class Relay implements Flow.Subscriber<SubscriptionMessage> {
+        private final Flow.Subscriber<? super SubscriptionMessage> target;
+        private final CompletableFuture<Flow.Subscription> upstream = new CompletableFuture<>();
+
+        Relay(Flow.Subscriber<? super SubscriptionMessage> target) {
+            this.target = target;
+        }
+
+        @Override
+        public void onSubscribe(Flow.Subscription started) {
+            upstream.complete(started);
+            target.onSubscribe(started);
+        }
+
+        @Override
+        public void onNext(SubscriptionMessage message) {
+            if (cut.test(message)) {
+                upstream.join().cancel();
+                target.onError(new UnavailableException("cut by the test", null));
+                return;
+            }
+            if (message instanceof SubscriptionMessage.Reset) {
+                resets.incrementAndGet();
+            }
+            target.onNext(message);
+        }
+
+        @Override
+        public void onError(Throwable error) {
+            target.onError(error);
+        }
+
+        @Override
+        public void onComplete() {
+            target.onComplete();
+        }
+    }
+}
