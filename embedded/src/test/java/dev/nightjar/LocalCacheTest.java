@@ -175,9 +175,9 @@ class LocalCacheTest {
         };
         Calls removed = new Calls();
         cache.addListener(failing);
-        try (WatchListener.Registration unused = cache.addListener(removed)) {
-            assertThat(removed.events.take()).isEmpty();
-        }
+        WatchListener.Registration registration = cache.addListener(removed);
+        assertThat(removed.events.take()).isEmpty();
+        registration.close();
         assertThat(failing.error.get()).hasRootCauseMessage("expected by the test");
 
         assertThat(cache.awaitRevision(store.put("k/a", "1").revision()).get(A)).isPresent();

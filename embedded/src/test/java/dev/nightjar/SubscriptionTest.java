@@ -38,8 +38,7 @@ class SubscriptionTest {
         store.put("k/a", "1");
         KeyValue before = store.get("k/a").orElseThrow();
         Reader reader = subscribe(Subscription.of(KeyRange.prefix("k/"), KeyRange.of("k/a"), KeyRange.of("z"))
-                .withPrevious()
-                .withBookmarkInterval(Duration.ofHours(1)));
+                .withPrevious());
         assertThat(reader.next()).isEqualTo(new Reset(Reset.Reason.INITIAL));
         assertThat(reader.next()).isEqualTo(new SnapshotChunk(List.of(before)));
         assertThat(reader.next()).isEqualTo(new Synced(2));
@@ -74,6 +73,17 @@ class SubscriptionTest {
                 .isEqualTo(Reset.Reason.COMPACTED);
         assertThat(subscribe(Subscription.key("a").withResumeAfter(99)).nextReset())
                 .isEqualTo(Reset.Reason.DIVERGED);
+    }
+
+    @Test
+    void idle_subscription_reports_writes_outside_its_ranges_in_bookmarks() throws Exception {
+        Reader reader = new Reader();
+        store.subscribe(Subscription.key("a").withResumeAfter(1).withBookmarkInterval(Duration.ofMillis(10)))
+                .subscribe(reader);
+        Bookmark expected = new Bookmark(store.put("other", "1").revision());
+        for (SubscriptionMessage message = reader.next(); !message.equals(expected); message = reader.next()) {
+            assertThat(message).isEqualTo(new Bookmark(1));
+        }
     }
 
     @Test
@@ -130,7 +140,7 @@ class SubscriptionTest {
 
     private Reader subscribe(Subscription subscription) {
         Reader reader = new Reader();
-        store.subscribe(subscription).subscribe(reader);
+        store.subscribe(subscription.withBookmarkInterval(Duration.ofHours(1))).subscribe(reader);
         return reader;
     }
 
@@ -146,8 +156,7 @@ class SubscriptionTest {
         }
 
         Reset.Reason nextReset() throws InterruptedException {
-            SubscriptionMessage message = next();
-            return ((Reset) (message instanceof Bookmark ? next() : message)).reason();
+            return ((Reset) next()).reason();
         }
 
         @Override

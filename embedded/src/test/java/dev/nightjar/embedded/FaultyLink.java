@@ -11,17 +11,19 @@ import dev.nightjar.SubscriptionMessage;
 import dev.nightjar.UnavailableException;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Flow;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /** Connects a cache to a real store through streams that a test can cut, and that send no idle bookmarks. */
 final class FaultyLink implements AutoCloseable {
     /** Cuts a stream of the cache in place of each message that matches. */
     volatile Predicate<SubscriptionMessage> cut = message -> false;
 
-    /** Rejects new streams while it is set. */
-    volatile boolean down;
+    /** While this is set, each new stream of the cache is rejected and counts it down. */
+    volatile @Nullable CountDownLatch outage;
 
     final AtomicInteger resets = new AtomicInteger();
 
@@ -37,14 +39,16 @@ final class FaultyLink implements AutoCloseable {
     }
 
     private Flow.Publisher<SubscriptionMessage> publisher(Subscription subscription) {
-        if (down) {
-            return StreamSubscription.publisher(() -> {
-                throw new UnavailableException("the link is down", null);
-            });
-        }
         boolean probe = subscription.keysOnly();
         if (probe) {
             return store.subscribe(subscription);
+        }
+        CountDownLatch rejected = outage;
+        if (rejected != null) {
+            rejected.countDown();
+            return StreamSubscription.publisher(() -> {
+                throw new UnavailableException("the link is down", null);
+            });
         }
         return target -> store.subscribe(subscription.withBookmarkInterval(Duration.ofHours(1)))
                 .subscribe(new Relay(target));

@@ -105,7 +105,6 @@ class InProcessCacheTest {
         store.compact(revision);
         cutBeforeSynced.await();
         assertThat(cache.snapshot()).isEqualTo(before);
-        assertThat(cache.state()).isEqualTo(LocalCache.State.RECONNECTING);
 
         link.cut = message -> false;
         assertThat(calls.take())
@@ -150,27 +149,27 @@ class InProcessCacheTest {
             replica.permits.release(1_000_000);
             assertThat(replica.finished.get()).isEqualTo(last);
         }
-        assertThat(link.resets).hasValueGreaterThan(1);
+        assertThat(link.resets).as("the first load and one for each outage").hasValueGreaterThanOrEqualTo(7);
         for (Observation seen : observations) {
             assertThat(seen.entries()).as("revision %d", seen.revision()).isEqualTo(model.get(seen.revision()));
         }
     }
 
-    private void compactDuringOutage(LocalCache cache, Random random, Map<Long, List<String>> model) {
+    private void compactDuringOutage(LocalCache cache, Random random, Map<Long, List<String>> model)
+            throws InterruptedException {
         Predicate<SubscriptionMessage> faults = link.cut;
-        link.down = true;
+        CountDownLatch outage = new CountDownLatch(1);
+        link.outage = outage;
         link.cut = message -> true;
         long revision = record(store.put("a/0", "missed").revision(), model);
         for (long first = revision; revision < first + 5; ) {
             revision = write(random, model);
         }
         store.compact(revision);
-        while (cache.state() == LocalCache.State.CONNECTED
-                && !Thread.currentThread().isInterrupted()) {
-            Thread.yield();
-        }
+        outage.await();
+        assertThat(cache.state()).isEqualTo(LocalCache.State.RECONNECTING);
         link.cut = faults;
-        link.down = false;
+        link.outage = null;
         cache.awaitRevision(revision);
     }
 
