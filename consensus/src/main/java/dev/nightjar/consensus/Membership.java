@@ -38,6 +38,12 @@ public interface Membership {
     long lastLogIndex(MemberId member);
 
     /**
+     * Returns whether a follower has acknowledged entries or fetched part of a snapshot from this leader within the
+     * last 60 election timeouts, and has not failed to install a snapshot since.
+     */
+    boolean isAdvancing(MemberId member);
+
+    /**
      * Adds a running member as a voter, unless it already is one. Completes when it has caught up and counts towards
      * the quorum; fails with {@link MembershipFailure#NOT_CAUGHT_UP} if it is unreachable.
      */

@@ -296,7 +296,10 @@ final class ServerStartup {
         CorruptionChecker corruption = new CorruptionChecker(node);
         String clusterId = Long.toHexString(node.identity().clusterId());
         HttpHandler members = new PeerHandler(
-                node.members()::all, clusterId, node.registries().version()::withPatch);
+                node.members()::all,
+                node.members()::isReplica,
+                clusterId,
+                node.registries().version()::withPatch);
         HttpHandler http = new HashKvHandler(clusterId, node.store()::publishedRevision, corruption::hash, members);
         PeerListener listener = PeerListener.open(config, loops, new CleanPathHandler(http), connections);
         rollback.push(listener::close);

@@ -262,6 +262,13 @@ public final class LocalCluster implements AutoCloseable {
         member.start();
     }
 
+    /** Replaces the flags that only this member has, for its later starts. */
+    public void reconfigure(int index, Map<String, String> flags) throws StartupException {
+        ClusterSettings.MemberPorts ports = memberPorts.get(index);
+        String initialCluster = initialCluster(index, ports, others(index));
+        members.get(index).reconfigure(config(settings.with(flags), index, ports, initialCluster, "existing"));
+    }
+
     private List<Integer> others(int index) {
         return members.stream()
                 .filter(member -> member.index() != index && !member.isRemoved())

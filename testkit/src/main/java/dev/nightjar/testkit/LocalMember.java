@@ -235,9 +235,9 @@ public final class LocalMember {
     }
 
     /**
-     * Sets the bootstrap flags for later starts. They matter only if the data directory is empty.
+     * Sets the flags for later starts.
      *
-     * @param config differs from the current configuration in those flags only
+     * @param config has the same addresses and data directory as the current configuration
      */
     void reconfigure(ServerConfig config) {
         this.config = config;

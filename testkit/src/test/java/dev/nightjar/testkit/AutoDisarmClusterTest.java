@@ -4,6 +4,7 @@
  */
 package dev.nightjar.testkit;
 
+import static dev.nightjar.testkit.Polling.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.api.etcdserverpb.AlarmMember;
@@ -11,9 +12,6 @@ import dev.nightjar.api.etcdserverpb.AlarmRequest;
 import dev.nightjar.api.etcdserverpb.AlarmType;
 import io.grpc.Status;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
-import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -72,15 +70,5 @@ class AutoDisarmClusterTest {
                 .setMemberID(member)
                 .setAlarm(type)
                 .build());
-    }
-
-    /** Polls until the condition holds or the test times out. */
-    private static void await(BooleanSupplier condition) throws InterruptedException {
-        while (!condition.getAsBoolean()) {
-            LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(20));
-            if (Thread.interrupted()) {
-                throw new InterruptedException();
-            }
-        }
     }
 }

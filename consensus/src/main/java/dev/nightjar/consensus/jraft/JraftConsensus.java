@@ -174,23 +174,25 @@ public final class JraftConsensus implements Consensus {
                 stateMachine::lastSnapshot);
 
         var guard = new AppliedStateGuard(delegate::lastApplied, vote::getTerm, this::onConflict);
-        receiver = new RequestReceiver(
-                config,
-                executor,
-                this::nodeAppliedIndex,
-                stateMachine::committedIndex,
-                eligibility::canReceive,
-                guard::admit);
         sender = new RequestSender(
                 config,
                 transport,
                 eligibility::canSend,
                 executor::isClosed,
                 JraftTasks::runInline,
-                this::sendHeartbeats);
+                this::sendHeartbeats,
+                () -> membership().members().learners());
+        receiver = new RequestReceiver(
+                config,
+                executor,
+                this::nodeAppliedIndex,
+                stateMachine::committedIndex,
+                eligibility::canReceive,
+                guard::admit,
+                sender::onSnapshotRead);
 
         Duration operationTimeout = election.plus(election);
-        membership = new JraftMembership(node, log, executor, this::leader, sender::lastLogIndex, this::isStopped);
+        membership = new JraftMembership(node, log, executor, this::leader, sender.progress(), this::isStopped);
         readBarriers = new ReadBarriers(node, stateMachine, membership, executor, this::isStopped, operationTimeout);
         transfer = new LeadershipTransfer(node, executor, operationTimeout);
         earlyElection = new EarlyElection(node, stateMachine, membership, receiver, log, executor, config.timing());

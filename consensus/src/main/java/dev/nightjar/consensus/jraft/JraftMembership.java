@@ -17,6 +17,7 @@ import dev.nightjar.consensus.Membership;
 import dev.nightjar.consensus.Membership.Members;
 import dev.nightjar.consensus.Membership.MembershipException;
 import dev.nightjar.consensus.Membership.MembershipFailure;
+import dev.nightjar.consensus.jraft.rpc.FollowerProgress;
 import dev.nightjar.consensus.jraft.rpc.PeerIds;
 import dev.nightjar.consensus.jraft.storage.LogStorageAdapter;
 import dev.nightjar.consensus.log.LogRecord;
@@ -31,7 +32,6 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BiConsumer;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
-import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -67,7 +67,7 @@ final class JraftMembership implements Membership, LogStorageAdapter.Configurati
     private final SegmentedLog log;
     private final TaskRunner executor;
     private final Supplier<@Nullable MemberId> leader;
-    private final ToLongFunction<MemberId> lastLogIndex;
+    private final FollowerProgress progress;
     private final BooleanSupplier stopped;
 
     /**
@@ -81,7 +81,7 @@ final class JraftMembership implements Membership, LogStorageAdapter.Configurati
     /** Guarded by this. */
     private int pendingChanges;
 
-    private volatile boolean soleVoter;
+    private volatile boolean soleMember;
     private volatile boolean learner;
     private volatile boolean voter;
     private volatile Members members = new Members(List.of(), List.of());
@@ -91,13 +91,13 @@ final class JraftMembership implements Membership, LogStorageAdapter.Configurati
             SegmentedLog log,
             TaskRunner executor,
             Supplier<@Nullable MemberId> leader,
-            ToLongFunction<MemberId> lastLogIndex,
+            FollowerProgress progress,
             BooleanSupplier stopped) {
         this.node = node;
         this.log = log;
         this.executor = executor;
         this.leader = leader;
-        this.lastLogIndex = lastLogIndex;
+        this.progress = progress;
         this.stopped = stopped;
     }
 
@@ -116,11 +116,11 @@ final class JraftMembership implements Membership, LogStorageAdapter.Configurati
     }
 
     /**
-     * Returns whether no other member can be elected. Becomes false before a change is passed to JRaft, and true only
-     * while no change is pending.
+     * Returns whether the configuration has no other voter or learner. Becomes false before a change is passed to
+     * JRaft, and true only while no change is pending.
      */
-    boolean isSoleVoter() {
-        return soleVoter;
+    boolean isSoleMember() {
+        return soleMember;
     }
 
     @Override
@@ -152,7 +152,12 @@ final class JraftMembership implements Membership, LogStorageAdapter.Configurati
 
     @Override
     public long lastLogIndex(MemberId member) {
-        return lastLogIndex.applyAsLong(member);
+        return progress.lastLogIndex(member);
+    }
+
+    @Override
+    public boolean isAdvancing(MemberId member) {
+        return progress.isAdvancing(member);
     }
 
     @Override
@@ -207,7 +212,9 @@ final class JraftMembership implements Membership, LogStorageAdapter.Configurati
             members = new Members(
                     configuration.listPeers().stream().map(PeerIds::memberOf).toList(),
                     configuration.listLearners().stream().map(PeerIds::memberOf).toList());
-            soleVoter = pendingChanges == 0 && configuration.listPeers().equals(List.of(self));
+            soleMember = pendingChanges == 0
+                    && configuration.listPeers().equals(List.of(self))
+                    && configuration.getLearners().isEmpty();
         }
     }
 
@@ -332,7 +339,7 @@ final class JraftMembership implements Membership, LogStorageAdapter.Configurati
         }
         synchronized (this) {
             pendingChanges++;
-            soleVoter = false;
+            soleMember = false;
         }
         CompletableFuture<Void> result = new CompletableFuture<>();
         executor.execute(() -> run(change, status -> complete(result, status)));

@@ -23,8 +23,8 @@ import org.jspecify.annotations.Nullable;
  * <p>At most one ReadIndex round is in flight, and all readers that arrive during it share the next one. A reader must
  * not join the current round, whose index may have been fixed before the reader arrived.
  *
- * <p>A sole voter skips the round. No other member can have acknowledged a write, and it acknowledges writes only after
- * applying them.
+ * <p>A sole member skips the round, because it acknowledges writes only after applying them. A sole voter with learners
+ * must not: a learner may apply and acknowledge a write first. JRaft completes its rounds without a message.
  */
 final class ReadBarriers {
     private static final byte[] NO_CONTEXT = {};
@@ -64,7 +64,7 @@ final class ReadBarriers {
 
     /** Returns a barrier that covers all entries acknowledged before this call. */
     CompletableFuture<Long> next() {
-        if (membership.isSoleVoter() && stateMachine.role().isLeader()) {
+        if (membership.isSoleMember() && stateMachine.role().isLeader()) {
             return CompletableFuture.completedFuture(stateMachine.appliedIndex());
         }
         CompletableFuture<Long> started;

@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.core.ApiError;
+import dev.nightjar.core.cluster.MemberRegistry;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -172,5 +173,35 @@ final class MemberChangeTest {
 
         assertThat(state.members.removed().keySet()).containsExactlyInAnyOrder(FIRST.getID(), VOTER.getID());
         assertThat(add(VOTER)).isEqualTo(failed(ApiError.MEMBER_NOT_FOUND));
+    }
+
+    @Test
+    void replicas_and_learners_have_separate_limits() {
+        Member replica = member(4, "http://h:4", true);
+        Member second = member(5, "http://h:5", true);
+        assertThat(change(MemberChange.Kind.ADD_REPLICA, replica)).isEqualTo(members(replica, FIRST));
+        assertThat(change(MemberChange.Kind.ADD_REPLICA, second)).isEqualTo(failed(ApiError.TOO_MANY_REPLICAS));
+        assertThat(add(LEARNER)).isEqualTo(members(LEARNER, replica, FIRST));
+        assertThat(change(MemberChange.Kind.CONVERT_TO_REPLICA, LEARNER)).isEqualTo(failed(ApiError.TOO_MANY_REPLICAS));
+
+        remove(replica);
+        assertThat(change(MemberChange.Kind.CONVERT_TO_REPLICA, LEARNER)).isEqualTo(members(LEARNER, FIRST));
+        assertThat(change(MemberChange.Kind.CONVERT_TO_REPLICA, LEARNER))
+                .as("a retry")
+                .isEqualTo(members(LEARNER, FIRST));
+        assertThat(add(second)).isEqualTo(members(LEARNER, second, FIRST));
+    }
+
+    @Test
+    void voter_never_becomes_a_replica_and_a_replica_votes_only_in_a_forced_new_cluster() {
+        assertThat(change(MemberChange.Kind.CONVERT_TO_REPLICA, FIRST)).isEqualTo(failed(ApiError.MEMBER_NOT_LEARNER));
+        assertThat(change(MemberChange.Kind.ADD_REPLICA, LEARNER)).isEqualTo(members(LEARNER, FIRST));
+        assertThat(promote(LEARNER)).isEqualTo(failed(ApiError.REPLICA_NOT_PROMOTABLE));
+        assertThat(new MemberRegistry(state.store).isReplica(LEARNER.getID()))
+                .as("stored")
+                .isTrue();
+
+        assertThat(change(MemberChange.Kind.KEEP_ONLY, LEARNER)).isEqualTo(members(member(3, "http://h:3", false)));
+        assertThat(new MemberRegistry(state.store).hasReplicas()).isFalse();
     }
 }

@@ -31,6 +31,7 @@ import dev.nightjar.api.mvccpb.Event;
 import dev.nightjar.api.mvccpb.KeyValue;
 import dev.nightjar.api.v1.AddReplicaResponse;
 import dev.nightjar.api.v1.SubscribeResponse;
+import dev.nightjar.api.v1.MemberInfo;
 import dev.nightjar.ctl.client.KeyRange;
 import java.util.List;
 import java.util.stream.Collectors;
@@ -147,6 +148,8 @@ public final class SimplePrinter extends Printer {
         long id = response.getMember().getId();
         output.line("Member %16x added as read replica to cluster %16x".formatted(id, response.getClusterId()));
         String all = response.getMembersList().stream()
+                .filter(member -> member.getId() == id
+                        || (!member.getName().isEmpty() && member.getRole() != MemberInfo.Role.READ_REPLICA))
                 .flatMap(member -> member.getPeerUrlsList().stream()
                         .map(url -> (member.getId() == id ? name : member.getName()) + "=" + url))
                 .collect(Collectors.joining(","));

@@ -17,9 +17,11 @@ import dev.nightjar.server.config.ServerUrl;
 import dev.nightjar.server.dns.DnsClient;
 import dev.nightjar.server.node.datadir.Identity;
 import dev.nightjar.server.node.datadir.UnusableFilesException;
+import dev.nightjar.server.node.membership.ReplicaRole;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -120,7 +122,9 @@ public final class Bootstrapper {
             throw new BootstrapException("cannot fetch cluster info from peer urls: could not retrieve cluster"
                     + " information from the given URLs");
         }
-        MemberId self = findMemberId(name, initialCluster, running.members(), new RetryingResolver());
+        MemberId self = config.cluster().readReplica()
+                ? findReplicaId(name, initialCluster, running)
+                : findMemberId(name, initialCluster, running);
         if (!running.isNightjar()) {
             throw new BootstrapException("incompatible with current running cluster: its members do not run Nightjar");
         }
@@ -153,11 +157,16 @@ public final class Bootstrapper {
 
     /**
      * Checks that the initial cluster lists exactly the running cluster's members, and returns the ID of the one called
-     * {@code name}.
+     * {@code name}. Other read replicas may be listed or not.
      */
-    private static MemberId findMemberId(
-            String name, InitialCluster initialCluster, List<Member> members, HostResolver hosts)
+    private static MemberId findMemberId(String name, InitialCluster listed, MembersClient.Cluster running)
             throws BootstrapException {
+        InitialCluster initialCluster = listed.filter(
+                (other, urls) -> other.equals(name) || !urls.stream().allMatch(running::isReplicaUrl));
+        List<Member> members = running.members().stream()
+                .filter(member -> !running.replicas().contains(member) || name.equals(nameOf(member, listed, Set::of)))
+                .toList();
+        HostResolver hosts = new RetryingResolver();
         if (members.size() != initialCluster.members().size()) {
             throw mismatch(members, "member count is unequal");
         }
@@ -178,6 +187,30 @@ public final class Bootstrapper {
             throw mismatch(members, "PeerURLs: no match found for " + name);
         }
         return self;
+    }
+
+    /**
+     * Returns the ID of the learner called {@code name}. The other members are not checked, so replicas can join in any
+     * order.
+     */
+    private static MemberId findReplicaId(String name, InitialCluster listed, MembersClient.Cluster running)
+            throws BootstrapException {
+        InitialCluster local = listed.filter((other, _) -> other.equals(name));
+        // Try an exact match first: resolving the name of a member that is down can block.
+        for (HostResolver hosts : List.<HostResolver>of(Set::of, HostResolver.SYSTEM)) {
+            for (Member member : running.members()) {
+                if (nameOf(member, local, hosts) != null) {
+                    MemberId self = new MemberId(member.getID());
+                    if (!member.getIsLearner()) {
+                        throw new BootstrapException(ReplicaRole.voterMessage(self));
+                    }
+                    return self;
+                }
+            }
+        }
+        throw mismatch(
+                running.members(),
+                "no member has the peer URLs " + local.text() + "; run 'member add --read-replica' first");
     }
 
     private static @Nullable String nameOf(Member member, InitialCluster initialCluster, HostResolver hosts) {

@@ -50,9 +50,15 @@ record MembersClient(ServerConfig.Peer peer) {
      * A cluster as reported by one of its members.
      *
      * @param members in ascending ID order
+     * @param replicas those of the members that are read replicas
      * @param isNightjar whether the response came from Nightjar rather than etcd
      */
-    record Cluster(long id, List<Member> members, boolean isNightjar) {
+    record Cluster(long id, List<Member> members, List<Member> replicas, boolean isNightjar) {
+
+        boolean isReplicaUrl(ServerUrl url) {
+            return replicas.stream()
+                    .anyMatch(replica -> replica.getPeerURLsList().contains(url.toString()));
+        }
         /** Rejects a member ID that has already served clients, because a member without data must not reuse it. */
         void requireNeverStarted(MemberId self) throws BootstrapException {
             if (members.stream()
@@ -89,23 +95,31 @@ record MembersClient(ServerConfig.Peer peer) {
         }
     }
 
-    /** Like {@link #fetch}, but retries for a while if no peer responds and some host names do not resolve yet. */
+    /**
+     * Like {@link #fetch}, but retries for a while if no peer responds and some host names do not resolve yet. The
+     * response of a read replica may be stale, and is used only if there is no other.
+     */
     @Nullable
     Cluster fetchWithDnsRetry(List<ServerUrl> urls, Duration timeout) throws BootstrapException {
         RetryingResolver retries = new RetryingResolver();
         List<ServerUrl> remaining = urls;
         while (true) {
             List<ServerUrl> unresolved = new ArrayList<>();
+            Cluster fromReplica = null;
             for (ServerUrl url : remaining) {
                 boolean resolves = url.scheme().isUnixSocket()
                         || !HostResolver.SYSTEM.addresses(url.host()).isEmpty();
                 Cluster cluster = resolves ? fetch(List.of(url), timeout) : null;
-                if (cluster != null) {
+                if (cluster != null && !cluster.isReplicaUrl(url)) {
                     return cluster;
-                }
-                if (!resolves) {
+                } else if (cluster != null) {
+                    fromReplica = cluster;
+                } else if (!resolves) {
                     unresolved.add(url);
                 }
+            }
+            if (fromReplica != null) {
+                return fromReplica;
             }
             if (!retries.awaitRetry(unresolved.stream().map(ServerUrl::host).toList())) {
                 return null;
@@ -156,8 +170,16 @@ record MembersClient(ServerConfig.Peer peer) {
         if (members.isEmpty()) {
             throw new IllegalArgumentException("no members");
         }
+        List<String> replicaIds =
+                List.of(response.headers().get(PeerHandler.READ_REPLICAS, "").split(",", -1));
+        List<Member> replicas = members.stream()
+                .filter(member -> replicaIds.contains(Long.toHexString(member.getID())))
+                .toList();
         return new Cluster(
-                Long.parseUnsignedLong(id, 16), members, response.headers().contains(PeerHandler.NIGHTJAR_VERSION));
+                Long.parseUnsignedLong(id, 16),
+                members,
+                replicas,
+                response.headers().contains(PeerHandler.NIGHTJAR_VERSION));
     }
 
     /** Parses the format that {@link dev.nightjar.core.cluster.MemberJson} writes. */

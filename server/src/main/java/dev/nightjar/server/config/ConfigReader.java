@@ -134,9 +134,10 @@ final class ConfigReader {
             throw new ConfigException(
                     "--force-new-cluster makes this member the only voter; remove either it or --read-replica");
         }
-        if (flags.get(Flags.MAX_READ_REPLICAS) < 0) {
-            throw new ConfigException(
-                    "--max-read-replicas must be >=0 (set to " + flags.get(Flags.MAX_READ_REPLICAS) + ")");
+        long maxReplicas = flags.get(Flags.MAX_READ_REPLICAS);
+        if (maxReplicas < 0 || maxReplicas > ServerConfig.MAX_READ_REPLICAS) {
+            throw new ConfigException("--max-read-replicas must be from 0 to " + ServerConfig.MAX_READ_REPLICAS
+                    + " (set to " + maxReplicas + ")");
         }
         boolean existing = flags.get(Flags.INITIAL_CLUSTER_STATE).equals(ServerConfig.ClusterState.EXISTING.text());
         return new ServerConfig.Cluster(
@@ -146,9 +147,7 @@ final class ConfigReader {
                 flags.get(Flags.FORCE_NEW_CLUSTER),
                 flags.get(Flags.READ_REPLICA),
                 new ServerConfig.Reconfig(
-                        flags.get(Flags.STRICT_RECONFIG_CHECK),
-                        flags.get(Flags.MAX_LEARNERS),
-                        flags.get(Flags.MAX_READ_REPLICAS)),
+                        flags.get(Flags.STRICT_RECONFIG_CHECK), flags.get(Flags.MAX_LEARNERS), maxReplicas),
                 new ServerConfig.Checks(
                         flags.get(Flags.CORRUPT_CHECK_TIME),
                         compactHashInterval,

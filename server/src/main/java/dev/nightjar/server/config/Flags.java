@@ -94,7 +94,7 @@ final class Flags {
             .help("Run as a read replica: a member that serves clients but never votes. It must have been added with"
                     + " 'member add --read-replica' or 'member add --learner'.");
     static final Flag<Long> MAX_READ_REPLICAS = define(CLUSTERING, "max-read-replicas", INT64, "32")
-            .help("Maximum number of read replicas in the cluster. Set the same value on all members.");
+            .help("Maximum number of read replicas in the cluster, up to 50. Set the same value on all members.");
     static final Flag<Boolean> FORCE_NEW_CLUSTER = define(CLUSTERING, "force-new-cluster", BOOL, "false")
             .help("Create a one-member cluster from this member's data, to recover from permanent quorum loss."
                     + " The other members must never be restarted.");

@@ -18,6 +18,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.function.BiPredicate;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -53,6 +54,13 @@ public record InitialCluster(SortedMap<String, List<ServerUrl>> members, String 
 
     static InitialCluster single(String name, List<ServerUrl> peerUrls, String token) {
         return new InitialCluster(new TreeMap<>(Map.of(name, peerUrls)), token);
+    }
+
+    /** Returns the members whose name and URLs match the predicate. */
+    public InitialCluster filter(BiPredicate<String, List<ServerUrl>> predicate) {
+        SortedMap<String, List<ServerUrl>> matching = new TreeMap<>(members);
+        matching.entrySet().removeIf(member -> !predicate.test(member.getKey(), member.getValue()));
+        return new InitialCluster(matching, token);
     }
 
     /**

@@ -36,6 +36,12 @@ public record ServerConfig(
     /** The quota that applies when {@code --quota-backend-bytes} is 0, as in etcd. */
     public static final long DEFAULT_QUOTA_BYTES = 2L * 1024 * 1024 * 1024;
 
+    /**
+     * The largest {@code --max-read-replicas}. A member records the identities of 64 peers, which must include all
+     * voters.
+     */
+    static final int MAX_READ_REPLICAS = 50;
+
     /** Builds a configuration from flag names (without dashes) and values. The environment is not consulted. */
     public static ServerConfig of(Map<String, String> flags) throws ConfigException {
         return new ConfigReader(FlagValues.of(flags)).read();

@@ -11,6 +11,7 @@ import dev.nightjar.wire.HttpExchange;
 import dev.nightjar.wire.HttpHandler;
 import java.util.Comparator;
 import java.util.List;
+import java.util.function.LongPredicate;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 
@@ -24,7 +25,11 @@ public final class PeerHandler implements HttpHandler {
     /** Identifies a Nightjar cluster to a joining member, as the peer protocol is not compatible with etcd's. */
     public static final String NIGHTJAR_VERSION = "X-Nightjar-Version";
 
+    /** The comma-separated hexadecimal IDs of the members that are read replicas. */
+    public static final String READ_REPLICAS = "X-Nightjar-Read-Replicas";
+
     private final Supplier<List<Member>> members;
+    private final LongPredicate isReplica;
     private final String clusterId;
     private final Supplier<String> clusterVersion;
 
@@ -32,7 +37,12 @@ public final class PeerHandler implements HttpHandler {
      * @param clusterId the cluster ID in hexadecimal
      * @param clusterVersion supplies {@code major.minor.patch}
      */
-    public PeerHandler(Supplier<List<Member>> members, String clusterId, Supplier<String> clusterVersion) {
+    public PeerHandler(
+            Supplier<List<Member>> members,
+            LongPredicate isReplica,
+            String clusterId,
+            Supplier<String> clusterVersion) {
+        this.isReplica = isReplica;
         this.members = members;
         this.clusterId = clusterId;
         this.clusterVersion = clusterVersion;
@@ -48,13 +58,18 @@ public final class PeerHandler implements HttpHandler {
     }
 
     private void serveMembers(HttpExchange exchange) {
-        String json = members.get().stream()
+        List<Member> current = members.get();
+        String replicas = current.stream()
+                .mapToLong(Member::getID)
+                .filter(isReplica)
+                .mapToObj(Long::toHexString)
+                .collect(Collectors.joining(","));
+        String json = current.stream()
                 .sorted(Comparator.comparing(Member::getID, Long::compareUnsigned))
                 .map(MemberJson::of)
                 .collect(Collectors.joining(",", "[", "]\n"));
-        Response.json(json)
-                .withHeader(CLUSTER_ID, clusterId)
-                .withHeader(NIGHTJAR_VERSION, Version.NIGHTJAR)
-                .send(exchange);
+        Response response =
+                Response.json(json).withHeader(CLUSTER_ID, clusterId).withHeader(NIGHTJAR_VERSION, Version.NIGHTJAR);
+        (replicas.isEmpty() ? response : response.withHeader(READ_REPLICAS, replicas)).send(exchange);
     }
 }

@@ -23,7 +23,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Detects corruption by comparing the members' hashes of the same history. The leader raises the {@code CORRUPT} alarm
- * for a member that differs, which blocks writes until it is disarmed.
+ * for a member that differs, which blocks writes until it is disarmed. It leaves out read replicas: each runs the same
+ * checks itself, and stops if it differs.
  *
  * <ul>
  *   <li>{@link #initialCheck} compares this member with its peers before it serves clients.
@@ -72,7 +73,7 @@ public final class CorruptionChecker {
         return true;
     }
 
-    /** Schedules a comparison of full hashes, which runs while this member is the leader. */
+    /** Schedules a comparison of full hashes, which runs while this member is the leader or a read replica. */
     public void startPeriodicCheck(Duration interval) {
         LOG.atInfo()
                 .addKeyValue("local-member-id", node.identity().memberId().toString())
@@ -83,13 +84,13 @@ public final class CorruptionChecker {
 
     private CompletableFuture<Void> compareFull(KvHash local) {
         return hashes.compare(local, Topic.HASH).thenAccept(comparison -> {
-            raiseAlarms(local, comparison);
+            handleMismatch(local, comparison);
             int peers = comparison.digests().size() - 1;
             LOG.atInfo().addKeyValue("number-of-peers-checked", peers).log("finished peer corruption check");
         });
     }
 
-    /** Schedules a comparison of compaction hashes, which runs while this member is the leader. */
+    /** Schedules a comparison of compaction hashes, which runs while this member is the leader or a read replica. */
     public void startCompactHashCheck(Duration interval) {
         repeat(
                 interval,
@@ -107,21 +108,24 @@ public final class CorruptionChecker {
         KvHash local = compactions.next();
         return hashes.compare(local, Topic.COMPACTION_HASH).thenCompose(comparison -> {
             boolean conclusive =
-                    raiseAlarms(local, comparison) || comparison.digests().size() == comparison.clusterSize();
+                    handleMismatch(local, comparison) || comparison.digests().size() == comparison.clusterSize();
             return conclusive ? CompletableFuture.completedFuture(checked + 1) : compareNext(compactions, checked + 1);
         });
     }
 
-    /** Runs a check periodically, without overlap, while this member leads a cluster of more than one. */
+    /**
+     * Runs a check periodically, without overlap, while this member is a read replica or a leader that has peers to
+     * compare.
+     */
     private void repeat(Duration interval, Supplier<CompletableFuture<Void>> check) {
         node.schedulePeriodic(interval, new Runnable() {
             private CompletableFuture<Void> running = CompletableFuture.completedFuture(null);
 
             @Override
             public void run() {
-                if (running.isDone()
-                        && node.status().isLeader()
-                        && node.members().all().size() > 1) {
+                boolean leadsPeers = node.status().isLeader()
+                        && node.members().withoutReplicas().size() > 1;
+                if (running.isDone() && (leadsPeers || node.isReadReplica())) {
                     running = check.get().whenComplete((_, failure) -> {
                         if (failure != null) {
                             LOG.atWarn()
@@ -134,14 +138,21 @@ public final class CorruptionChecker {
         });
     }
 
-    /** Raises an alarm for each corrupt member; returns whether there is any. */
-    private boolean raiseAlarms(KvHash local, Comparison comparison) {
+    /** Raises an alarm for each corrupt member, or stops a corrupt replica; returns whether any hash differs. */
+    private boolean handleMismatch(KvHash local, Comparison comparison) {
         List<MemberId> corrupt = comparison.corruptMembers();
         if (corrupt.isEmpty()) {
             return false;
         }
         logMismatch("found mismatched hashes between members", local, comparison);
-        corrupt.forEach(this::raiseAlarm);
+        if (!node.isReadReplica()) {
+            corrupt.forEach(this::raiseAlarm);
+        } else if (comparison.isOutvoted(node.identity().memberId())) {
+            node.stopped()
+                    .complete(
+                            new IllegalStateException(
+                                    "the data of this read replica differs from the voters'; remove it from the cluster, delete its data and add it again"));
+        }
         return true;
     }
 

@@ -13,6 +13,7 @@ import dev.nightjar.server.node.Node;
 import dev.nightjar.server.peer.PeerQueries.Topic;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -73,7 +74,7 @@ final class HashExchange {
     }
 
     /**
-     * Completes with this member's hash and the comparable hashes of its peers.
+     * Completes with this member's hash and the comparable hashes of its peers, excluding read replicas.
      *
      * @param topic {@link Topic#HASH} for computed hashes, {@link Topic#COMPACTION_HASH} for those of a compaction
      */
@@ -85,7 +86,7 @@ final class HashExchange {
                 .putLong(node.store().appliedIndex())
                 .flip();
         Map<MemberId, CompletableFuture<ByteBuffer>> responses = new HashMap<>();
-        for (Member member : node.members().all()) {
+        for (Member member : node.members().withoutReplicas()) {
             MemberId peer = new MemberId(member.getID());
             if (!peer.equals(node.identity().memberId())) {
                 responses.put(peer, query(peer, topic, request.duplicate()));
@@ -186,6 +187,15 @@ final class HashExchange {
                 }
             }
             return List.of(UNKNOWN_MEMBER);
+        }
+
+        /** Returns whether a majority of the other members agree on a hash that differs from that of {@code member}. */
+        boolean isOutvoted(MemberId member) {
+            Map<MemberId, Long> others = new HashMap<>(digests);
+            Long own = others.remove(member);
+            return others.values().stream()
+                    .anyMatch(digest -> !digest.equals(own)
+                            && Collections.frequency(others.values(), digest) > (clusterSize - 1) / 2);
         }
     }
 }

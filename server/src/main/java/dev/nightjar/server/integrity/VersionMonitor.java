@@ -119,10 +119,15 @@ public final class VersionMonitor {
         responses.add(CompletableFuture.completedFuture(localVersion));
         for (Member member : node.members().all()) {
             if (member.getID() != node.identity().memberId().value()) {
-                responses.add(node.queries()
+                CompletableFuture<MinorVersion> response = node.queries()
                         .send(new MemberId(member.getID()), Topic.VERSION, ByteBuffer.allocate(0), QUERY_TIMEOUT)
-                        .thenApply(response ->
-                                parse(StandardCharsets.US_ASCII.decode(response).toString())));
+                        .thenApply(bytes ->
+                                parse(StandardCharsets.US_ASCII.decode(bytes).toString()));
+                // An unreachable read replica does not delay the decision; it stops later if it is too old.
+                responses.add(
+                        node.members().isReplica(member.getID())
+                                ? response.exceptionally(_ -> localVersion)
+                                : response);
             }
         }
         return CompletableFuture.allOf(responses.toArray(CompletableFuture[]::new))

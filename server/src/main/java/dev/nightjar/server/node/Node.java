@@ -100,6 +100,9 @@ public final class Node implements AutoCloseable {
     /** Lets the request that found corruption receive its error before the member stops. */
     private static final long CORRUPTION_STOP_DELAY_MILLIS = 250;
 
+    private static final StorageFault REPLICA_OUT_OF_MEMORY =
+            new StorageFault("the data exceeds this read replica's memory limit", false);
+
     private final NodeSettings settings;
     private final NodeFiles files;
     private final NodeThreads threads;
@@ -333,7 +336,9 @@ public final class Node implements AutoCloseable {
                 .clearClientURLs()
                 .addAllClientURLs(clientUrls)
                 .build();
-        return events.firstLeader()
+        return replicaRole
+                .validate()
+                .thenCompose(_ -> events.firstLeader())
                 .thenCompose(_ -> identityCheck.markJoined())
                 .thenCompose(_ -> replicaRole.acquire())
                 .thenComposeAsync(_ -> lifecycle.publish(attributes), threads.ticker)
@@ -542,7 +547,7 @@ public final class Node implements AutoCloseable {
 
     /** Returns why this member cannot write, or null if it can. */
     public @Nullable StorageFault storageFault() {
-        return watchdog.fault();
+        return quota.isReplicaOutOfMemory() ? REPLICA_OUT_OF_MEMORY : watchdog.fault();
     }
 
     /** See {@link WatchableStore#collectStats}. */

@@ -44,7 +44,9 @@ public final class PeerQueries {
          * A learner's request to become a read replica, which an older leader would take for a removal as a
          * {@link #VOTER_CHANGE}.
          */
-        REPLICA_CONVERSION(12);
+        REPLICA_CONVERSION(12),
+        /** Whether the member knows read replicas; older versions reject the query. */
+        REPLICA_SUPPORT(13);
 
         private final int number;
 

@@ -45,7 +45,8 @@ final class JoinClusterTest {
                     .addClientURLs("http://h:1")
                     .build());
 
-    private static final HttpHandler NIGHTJAR = new PeerHandler(() -> MEMBERS, "ac302df1356ac949", () -> "3.7.0");
+    private static final HttpHandler NIGHTJAR =
+            new PeerHandler(() -> MEMBERS, _ -> false, "ac302df1356ac949", () -> "3.7.0");
 
     @TempDir
     Path directory;
@@ -81,6 +82,7 @@ final class JoinClusterTest {
                                 MEMBERS.getLast().toBuilder()
                                         .setPeerURLs(0, url[0])
                                         .build()),
+                        _ -> false,
                         "ac302df1356ac949",
                         () -> "3.7.0")
                 .handle(exchange);
@@ -210,5 +212,56 @@ final class JoinClusterTest {
                 .isInstanceOf(BootstrapException.class)
                 .hasMessage("cannot fetch cluster info from peer urls: could not retrieve cluster information from the"
                         + " given URLs");
+    }
+
+    @Test
+    void other_replicas_need_not_match_the_initial_cluster() throws Exception {
+        String[] url = {""};
+        HttpHandler handler = new PeerHandler(
+                () -> List.of(
+                        MEMBERS.getFirst(),
+                        unstarted(1, "http://127.0.0.1:3"),
+                        unstarted(2, "http://127.0.0.1:4"),
+                        MEMBERS.getLast().toBuilder().setPeerURLs(0, url[0]).build()),
+                id -> id == 1 || id == 2,
+                "ac302df1356ac949",
+                () -> "3.7.0");
+        try (FakePeer peer = new FakePeer(handler, null)) {
+            url[0] = peer.url();
+            for (String replicas : List.of("", ",=http://127.0.0.1:3,=http://127.0.0.1:4")) {
+                assertThat(join("a=" + url[0] + ",b=" + LOCAL_URL + replicas)
+                                .identity()
+                                .memberId()
+                                .value())
+                        .isEqualTo(LOCAL_ID);
+            }
+        }
+    }
+
+    @Test
+    void voter_is_preferred_to_a_replica_with_a_stale_member_list() throws Exception {
+        String[] url = {""};
+        String[] replicaUrl = {""};
+        HttpHandler stale = new PeerHandler(
+                () -> List.of(unstarted(1, replicaUrl[0])), id -> id == 1, "ac302df1356ac949", () -> "3.7.0");
+        try (FakePeer voter = new FakePeer(nightjarAt(url), null);
+                FakePeer replica = new FakePeer(stale, null)) {
+            url[0] = voter.url();
+            replicaUrl[0] = replica.url();
+            flags.put("read-replica", "true");
+            assertThat(join("a=" + replicaUrl[0] + ",b=" + LOCAL_URL + ",c=" + url[0])
+                            .identity()
+                            .memberId()
+                            .value())
+                    .isEqualTo(LOCAL_ID);
+        }
+    }
+
+    private static Member unstarted(long id, String peerUrl) {
+        return Member.newBuilder()
+                .setID(id)
+                .addPeerURLs(peerUrl)
+                .setIsLearner(true)
+                .build();
     }
 }

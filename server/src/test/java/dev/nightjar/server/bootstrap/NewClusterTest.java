@@ -79,7 +79,7 @@ final class NewClusterTest {
     @Test
     void member_that_lost_its_data_is_not_bootstrapped_again() throws Exception {
         List<Member> known = new ArrayList<>();
-        try (FakePeer peer = new FakePeer(new PeerHandler(() -> known, "1", () -> "3.7.0"), null)) {
+        try (FakePeer peer = new FakePeer(new PeerHandler(() -> known, _ -> false, "1", () -> "3.7.0"), null)) {
             ServerConfig config =
                     config("a", "http://127.0.0.1:1", "a=http://127.0.0.1:1,b=http://127.0.0.1:2,b=" + peer.url());
             Bootstrap bootstrap = Bootstrapper.resolve(config);

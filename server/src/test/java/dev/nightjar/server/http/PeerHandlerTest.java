@@ -27,6 +27,7 @@ class PeerHandlerTest {
                             .setIsLearner(true)
                             .addPeerURLs("http://a:1")
                             .build()),
+            _ -> false,
             "cdf818194e3a8c32",
             () -> "3.7.0");
 

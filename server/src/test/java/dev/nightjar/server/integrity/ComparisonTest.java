@@ -14,13 +14,18 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 class ComparisonTest {
-    private static List<Long> corruptMembers(int members, long... digests) {
+    private static Comparison comparison(int members, long... digests) {
         Map<MemberId, Long> byMember = new HashMap<>();
         for (long digest : digests) {
             byMember.put(new MemberId(byMember.size() + 1), digest);
         }
-        return new Comparison(byMember, members)
-                .corruptMembers().stream().map(MemberId::value).toList();
+        return new Comparison(byMember, members);
+    }
+
+    private static List<Long> corruptMembers(int members, long... digests) {
+        return comparison(members, digests).corruptMembers().stream()
+                .map(MemberId::value)
+                .toList();
     }
 
     @Test
@@ -45,5 +50,18 @@ class ComparisonTest {
         assertThat(corruptMembers(3, 7, 8, 9)).containsExactly(0L);
         assertThat(corruptMembers(4, 7, 7, 8, 8)).containsExactly(0L);
         assertThat(corruptMembers(5, 7, 7, 8)).containsExactly(0L);
+    }
+
+    @Test
+    void replica_is_outvoted_only_by_a_majority_of_the_other_members() {
+        MemberId replica = new MemberId(1);
+        assertThat(comparison(2, 8, 7).isOutvoted(replica)).as("a sole voter").isTrue();
+        assertThat(comparison(4, 8, 7, 7).isOutvoted(replica)).isTrue();
+        assertThat(comparison(4, 8, 7).isOutvoted(replica))
+                .as("two voters did not respond")
+                .isFalse();
+        assertThat(comparison(4, 7, 7, 7, 8).isOutvoted(replica))
+                .as("a corrupt voter")
+                .isFalse();
     }
 }

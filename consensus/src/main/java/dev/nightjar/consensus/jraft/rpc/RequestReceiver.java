@@ -63,8 +63,11 @@ public final class RequestReceiver implements Transport.Receiver {
      */
     private static final int LOG_QUEUES = 64;
 
-    /** The limit on concurrent requests on the other channels. A seven-member cluster needs a few dozen. */
-    static final int MAX_OTHER_REQUESTS = 256;
+    /** The limit on concurrent requests on the control channel. Each peer makes a few. */
+    static final int MAX_CONTROL_REQUESTS = 256;
+
+    /** Separate, so that snapshot transfers to many learners cannot crowd out votes and read barriers. */
+    private static final int MAX_FILE_REQUESTS = 64;
 
     /** Requests up to this size are handled in a fraction of a millisecond, so they may run on an event loop. */
     private static final int MAX_INLINE_BYTES = 64 << 10;
@@ -77,7 +80,9 @@ public final class RequestReceiver implements Transport.Receiver {
     private final LogObserver observer;
     private final ApplyBacklog backlog;
     private final List<SerialExecutor> logQueues;
-    private final Semaphore otherPermits = new Semaphore(MAX_OTHER_REQUESTS);
+    private final Consumer<MemberId> snapshotReadListener;
+    private final Semaphore controlPermits = new Semaphore(MAX_CONTROL_REQUESTS);
+    private final Semaphore filePermits = new Semaphore(MAX_FILE_REQUESTS);
     private final AtomicLong malformedRequests = new AtomicLong();
     private final AtomicLong failedRequests = new AtomicLong();
     /** Guarded by itself, as is {@link #chunkStartNanos}. */
@@ -99,6 +104,7 @@ public final class RequestReceiver implements Transport.Receiver {
      * @param committedIndex returns the commit index, which shows whether clients are writing
      * @param eligibility rejects requests that would make an ineligible member the leader
      * @param appliedStateGuard rejects requests that conflict with the applied state
+     * @param snapshotReadListener receives the sender of each request for a snapshot chunk
      */
     public RequestReceiver(
             ConsensusConfig config,
@@ -106,7 +112,9 @@ public final class RequestReceiver implements Transport.Receiver {
             LongSupplier appliedIndex,
             LongSupplier committedIndex,
             Predicate<Message> eligibility,
-            Predicate<Message> appliedStateGuard) {
+            Predicate<Message> appliedStateGuard,
+            Consumer<MemberId> snapshotReadListener) {
+        this.snapshotReadListener = snapshotReadListener;
         this.executor = executor;
         this.committedIndex = committedIndex;
         this.eligibility = eligibility;
@@ -160,10 +168,11 @@ public final class RequestReceiver implements Transport.Receiver {
                     }
                 }
                 case CONTROL, FILES -> {
-                    if (!otherPermits.tryAcquire()) {
-                        throw new RejectedExecutionException("more than " + MAX_OTHER_REQUESTS + " requests");
+                    Semaphore permits = channel == Channel.FILES ? filePermits : controlPermits;
+                    if (!permits.tryAcquire()) {
+                        throw new RejectedExecutionException("too many requests on channel " + channel);
                     }
-                    var _ = context.response.whenComplete((_, _) -> otherPermits.release());
+                    var _ = context.response.whenComplete((_, _) -> permits.release());
                     Runnable task = () -> handle(current, from, request, context);
                     boolean isHeartbeat = PeerMessages.isAppend(request) && request.remaining() <= MAX_INLINE_BYTES;
                     if (!isHeartbeat || !inlineDispatcher.tryRunInline(from, task)) {
@@ -241,6 +250,7 @@ public final class RequestReceiver implements Transport.Receiver {
                 yield service.handleInstallSnapshot(request, done);
             }
             case GetFileRequest request -> {
+                snapshotReadListener.accept(from);
                 throttleSnapshotChunk();
                 yield FileService.getInstance().handleGetFile(capToChunk(request), done);
             }

@@ -10,6 +10,7 @@ import com.alipay.sofa.jraft.rpc.InvokeCallback;
 import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesResponse;
 import com.alipay.sofa.jraft.rpc.RpcRequests.InstallSnapshotRequest;
+import com.alipay.sofa.jraft.rpc.RpcRequests.InstallSnapshotResponse;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
 import dev.nightjar.common.SerialExecutor;
@@ -20,6 +21,7 @@ import dev.nightjar.consensus.Transport;
 import dev.nightjar.consensus.Transport.Channel;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
@@ -30,6 +32,7 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -42,6 +45,9 @@ import org.slf4j.LoggerFactory;
  *
  * <p>If JRaft processes a rejected append after it has started sending a snapshot, it abandons the snapshot and never
  * sends another. Such a rejection is reported as an RPC error instead, after which JRaft probes again.
+ *
+ * <p>A snapshot transfer keeps the snapshot's files on disk. One to a learner is therefore failed if it stalls, after
+ * which JRaft releases the files and offers its latest snapshot.
  */
 public final class RequestSender {
     private static final Logger LOG = LoggerFactory.getLogger(RequestSender.class);
@@ -54,8 +60,9 @@ public final class RequestSender {
     private final SendWindow sendWindow;
     private final CommitNotifier commitNotifier;
     private final HeartbeatMonitor heartbeats;
-    private final Map<MemberId, Long> lastLogIndexes = new ConcurrentHashMap<>();
-    private final Map<MemberId, Call> snapshotsInFlight = new ConcurrentHashMap<>();
+    private final Supplier<List<MemberId>> learners;
+    private final FollowerProgress progress;
+    private final Map<MemberId, Transfer> snapshotsInFlight = new ConcurrentHashMap<>();
     private volatile Transport transport;
 
     /**
@@ -63,6 +70,7 @@ public final class RequestSender {
      * @param closed returns whether the member's threads have stopped, after which responses are dropped
      * @param inlineExecutor runs a callback on the calling thread
      * @param heartbeatRound sends a heartbeat to every follower
+     * @param learners returns the learners of the current configuration
      */
     public RequestSender(
             ConsensusConfig config,
@@ -70,7 +78,9 @@ public final class RequestSender {
             Predicate<Message> filter,
             BooleanSupplier closed,
             Executor inlineExecutor,
-            Runnable heartbeatRound) {
+            Runnable heartbeatRound,
+            Supplier<List<MemberId>> learners) {
+        this.learners = learners;
         this.transport = transport;
         this.filter = filter;
         this.closed = closed;
@@ -78,7 +88,8 @@ public final class RequestSender {
         observer = config.environment().logObserver();
         nanoClock = config.environment().nanoClock();
         Duration electionTimeout = config.timing().election();
-        sendWindow = new SendWindow(config.limits().backlogBytes(), electionTimeout);
+        sendWindow = new SendWindow(config.limits().backlogBytes(), electionTimeout, learners);
+        progress = new FollowerProgress(nanoClock, electionTimeout);
         heartbeats = new HeartbeatMonitor(config.timing().heartbeat().toNanos(), nanoClock, observer);
         commitNotifier = new CommitNotifier(
                 (follower, notification) -> {
@@ -92,9 +103,15 @@ public final class RequestSender {
         return sendWindow;
     }
 
-    /** Returns the last log index that a follower has reported, or 0. */
-    public long lastLogIndex(MemberId follower) {
-        return lastLogIndexes.getOrDefault(follower, 0L);
+    public FollowerProgress progress() {
+        return progress;
+    }
+
+    /** Records that a member has requested a chunk of a snapshot. */
+    public void onSnapshotRead(MemberId member) {
+        if (snapshotsInFlight.containsKey(member)) {
+            progress.onAdvance(member);
+        }
     }
 
     /** Notifies the followers that the commands up to {@code index} are committed. */
@@ -108,12 +125,14 @@ public final class RequestSender {
     }
 
     void invoke(MemberId target, Message request, InvokeCallback callback, long timeoutMillis) {
+        failStalledSnapshot(target);
         Call call = new Call(target, request, callback);
         CompletableFuture<ByteBuffer> response = filter.test(request)
                 ? PeerMessages.send(
                         transport, target, PeerMessages.channelOf(request), request, Duration.ofMillis(timeoutMillis))
                 : CompletableFuture.failedFuture(new RemotingException("this member is not eligible to lead"));
         if (request instanceof InstallSnapshotRequest) {
+            snapshotsInFlight.put(target, new Transfer(call, response));
             PeerMessages.observeSnapshotResponse(response, observer.onSnapshotSend(target));
         } else if (request instanceof AppendEntriesRequest append && append.getEntriesCount() > 0) {
             commitNotifier.onSent(target, append); // after the send, so that no notification overtakes the entries
@@ -121,6 +140,18 @@ public final class RequestSender {
         var _ = response.whenComplete(call::onResponse);
         call.sendingThread = null;
     }
+
+    /** Called for every request, which includes the heartbeats during a transfer. */
+    private void failStalledSnapshot(MemberId target) {
+        Transfer transfer = snapshotsInFlight.get(target);
+        if (transfer != null
+                && progress.isTransferStalled(target, transfer.call.sentNanos)
+                && learners.get().contains(target)) {
+            transfer.response.completeExceptionally(new RemotingException("the snapshot transfer has stalled"));
+        }
+    }
+
+    private record Transfer(Call call, CompletableFuture<ByteBuffer> response) {}
 
     private static @Nullable Message decodeOrNull(ByteBuffer bytes) {
         try {
@@ -171,8 +202,6 @@ public final class RequestSender {
                 } else {
                     heartbeats.onSend(target, append.getTerm());
                 }
-            } else if (request instanceof InstallSnapshotRequest) {
-                snapshotsInFlight.put(target, this);
             }
         }
 
@@ -221,8 +250,24 @@ public final class RequestSender {
             if (request instanceof AppendEntriesRequest) {
                 heartbeats.onResponse(target); // before the callback, which may send the next heartbeat
             }
+            if (request instanceof InstallSnapshotRequest) {
+                completeSnapshot(response, failure);
+            } else {
+                runCallback(response, failure);
+            }
+        }
+
+        private void completeSnapshot(@Nullable Message response, @Nullable Throwable failure) {
+            Transfer transfer = snapshotsInFlight.get(target);
+            if (response instanceof InstallSnapshotResponse result && result.getSuccess()) {
+                progress.onAdvance(target);
+            } else {
+                progress.onSnapshotFailure(target);
+            }
             runCallback(response, failure);
-            snapshotsInFlight.remove(target, this);
+            if (transfer != null && transfer.call.equals(this)) {
+                snapshotsInFlight.remove(target, transfer);
+            }
         }
 
         private void runCallback(@Nullable Message response, @Nullable Throwable failure) {
@@ -253,7 +298,7 @@ public final class RequestSender {
                         ? append.getPrevLogIndex() + append.getEntriesCount()
                         : result.getLastLogIndex();
                 if (index > 0) {
-                    lastLogIndexes.put(target, index);
+                    progress.onLastLogIndex(target, index);
                 }
             }
         }

@@ -8,8 +8,10 @@ import com.alipay.sofa.jraft.option.RaftOptions;
 import dev.nightjar.consensus.CongestionWindow;
 import dev.nightjar.consensus.MemberId;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Supplier;
 
 /**
  * Limits the bytes in flight to each follower, by overriding one of JRaft's options. Thread-safe.
@@ -18,6 +20,8 @@ import java.util.concurrent.ConcurrentHashMap;
  * each message, on the thread that has just sent its previous message or is handling its response. Those two events
  * identify the follower, so that a slow follower does not hold back the others. A replicator that reads the option at
  * any other time was waiting for new entries, and therefore had capacity left.
+ *
+ * <p>Learners share the memory of one follower equally, because there may be dozens of them.
  */
 final class SendWindow extends RaftOptions {
 
@@ -34,16 +38,18 @@ final class SendWindow extends RaftOptions {
     private static final int COPIES = 2;
 
     private static final ThreadLocal<Boolean> FULL_AFTER_LAST_SEND = new ThreadLocal<>();
-    private static final ScopedValue<CongestionWindow> RESPONDING_WINDOW = ScopedValue.newInstance();
+    private static final ScopedValue<MemberId> RESPONDER = ScopedValue.newInstance();
 
     private final long maxBytes;
     private final Duration electionTimeout;
+    private final Supplier<List<MemberId>> learners;
 
     /** Each window is guarded by its own monitor. */
     private final Map<MemberId, CongestionWindow> windows = new ConcurrentHashMap<>();
 
     /** @param memoryBytes the memory that messages to one follower may occupy */
-    SendWindow(long memoryBytes, Duration electionTimeout) {
+    SendWindow(long memoryBytes, Duration electionTimeout, Supplier<List<MemberId>> learners) {
+        this.learners = learners;
         this.maxBytes = Math.min(MAX_BYTES, memoryBytes / COPIES);
         this.electionTimeout = electionTimeout;
     }
@@ -53,8 +59,8 @@ final class SendWindow extends RaftOptions {
         CongestionWindow window = windowOf(follower);
         synchronized (window) {
             window.onSent(bytes);
-            FULL_AFTER_LAST_SEND.set(window.isFull());
         }
+        FULL_AFTER_LAST_SEND.set(isFull(follower));
     }
 
     /** Releases the bytes of a message, and runs JRaft's handler for its response or failure. */
@@ -67,7 +73,16 @@ final class SendWindow extends RaftOptions {
                 window.onFailed(bytes);
             }
         }
-        ScopedValue.where(RESPONDING_WINDOW, window).run(handler);
+        ScopedValue.where(RESPONDER, follower).run(handler);
+    }
+
+    private boolean isFull(MemberId follower) {
+        List<MemberId> sharing = learners.get();
+        long shareBytes = sharing.contains(follower) ? maxBytes / sharing.size() : maxBytes;
+        CongestionWindow window = windowOf(follower);
+        synchronized (window) {
+            return window.isFull() || window.bytesInFlight() >= shareBytes;
+        }
     }
 
     private CongestionWindow windowOf(MemberId follower) {
@@ -78,11 +93,8 @@ final class SendWindow extends RaftOptions {
     public int getMaxReplicatorInflightMsgs() {
         boolean full = Boolean.TRUE.equals(FULL_AFTER_LAST_SEND.get());
         FULL_AFTER_LAST_SEND.set(false);
-        if (RESPONDING_WINDOW.isBound()) {
-            CongestionWindow window = RESPONDING_WINDOW.get();
-            synchronized (window) {
-                full = window.isFull();
-            }
+        if (RESPONDER.isBound()) {
+            full = isFull(RESPONDER.get());
         }
         return full ? MIN_MESSAGES : MAX_MESSAGES;
     }

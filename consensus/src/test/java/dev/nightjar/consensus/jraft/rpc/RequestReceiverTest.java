@@ -48,7 +48,8 @@ class RequestReceiverTest {
             () -> 0,
             () -> 0,
             _ -> true,
-            _ -> true);
+            _ -> true,
+            _ -> {});
 
     @BeforeEach
     void open() {
@@ -114,7 +115,7 @@ class RequestReceiverTest {
     @Test
     void control_requests_over_the_limit_are_rejected_until_capacity_is_released() throws Exception {
         List<CompletableFuture<ByteBuffer>> responses = new ArrayList<>();
-        for (int i = 0; i < RequestReceiver.MAX_OTHER_REQUESTS; i++) {
+        for (int i = 0; i < RequestReceiver.MAX_CONTROL_REQUESTS; i++) {
             responses.add(receiver.receive(SENDER, Channel.CONTROL, vote()));
         }
         assertThat(errorOf(receiver.receive(SENDER, Channel.CONTROL, vote()))).isEqualTo(RaftError.EBUSY.getNumber());

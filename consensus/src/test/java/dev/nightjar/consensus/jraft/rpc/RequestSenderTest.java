@@ -40,13 +40,16 @@ final class RequestSenderTest {
 
     private final List<String> results = new ArrayList<>();
     private final SerialExecutor executor = new SerialExecutor(queuedTasks::add, 10);
+    private final List<MemberId> learners = new ArrayList<>();
+    private long nowNanos;
     private final RequestSender sender = new RequestSender(
-            ConsensusConfig.of(new MemberId(1), List.of(), Path.of("wal"), Path.of("snap"), System::nanoTime),
+            ConsensusConfig.of(new MemberId(1), List.of(), Path.of("wal"), Path.of("snap"), () -> nowNanos),
             new Network(),
             _ -> true,
             () -> false,
             Runnable::run,
-            () -> {});
+            () -> {},
+            () -> learners);
 
     private void send(Message request) {
         sender.invoke(FOLLOWER, request, new Callback(), 1000);
@@ -85,17 +88,57 @@ final class RequestSenderTest {
     @Test
     void stale_rejection_does_not_abort_a_snapshot_transfer() {
         send(append());
-        send(InstallSnapshotRequest.newBuilder()
+        send(installSnapshot());
+        respond(false);
+        queuedTasks.remove().run();
+        assertThat(results).containsExactly("a snapshot transfer is in progress");
+    }
+
+    @Test
+    void stalled_snapshot_transfer_fails_only_for_a_learner() {
+        send(installSnapshot());
+        heartbeatAfter(Duration.ofMinutes(2));
+        assertThat(results).as("a voter").isEmpty();
+
+        learners.add(FOLLOWER);
+        sender.onSnapshotRead(FOLLOWER);
+        heartbeatAfter(Duration.ofSeconds(59));
+        assertThat(results).as("a learner that reads").isEmpty();
+        assertThat(sender.progress().isAdvancing(FOLLOWER)).isTrue();
+
+        heartbeatAfter(Duration.ofSeconds(2));
+        assertThat(results).singleElement().asString().contains("the snapshot transfer has stalled");
+        assertThat(sender.progress().isAdvancing(FOLLOWER)).isFalse();
+    }
+
+    @Test
+    void follower_advances_only_while_it_acknowledges_new_entries() {
+        send(append());
+        respond(true);
+        assertThat(sender.progress().isAdvancing(FOLLOWER)).isTrue();
+        nowNanos += Duration.ofMinutes(2).toNanos();
+        send(append());
+        respond(true);
+        assertThat(sender.progress().isAdvancing(FOLLOWER)).isFalse();
+    }
+
+    private void heartbeatAfter(Duration delay) {
+        nowNanos += delay.toNanos();
+        send(append().toBuilder().clearEntries().build());
+        while (!queuedTasks.isEmpty()) {
+            queuedTasks.remove().run();
+        }
+    }
+
+    private static InstallSnapshotRequest installSnapshot() {
+        return InstallSnapshotRequest.newBuilder()
                 .setGroupId("group")
                 .setServerId("leader")
                 .setPeerId("follower")
                 .setTerm(1)
                 .setMeta(SnapshotMeta.newBuilder().setLastIncludedIndex(5).setLastIncludedTerm(1))
                 .setUri("uri")
-                .build());
-        respond(false);
-        queuedTasks.remove().run();
-        assertThat(results).containsExactly("a snapshot transfer is in progress");
+                .build();
     }
 
     private static AppendEntriesRequest append() {

@@ -12,6 +12,7 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Queue;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 
 final class SendWindowTest {
@@ -19,7 +20,8 @@ final class SendWindowTest {
     private static final Duration FAST = Duration.ofMillis(50);
     private static final Duration LATE = Duration.ofMillis(500);
 
-    private final SendWindow window = new SendWindow(16 << 20, Duration.ofSeconds(1));
+    private final List<MemberId> learners = new ArrayList<>();
+    private final SendWindow window = new SendWindow(16 << 20, Duration.ofSeconds(1), () -> learners);
 
     /** Reads the limit where JRaft's replicator does, and always has entries to send. */
     private final class Replicator {
@@ -72,5 +74,20 @@ final class SendWindowTest {
         Replicator healthy = new Replicator(2);
         healthy.send(100);
         assertThat(healthy.inFlight).hasSizeGreaterThanOrEqualTo(SendWindow.MAX_MESSAGES);
+    }
+
+    @Test
+    void learners_share_the_memory_of_one_follower() {
+        LongStream.rangeClosed(1, 4).mapToObj(MemberId::new).forEach(learners::add);
+        List<Integer> messages = new ArrayList<>();
+        for (long follower = 1; follower <= 5; follower++) {
+            Replicator replicator = new Replicator(follower);
+            replicator.send(MESSAGE_BYTES);
+            for (int i = 0; i < 4; i++) {
+                var _ = replicator.roundTrip(FAST, MESSAGE_BYTES);
+            }
+            messages.add(replicator.inFlight.size());
+        }
+        assertThat(messages).containsExactly(8, 8, 8, 8, 32);
     }
 }

@@ -34,9 +34,10 @@ import org.slf4j.LoggerFactory;
 /**
  * Disarms {@code NOSPACE} alarms whose cause has ended, for {@code --auto-disarm-nospace}. Confined to the ticker.
  *
- * <p>A member disarms its own alarm and those of removed members, with the same command as {@code alarm disarm}. It
- * first queries the {@link Headroom} of its peers, because a retry of the rejected write may arrive at any of them.
- * Compaction alone does not shrink the active segment, so every member also defragments while the alarm is raised.
+ * <p>A member disarms its own alarm and those of removed members and read replicas, with the same command as
+ * {@code alarm disarm}. It first queries the {@link Headroom} of its peers, because a retry of the rejected write may
+ * arrive at any of them. Compaction alone does not shrink the active segment, so every member also defragments while
+ * the alarm is raised.
  */
 public final class AutoDisarm {
 
@@ -143,7 +144,7 @@ public final class AutoDisarm {
     private CompletableFuture<Map<MemberId, Headroom>> queryPeers() {
         ByteBuffer query = ByteBuffer.allocate(Long.BYTES).putLong(0, quota.rejectedBytes());
         Map<MemberId, Headroom> responses = new ConcurrentHashMap<>();
-        CompletableFuture<?>[] requests = registries.members().all().stream()
+        CompletableFuture<?>[] requests = registries.members().withoutReplicas().stream()
                 .map(member -> new MemberId(member.getID()))
                 .filter(peer -> !peer.equals(self))
                 .map(peer -> queries.send(peer, PeerQueries.Topic.HEADROOM, query.duplicate(), QUERY_TIMEOUT)
@@ -155,7 +156,7 @@ public final class AutoDisarm {
 
     private CompletableFuture<Void> disarmIfUnblocked(Map<MemberId, Headroom> headroom) {
         headroom.put(self, quota.headroom(quota.rejectedBytes()));
-        List<MemberId> blockers = blockers(self, registries.members().all(), headroom);
+        List<MemberId> blockers = blockers(self, registries.members().withoutReplicas(), headroom);
         if (blockers.isEmpty()) {
             return CompletableFuture.allOf(
                     ownedAlarms().stream().map(this::disarm).toArray(CompletableFuture<?>[]::new));
@@ -170,7 +171,10 @@ public final class AutoDisarm {
     }
 
     private List<AlarmMember> ownedAlarms() {
-        return ownedAlarms(self, registries.members().all(), registries.alarms().all());
+        return ownedAlarms(
+                self,
+                registries.members().withoutReplicas(),
+                registries.alarms().all());
     }
 
     /** Returns the {@code NOSPACE} alarms of this member, and those that belong to no current member. */

@@ -6,6 +6,7 @@ package dev.nightjar.server.node.maintenance;
 
 import dev.nightjar.api.etcdserverpb.AlarmRequest;
 import dev.nightjar.api.etcdserverpb.AlarmType;
+import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.Registries;
@@ -24,7 +25,12 @@ import org.slf4j.LoggerFactory;
 /**
  * Rejects writes that exceed the backend quota or the cluster's disks, and raises the {@code NOSPACE} alarm for these
  * and for memory. A full disk rejects nothing while a majority of the voters has free space; this member then falls
- * behind and the others continue. Thread-safe, except for the periodic checks, which are confined to the ticker.
+ * behind and the others continue.
+ *
+ * <p>A read replica's own limits never raise the alarm. It ignores its quota, and the voters apply theirs to its writes
+ * after the fact. If it runs out of memory, it only fails its health checks.
+ *
+ * <p>Thread-safe, except for the periodic checks, which are confined to the ticker.
  */
 public final class StoreQuota implements Proposer.SpaceGuard {
     private static final Logger LOG = LoggerFactory.getLogger(StoreQuota.class);
@@ -55,6 +61,7 @@ public final class StoreQuota implements Proposer.SpaceGuard {
     private long lastHeapBytes;
     private long lastIndexBytes;
     private long lastAdditions;
+    private volatile boolean replicaOutOfMemory;
 
     /**
      * The size of the latest write that exceeded the quota, capped so that an oversized one cannot deny headroom
@@ -95,7 +102,7 @@ public final class StoreQuota implements Proposer.SpaceGuard {
         if (costBytes == 0) {
             return false;
         }
-        if (files.store().sizeBytes() + costBytes >= quotaBytes) {
+        if (files.store().sizeBytes() + costBytes >= quotaBytes && !isReplica()) {
             rejectedBytes = Math.min(costBytes, quotaBytes / 2);
             ensureAlarm("exceeded backend quota", eventLoop, callback);
             return true;
@@ -134,8 +141,9 @@ public final class StoreQuota implements Proposer.SpaceGuard {
     }
 
     /**
-     * Raises the alarm if other members keep adding data although the cluster is out of space, because their writes
-     * would use up this member's reserve. If the proposal fails, the next addition triggers another.
+     * Raises the alarm if other members keep adding data that this member would reject: the cluster is out of disk
+     * space, or read replicas, which check no quota, have filled a voter's. If the proposal fails, the next addition
+     * triggers another.
      *
      * @param additions a count of the applied commands that added data
      */
@@ -143,28 +151,71 @@ public final class StoreQuota implements Proposer.SpaceGuard {
         if (registries.members().all().size() <= 1) {
             return;
         }
-        if (additions != lastAdditions && isClusterOutOfSpace.get().getNow(false)) {
-            ensureAlarm("the disk is full", ticker, _ -> {});
+        if (additions != lastAdditions) {
+            if (isClusterOutOfSpace.get().getNow(false)) {
+                ensureAlarm("the disk is full", ticker, _ -> {});
+            } else if (files.store().sizeBytes() >= quotaBytes
+                    && registries.members().hasReplicas()
+                    && isVoter()) {
+                ensureAlarm("exceeded backend quota", ticker, _ -> {});
+            }
         }
         lastAdditions = additions;
     }
 
     /**
      * Raises the alarm if the replicated state on the heap (leases, leased keys and long keys) grows beyond about half
-     * of it, or the key index beyond its limit. Each member checks its own memory, so the smallest sets the limit. Only
-     * growth triggers the alarm: a deleted key is freed by a compaction at a later revision, which requires another
-     * write.
+     * of it, or the key index beyond its limit. Each member checks its own memory, so the smallest that is not a read
+     * replica sets the limit. Only growth triggers the alarm: a deleted key is freed by a compaction at a later
+     * revision, which requires another write.
      */
     public void checkMemory(Executor ticker) {
         long heapBytes = heapBytes();
         long indexBytes = files.store().indexBytes();
         if (heapBytes > heapQuotaBytes && heapBytes > lastHeapBytes) {
-            ensureAlarm("leases and long keys take half of the heap", ticker, _ -> {});
+            onMemoryExceeded("leases and long keys take half of the heap", ticker);
         } else if (indexBytes > indexQuotaBytes && indexBytes > lastIndexBytes) {
-            ensureAlarm("the key index has reached its memory limit", ticker, _ -> {});
+            onMemoryExceeded("the key index has reached its memory limit", ticker);
+        } else if ((heapBytes <= heapQuotaBytes && indexBytes <= indexQuotaBytes) || isAlarmRaised()) {
+            replicaOutOfMemory = false;
         }
         lastHeapBytes = heapBytes;
         lastIndexBytes = indexBytes;
+    }
+
+    private void onMemoryExceeded(String reason, Executor ticker) {
+        // A new replica knows its role only once it has caught up.
+        readBarrier.await(ticker, error -> {
+            if (error != null || isAlarmRaised()) {
+                return; // further growth triggers another attempt
+            }
+            if (!isReplica()) {
+                var _ = proposeAlarm(reason, ticker);
+            } else if (!replicaOutOfMemory) {
+                replicaOutOfMemory = true;
+                LOG.atError()
+                        .addKeyValue("reason", reason)
+                        .log("the read replica needs more memory; failing health checks");
+            }
+        });
+    }
+
+    /** Returns whether this member is a read replica whose memory limits the data has outgrown before the voters'. */
+    public boolean isReplicaOutOfMemory() {
+        return replicaOutOfMemory;
+    }
+
+    private boolean isAlarmRaised() {
+        return registries.alarms().isRaised(AlarmType.NOSPACE);
+    }
+
+    private boolean isReplica() {
+        return registries.members().isReplica(files.identity().memberId().value());
+    }
+
+    private boolean isVoter() {
+        Member self = registries.members().find(files.identity().memberId().value());
+        return self != null && !self.getIsLearner();
     }
 
     /**
@@ -203,7 +254,7 @@ public final class StoreQuota implements Proposer.SpaceGuard {
         readBarrier.await(eventLoop, error -> {
             if (error != null) {
                 callback.accept(error);
-            } else if (registries.alarms().isRaised(AlarmType.NOSPACE)) {
+            } else if (isAlarmRaised()) {
                 callback.accept(ApiError.NO_SPACE);
             } else {
                 var _ = proposeAlarm(reason, eventLoop).thenAcceptAsync(callback, eventLoop);

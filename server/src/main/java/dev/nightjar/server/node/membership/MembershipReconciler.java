@@ -392,7 +392,7 @@ public final class MembershipReconciler {
     /**
      * Returns whether this member is the leader and another snapshot would truncate entries that a connected member
      * still needs. The log is truncated up to the previous snapshot, and a follower can be sent entries only while its
-     * last entry is still in the log.
+     * last entry is still in the log. A read replica counts only while it advances.
      */
     public boolean isLogNeededByFollower() {
         ConsensusStatus status = consensus.status();
@@ -402,6 +402,7 @@ public final class MembershipReconciler {
                 && registry.all().stream()
                         .map(member -> new MemberId(member.getID()))
                         .filter(member -> !member.equals(status.leader()) && isConnected(member))
+                        .filter(member -> !registry.isReplica(member.value()) || membership.isAdvancing(member))
                         .anyMatch(member -> membership.lastLogIndex(member) <= status.snapshotIndex());
     }
 

@@ -80,6 +80,8 @@ public final class MembershipRequests {
         queries.serve(PeerQueries.Topic.VOTER_CHANGE, changes);
         queries.serve(PeerQueries.Topic.REPLICA_CONVERSION, changes);
         queries.serve(
+                PeerQueries.Topic.REPLICA_SUPPORT, (_, _) -> CompletableFuture.completedFuture(encodeBoolean(true)));
+        queries.serve(
                 PeerQueries.Topic.READ_BARRIER,
                 (_, _) -> consensus.readBarrier(timeout).handle((_, failure) -> encodeBoolean(failure == null)));
         queries.serve(
@@ -104,6 +106,11 @@ public final class MembershipRequests {
         long deadlineNanos = System.nanoTime() + timeout.toNanos();
         MemberId member = new MemberId(change.member().getID());
         boolean promote = change.kind() == MemberChange.Kind.PROMOTE;
+        boolean createsReplica =
+                change.kind() == MemberChange.Kind.ADD_REPLICA || change.kind() == MemberChange.Kind.CONVERT_TO_REPLICA;
+        if (createsReplica && !registry.hasReplicas() && hasMemberWithoutReplicaSupport()) {
+            return new Result.Failed(ApiError.REPLICAS_UNSUPPORTED);
+        }
         Result result = switch (change.kind()) {
             case REMOVE -> sendToLeader(member, Action.REMOVE, deadlineNanos);
             case PROMOTE -> sendToLeader(member, Action.PROMOTE, deadlineNanos);
@@ -120,6 +127,19 @@ public final class MembershipRequests {
             }
         }
         return result;
+    }
+
+    /** Such a member would stop on the log entry that creates a replica. Only connected members can be checked. */
+    private boolean hasMemberWithoutReplicaSupport() {
+        List<CompletableFuture<Boolean>> rejections = registry.all().stream()
+                .map(member -> new MemberId(member.getID()))
+                .filter(member -> network.connectedSinceNanos(member) != 0)
+                .map(member -> queries.send(
+                                member, PeerQueries.Topic.REPLICA_SUPPORT, ByteBuffer.allocate(0), electionTimeout)
+                        .handle((_, failure) ->
+                                failure != null && PeerException.reasonOf(failure) == PeerException.Reason.REFUSED))
+                .toList();
+        return rejections.stream().anyMatch(CompletableFuture::join);
     }
 
     private Result sendToLeader(MemberId member, Action action, long deadlineNanos) {

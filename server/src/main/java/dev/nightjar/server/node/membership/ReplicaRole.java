@@ -53,16 +53,23 @@ public final class ReplicaRole {
     }
 
     /**
+     * Fails if the flag is set although the local state shows a voter. Needs no leader, because voters are never
+     * demoted.
+     */
+    public CompletableFuture<Void> validate() {
+        Member registered = registry.find(self.value());
+        return requested && registered != null && !registered.getIsLearner()
+                ? CompletableFuture.failedFuture(new IllegalStateException(voterMessage(self)))
+                : CompletableFuture.completedFuture(null);
+    }
+
+    /**
      * Converts this member if it was started as a replica and is still an ordinary learner. Retries while there is no
      * leader, and fails with a message for the operator if the member cannot become a replica.
      */
     public CompletableFuture<Void> acquire() {
         if (!requested || registry.isReplica(self.value())) {
             return CompletableFuture.completedFuture(null);
-        }
-        Member registered = registry.find(self.value());
-        if (registered != null && !registered.getIsLearner()) {
-            return CompletableFuture.failedFuture(new IllegalStateException(voterMessage(self)));
         }
         CompletableFuture<Void> converted = new CompletableFuture<>();
         convert(converted);
@@ -86,7 +93,7 @@ public final class ReplicaRole {
     private void onRejected(ApiError error, CompletableFuture<Void> converted) {
         switch (error) {
             case MEMBER_NOT_LEARNER -> converted.completeExceptionally(new IllegalStateException(voterMessage(self)));
-            case TOO_MANY_REPLICAS, MEMBER_NOT_FOUND, STOPPED ->
+            case TOO_MANY_REPLICAS, REPLICAS_UNSUPPORTED, MEMBER_NOT_FOUND, STOPPED ->
                 converted.completeExceptionally(new IllegalStateException(error.text()));
             default -> {
                 LOG.atWarn()
