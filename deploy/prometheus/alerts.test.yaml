@@ -42,6 +42,29 @@ tests:
               summary: At least half of the members of nightjar are down.
               runbook: docs/operating/runbook.md#recover-from-a-lost-quorum
 
+  - name: read replicas neither cause nor hide a lost quorum
+    interval: 1m
+    input_series:
+      - series: up{job="nightjar", instance="m1"}
+        values: 1x19 0x10
+      - series: up{job="nightjar", instance="r1"}
+        values: 1 0x18 1x10
+      - series: up{job="nightjar", instance="r2"}
+        values: 1 0x18 1x10
+      - series: nightjar_server_is_read_replica{job="nightjar", instance="r1"}
+        values: 1 stale _x18 1x10
+      - series: nightjar_server_is_read_replica{job="nightjar", instance="r2"}
+        values: 1 stale _x18 1x10
+    alert_rule_test:
+      - { alertname: NightjarQuorumLost, eval_time: 15m, exp_alerts: [] }
+      - alertname: NightjarQuorumLost
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: { job: nightjar, severity: critical }
+            exp_annotations:
+              summary: At least half of the members of nightjar are down.
+              runbook: docs/operating/runbook.md#recover-from-a-lost-quorum
+
   - name: a lasting loss of the leader alerts, but an election does not
     interval: 1m
     input_series:

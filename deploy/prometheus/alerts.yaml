@@ -12,8 +12,11 @@ groups:
           summary: "{{ $labels.instance }} does not respond to scrapes."
           runbook: docs/operating/runbook.md#a-member-is-down-or-unreachable
 
+      # Read replicas do not count. One that is down is recognized by its last scrape.
       - alert: NightjarQuorumLost
-        expr: sum by (job) (up{job=~".*nightjar.*"}) <= count by (job) (up{job=~".*nightjar.*"}) / 2
+        expr: |-
+          avg by (job) (up{job=~".*nightjar.*"} unless on (job, instance)
+            last_over_time(nightjar_server_is_read_replica{job=~".*nightjar.*"}[7d]) == 1) <= 0.5
         for: 1m
         labels:
           severity: critical
@@ -115,6 +118,7 @@ groups:
         expr: |-
           etcd_mvcc_db_total_size_in_bytes{job=~".*nightjar.*"}
           / (etcd_server_quota_backend_bytes{job=~".*nightjar.*"} > 0) > 0.8
+          unless on (job, instance) nightjar_server_is_read_replica{job=~".*nightjar.*"} == 1
         for: 10m
         labels:
           severity: warning

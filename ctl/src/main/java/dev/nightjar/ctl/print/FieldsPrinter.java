@@ -31,6 +31,7 @@ import dev.nightjar.api.mvccpb.Event;
 import dev.nightjar.api.mvccpb.KeyValue;
 import dev.nightjar.api.v1.SubscribeResponse;
 import java.util.List;
+import java.util.Set;
 import java.util.stream.Collectors;
 
 /** The {@code fields} format: one {@code "Name" : value} line per field. */
@@ -112,7 +113,7 @@ final class FieldsPrinter extends Printer {
     }
 
     @Override
-    public void memberList(MemberListResponse response) {
+    public void memberList(MemberListResponse response, Set<Long> readReplicas) {
         header(response.getHeader());
         for (Member member : response.getMembersList()) {
             field("ID", id(member.getID()));

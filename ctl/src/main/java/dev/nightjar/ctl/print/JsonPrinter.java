@@ -72,7 +72,7 @@ final class JsonPrinter extends Printer {
     }
 
     @Override
-    public void memberList(MemberListResponse response) {
+    public void memberList(MemberListResponse response, Set<Long> readReplicas) {
         withIds(response);
     }
 

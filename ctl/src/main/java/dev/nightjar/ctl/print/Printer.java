@@ -29,6 +29,7 @@ import dev.nightjar.api.etcdserverpb.WatchResponse;
 import dev.nightjar.api.v1.AddReplicaResponse;
 import dev.nightjar.api.v1.SubscribeResponse;
 import java.util.List;
+import java.util.Set;
 
 /**
  * Prints responses in one output format. Not thread-safe.
@@ -60,7 +61,7 @@ public abstract class Printer {
     public record EndpointHealth(String endpoint, boolean healthy, long tookNanos, String error) {}
 
     /** The Status response of one endpoint. */
-    public record EndpointStatus(String endpoint, StatusResponse status) {}
+    public record EndpointStatus(String endpoint, StatusResponse status, boolean readReplica) {}
 
     /** The HashKV response of one endpoint. */
     public record EndpointHashKv(String endpoint, HashKVResponse hash) {}
@@ -104,7 +105,8 @@ public abstract class Printer {
         print(response);
     }
 
-    public void memberList(MemberListResponse response) {
+    /** Prints a MemberList response. The simple and table formats also mark the members with the given IDs. */
+    public void memberList(MemberListResponse response, Set<Long> readReplicas) {
         print(response);
     }
 

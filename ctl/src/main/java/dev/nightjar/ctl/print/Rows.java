@@ -4,6 +4,7 @@
  */
 package dev.nightjar.ctl.print;
 
+import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.api.etcdserverpb.MemberListResponse;
 import dev.nightjar.api.etcdserverpb.StatusResponse;
 import dev.nightjar.ctl.client.Durations;
@@ -11,15 +12,21 @@ import dev.nightjar.ctl.print.Printer.EndpointHashKv;
 import dev.nightjar.ctl.print.Printer.EndpointHealth;
 import dev.nightjar.ctl.print.Printer.EndpointStatus;
 import java.util.List;
+import java.util.Set;
+import java.util.stream.Stream;
 
-/** Converts members and endpoint results to the rows shared by the {@code simple} and {@code table} formats. */
+/**
+ * Converts members and endpoint results to the rows shared by the {@code simple} and {@code table} formats. Rows that
+ * include a read replica get a last column with the role; all others are exactly etcdctl's.
+ */
 final class Rows {
 
-    static final List<String> MEMBER_COLUMNS =
+    private static final String ROLE_COLUMN = "ROLE";
+    private static final List<String> MEMBER_COLUMNS =
             List.of("ID", "STATUS", "NAME", "PEER ADDRS", "CLIENT ADDRS", "IS LEARNER");
     static final List<String> HEALTH_COLUMNS = List.of("ENDPOINT", "HEALTH", "TOOK", "ERROR");
     static final List<String> HASH_COLUMNS = List.of("ENDPOINT", "HASH", "HASH REVISION");
-    static final List<String> STATUS_COLUMNS = List.of(
+    private static final List<String> STATUS_COLUMNS = List.of(
             "ENDPOINT",
             "ID",
             "VERSION",
@@ -39,16 +46,37 @@ final class Rows {
 
     private Rows() {}
 
-    static List<List<String>> members(MemberListResponse response) {
+    static List<String> memberColumns(Set<Long> readReplicas) {
+        return readReplicas.isEmpty() ? MEMBER_COLUMNS : append(MEMBER_COLUMNS, ROLE_COLUMN);
+    }
+
+    static List<List<String>> members(MemberListResponse response, Set<Long> readReplicas) {
         return response.getMembersList().stream()
-                .map(member -> List.of(
-                        Formats.hexId(member.getID()),
-                        member.getName().isEmpty() ? "unstarted" : "started",
-                        member.getName(),
-                        String.join(",", member.getPeerURLsList()),
-                        String.join(",", member.getClientURLsList()),
-                        Boolean.toString(member.getIsLearner())))
+                .map(member -> readReplicas.isEmpty()
+                        ? member(member)
+                        : append(member(member), role(member.getIsLearner(), readReplicas.contains(member.getID()))))
                 .toList();
+    }
+
+    private static List<String> member(Member member) {
+        return List.of(
+                Formats.hexId(member.getID()),
+                member.getName().isEmpty() ? "unstarted" : "started",
+                member.getName(),
+                String.join(",", member.getPeerURLsList()),
+                String.join(",", member.getClientURLsList()),
+                Boolean.toString(member.getIsLearner()));
+    }
+
+    private static String role(boolean learner, boolean readReplica) {
+        if (readReplica) {
+            return "read-replica";
+        }
+        return learner ? "learner" : "voter";
+    }
+
+    private static List<String> append(List<String> row, String cell) {
+        return Stream.concat(row.stream(), Stream.of(cell)).toList();
     }
 
     static List<String> health(EndpointHealth endpoint) {
@@ -62,7 +90,22 @@ final class Rows {
                 Long.toString(endpoint.hash().getHashRevision()));
     }
 
-    static List<String> status(EndpointStatus endpoint) {
+    static List<String> statusColumns(List<EndpointStatus> endpoints) {
+        return endpoints.stream().anyMatch(EndpointStatus::readReplica)
+                ? append(STATUS_COLUMNS, ROLE_COLUMN)
+                : STATUS_COLUMNS;
+    }
+
+    static List<List<String>> statuses(List<EndpointStatus> endpoints) {
+        boolean showRoles = endpoints.stream().anyMatch(EndpointStatus::readReplica);
+        return endpoints.stream()
+                .map(endpoint -> showRoles
+                        ? append(status(endpoint), role(endpoint.status().getIsLearner(), endpoint.readReplica()))
+                        : status(endpoint))
+                .toList();
+    }
+
+    private static List<String> status(EndpointStatus endpoint) {
         StatusResponse status = endpoint.status();
         return List.of(
                 endpoint.endpoint(),

@@ -30,10 +30,11 @@ import dev.nightjar.api.etcdserverpb.WatchResponse;
 import dev.nightjar.api.mvccpb.Event;
 import dev.nightjar.api.mvccpb.KeyValue;
 import dev.nightjar.api.v1.AddReplicaResponse;
-import dev.nightjar.api.v1.SubscribeResponse;
 import dev.nightjar.api.v1.MemberInfo;
+import dev.nightjar.api.v1.SubscribeResponse;
 import dev.nightjar.ctl.client.KeyRange;
 import java.util.List;
+import java.util.Set;
 import java.util.stream.Collectors;
 
 /** The {@code simple} format, which is the default. */
@@ -123,8 +124,8 @@ public final class SimplePrinter extends Printer {
     }
 
     @Override
-    public void memberList(MemberListResponse response) {
-        Rows.members(response).forEach(row -> output.line(String.join(", ", row)));
+    public void memberList(MemberListResponse response, Set<Long> readReplicas) {
+        Rows.members(response, readReplicas).forEach(row -> output.line(String.join(", ", row)));
     }
 
     /** Prints the new member's startup settings as shell variable assignments. */
@@ -199,7 +200,7 @@ public final class SimplePrinter extends Printer {
 
     @Override
     public void endpointStatus(List<EndpointStatus> endpoints) {
-        endpoints.forEach(endpoint -> output.line(String.join(", ", Rows.status(endpoint))));
+        Rows.statuses(endpoints).forEach(row -> output.line(String.join(", ", row)));
     }
 
     @Override

@@ -12,6 +12,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import java.util.stream.StreamSupport;
@@ -27,8 +28,8 @@ final class TablePrinter extends Printer {
     }
 
     @Override
-    public void memberList(MemberListResponse response) {
-        printTable(Rows.MEMBER_COLUMNS, Rows.members(response));
+    public void memberList(MemberListResponse response, Set<Long> readReplicas) {
+        printTable(Rows.memberColumns(readReplicas), Rows.members(response, readReplicas));
     }
 
     @Override
@@ -43,7 +44,7 @@ final class TablePrinter extends Printer {
 
     @Override
     public void endpointStatus(List<EndpointStatus> endpoints) {
-        printTable(Rows.STATUS_COLUMNS, endpoints.stream().map(Rows::status).toList());
+        printTable(Rows.statusColumns(endpoints), Rows.statuses(endpoints));
     }
 
     @Override

@@ -11,6 +11,7 @@ import dev.nightjar.api.etcdserverpb.HashKVRequest;
 import dev.nightjar.api.etcdserverpb.MemberListRequest;
 import dev.nightjar.api.etcdserverpb.RangeRequest;
 import dev.nightjar.api.etcdserverpb.StatusRequest;
+import dev.nightjar.api.etcdserverpb.StatusResponse;
 import dev.nightjar.ctl.client.Connection;
 import dev.nightjar.ctl.client.ConnectionOptions;
 import dev.nightjar.ctl.client.CtlException;
@@ -26,7 +27,9 @@ import dev.nightjar.ctl.print.Printer.EndpointStatus;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -56,7 +59,7 @@ public final class EndpointCommand extends CommandGroup {
                 "Prints the status of each endpoint.",
                 "Columns of the simple format: endpoint, ID, version, storage version, DB size, size in use,"
                         + " percentage not in use, quota, is leader, is learner, Raft term, Raft index, applied index, errors,"
-                        + " downgrade target version, downgrade enabled."
+                        + " downgrade target version, downgrade enabled, and the role if any endpoint is a read replica."
             })
     void status() {
         printStatus(context(), allMembers);
@@ -66,12 +69,15 @@ public final class EndpointCommand extends CommandGroup {
     static void printStatus(CommandContext context, boolean allMembers) {
         Printer printer = context.printer(Printer.Kind.ENDPOINT);
         List<EndpointStatus> statuses = new ArrayList<>();
-        List<String> errors = queryEach(
-                context,
-                allMembers,
-                "status",
-                (endpoint, connection) -> statuses.add(new EndpointStatus(
-                        endpoint, connection.maintenance().status(StatusRequest.getDefaultInstance()))));
+        Set<Long> replicas = new HashSet<>();
+        List<String> errors = queryEach(context, allMembers, "status", (endpoint, connection) -> {
+            StatusResponse status = connection.maintenance().status(StatusRequest.getDefaultInstance());
+            long id = status.getHeader().getMemberId();
+            if (status.getIsLearner() && !replicas.contains(id)) {
+                replicas.addAll(MemberCommand.readReplicas(connection));
+            }
+            statuses.add(new EndpointStatus(endpoint, status, replicas.contains(id)));
+        });
         printer.endpointStatus(statuses);
         if (!errors.isEmpty()) {
             throw new CtlException(ExitCode.ERROR, "");

@@ -6,8 +6,10 @@ package dev.nightjar.ctl.command.cluster;
 
 import com.google.protobuf.Message;
 import dev.nightjar.api.etcdserverpb.ClusterGrpc.ClusterBlockingStub;
+import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.api.etcdserverpb.MemberAddRequest;
 import dev.nightjar.api.etcdserverpb.MemberListRequest;
+import dev.nightjar.api.etcdserverpb.MemberListResponse;
 import dev.nightjar.api.etcdserverpb.MemberPromoteRequest;
 import dev.nightjar.api.etcdserverpb.MemberPromoteResponse;
 import dev.nightjar.api.etcdserverpb.MemberRemoveRequest;
@@ -16,14 +18,19 @@ import dev.nightjar.api.etcdserverpb.MemberUpdateRequest;
 import dev.nightjar.api.etcdserverpb.MemberUpdateResponse;
 import dev.nightjar.api.etcdserverpb.ResponseHeader;
 import dev.nightjar.api.v1.AddReplicaRequest;
+import dev.nightjar.api.v1.DescribeClusterRequest;
+import dev.nightjar.api.v1.MemberInfo;
 import dev.nightjar.ctl.client.Connection;
 import dev.nightjar.ctl.client.CtlException;
 import dev.nightjar.ctl.command.Arguments;
 import dev.nightjar.ctl.command.CommandGroup;
 import dev.nightjar.ctl.print.Printer;
+import io.grpc.StatusRuntimeException;
 import java.util.List;
 import java.util.Locale;
+import java.util.Set;
 import java.util.function.Function;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -40,7 +47,7 @@ public final class MemberCommand extends CommandGroup {
             name = "list",
             description = {
                 "Lists all members.",
-                "Columns of the simple format: ID, status, name, peer URLs, client URLs, is learner."
+                "Columns of the simple format: ID, status, name, peer URLs, client URLs, is learner, and the role if the cluster has read replicas."
             })
     void list(
             @Option(
@@ -54,7 +61,28 @@ public final class MemberCommand extends CommandGroup {
                 .build();
         Printer printer = context().printer(Printer.Kind.MEMBER_LIST);
         try (Connection connection = context().connect()) {
-            printer.memberList(connection.cluster().memberList(request));
+            MemberListResponse response = connection.cluster().memberList(request);
+            boolean hasLearners = response.getMembersList().stream().anyMatch(Member::getIsLearner);
+            printer.memberList(response, hasLearners ? readReplicas(connection) : Set.of());
+        }
+    }
+
+    /**
+     * Returns the IDs of the learners that are read replicas, or none if the server does not tell: it is etcd or an
+     * ordinary learner, or the user is not root.
+     */
+    static Set<Long> readReplicas(Connection connection) {
+        try {
+            return connection
+                    .admin()
+                    .describeCluster(DescribeClusterRequest.getDefaultInstance())
+                    .getMembersList()
+                    .stream()
+                    .filter(member -> member.getRole() == MemberInfo.Role.READ_REPLICA)
+                    .map(MemberInfo::getId)
+                    .collect(Collectors.toSet());
+        } catch (StatusRuntimeException _) {
+            return Set.of();
         }
     }
 
