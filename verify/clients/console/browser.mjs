@@ -20,6 +20,7 @@ const { chromium } = createRequire(import.meta.url)('playwright-core');
 
 /** Only has to detect hangs, also on a loaded machine. */
 const TIMEOUT_MILLIS = 60_000;
+const MAX_TXN_OPS = 128;
 const BROWSERS = ['chromium', 'chromium-browser', 'google-chrome'];
 
 /** The server's URL, without a trailing slash. */
@@ -52,8 +53,9 @@ function findBrowser() {
  */
 export function browserTest(name, body) {
   test(name, async () => {
-    const page = await browser.newPage({ baseURL: `${origin}/console/`, viewport: { width: 1280, height: 800 } });
-    page.setDefaultTimeout(TIMEOUT_MILLIS);
+    const context = await browser.newContext({ baseURL: `${origin}/console/`, viewport: { width: 1280, height: 800 } });
+    context.setDefaultTimeout(TIMEOUT_MILLIS);
+    const page = await context.newPage();
     const problems = [];
     page.on('pageerror', (error) => problems.push(error.stack));
     page.on('dialog', (dialog) => {
@@ -74,7 +76,7 @@ export function browserTest(name, body) {
       console.log(problems, (await page.locator('body').innerText()).slice(0, 3000));
       throw error;
     } finally {
-      await page.close();
+      await context.close();
     }
   });
 }
@@ -96,6 +98,19 @@ export function base64(bytes) {
 /** Writes a key and returns the revision. */
 export async function put(key, value, token = undefined) {
   return (await call('/v3/kv/put', { key: base64(key), value: base64(value) }, token)).header.revision;
+}
+
+/** Writes pairs of a key and a value, in as few transactions as the server allows. */
+export async function putAll(pairs) {
+  const puts = pairs.map(([key, value]) => ({ request_put: { key: base64(key), value: base64(value) } }));
+  while (puts.length > 0) {
+    await call('/v3/kv/txn', { success: puts.splice(0, MAX_TXN_OPS) });
+  }
+}
+
+/** Deletes a key and returns the revision. */
+export async function remove(key) {
+  return (await call('/v3/kv/deleterange', { key: base64(key) })).header.revision;
 }
 
 /** Enables authentication and returns root's token. Root's password is `root`. */

@@ -5,7 +5,9 @@
 
 /** @file The entry point: navigation, login, the connection state and keyboard shortcuts around the current view. */
 
+import './keys/keys-view.js';
 import './login.js';
+import './watch/watch-view.js';
 import { callAnonymously } from './api.js';
 import { keyed } from './lib/directives/keyed.js';
 import { html } from './lib/lit-html.js';
@@ -28,6 +30,7 @@ const SHORTCUTS = [
   ['n', 'Create a key'],
   ['e', 'Edit the selected key'],
   ['d', 'Delete the selected key'],
+  ['v  h', 'Show its value or history'],
   ['Ctrl Enter', 'Save'],
   ['p', 'Pause or resume a watch'],
   ['c', 'Clear a watch'],

@@ -34,6 +34,9 @@ export class View extends HTMLElement {
   /** Starts the element's background work, which must end with {@link View#signal}. */
   start() {}
 
+  /** Called after the first rendering. */
+  firstRendered() {}
+
   /** Called after each rendering. */
   rendered() {}
 
@@ -46,7 +49,11 @@ export class View extends HTMLElement {
     queueMicrotask(() => {
       this.#scheduled = false;
       if (this.isConnected) {
+        const first = !this.hasChildNodes();
         render(this.render(), this, { host: this });
+        if (first) {
+          this.firstRendered();
+        }
         this.rendered();
       }
     });
@@ -63,14 +70,17 @@ export class View extends HTMLElement {
    *
    * @param {number} delayMillis the time between two runs
    * @param {(signal: AbortSignal) => Promise<void>} task
+   * @param {AbortSignal} [signal] ends the polling
    */
-  async poll(delayMillis, task) {
-    const { signal } = this;
+  async poll(delayMillis, task, signal = this.signal) {
     while (!signal.aborted) {
       try {
         await task(signal);
         this.error = undefined;
       } catch (error) {
+        if (signal.aborted) {
+          return;
+        }
         this.error = error;
       }
       this.update();

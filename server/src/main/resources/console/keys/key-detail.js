@@ -1,0 +1,124 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+
+/** @file The selected key: its metadata, value and history, and the controls to change it. */
+
+import './delete-dialog.js';
+import './key-editor.js';
+import './key-history.js';
+import './lease-status.js';
+import './value-viewer.js';
+import { abbreviate } from '../bytes.js';
+import { formatSize } from '../format.js';
+import { keyed } from '../lib/directives/keyed.js';
+import { html } from '../lib/lit-html.js';
+import { href } from '../router.js';
+import { get } from '../store.js';
+import { View } from '../view.js';
+import { emptyState, errorNotice, errorState, loadingState } from '../widgets.js';
+import { LiveQuery } from './live-query.js';
+
+const MAX_TITLE_BYTES = 400;
+
+/** Dispatches `detail-idle` when the editor or the dialog has closed, which leaves nothing focused. */
+class KeyDetail extends View {
+  /** The key; set before the element is connected. */
+  key;
+
+  #query;
+  #tab = 'Value';
+
+  /** @type {{action: 'edit' | 'delete', entry: ?import('../store.js').Entry} | undefined} */
+  #change;
+
+  start() {
+    this.#query = new LiveQuery((signal) => get(this.key, {}, signal), () => this.update(), this.signal);
+  }
+
+  /** Reads the key again. */
+  invalidate() {
+    this.#query.invalidate();
+  }
+
+  /** Remembers the entry that the user is looking at, which the write is compared with. */
+  #begin(action) {
+    this.#change = { action, entry: this.#query.value };
+    this.update();
+  }
+
+  #end() {
+    this.#change = undefined;
+    this.invalidate();
+    this.update();
+    this.emit('detail-idle');
+  }
+
+  #showTab(tab) {
+    this.#tab = tab;
+    this.update();
+  }
+
+  render() {
+    const { value: entry, error } = this.#query;
+    return html`
+      <a class="back" href=${href('keys')}>← All keys</a>
+      <header>
+        <h1 class="bytes">${abbreviate(this.key, MAX_TITLE_BYTES)}</h1>
+        ${entry === undefined || this.#change?.action === 'edit' ? '' : this.#actions(entry)}
+      </header>
+      ${entry === undefined ? (error ? errorState(error) : loadingState()) : this.#content(entry, error)}
+      ${this.#change?.action === 'delete'
+        ? html`<delete-dialog .entry=${this.#change.entry} @dialog-closed=${this.#end}></delete-dialog>` : ''}`;
+  }
+
+  #actions(entry) {
+    return html`
+      <div class="toolbar">
+        <button aria-keyshortcuts="e" @click=${() => this.#begin('edit')}>${entry ? 'Edit' : 'Create'}</button>
+        ${entry ? html`<button aria-keyshortcuts="d" @click=${() => this.#begin('delete')}>Delete</button>` : ''}
+      </div>`;
+  }
+
+  #content(entry, error) {
+    return html`
+      ${errorNotice(error)}
+      ${entry ? metadata(entry) : ''}
+      ${this.#change?.action === 'edit'
+        ? html`<key-editor .key=${this.key} .expected=${this.#change.entry} @editor-closed=${this.#end}></key-editor>`
+        : this.#tabs(entry)}`;
+  }
+
+  #tabs(entry) {
+    const tab = (name, shortcut) => html`
+      <button aria-pressed=${name === this.#tab} aria-keyshortcuts=${shortcut} @click=${() => this.#showTab(name)}>
+        ${name}
+      </button>`;
+    return html`
+      <div class="tabs">${tab('Value', 'v')}${tab('History', 'h')}</div>
+      ${this.#tab === 'History'
+        ? html`<key-history .key=${this.key} .modRevision=${entry?.modRevision ?? 0n}></key-history>`
+        : valueOf(entry)}`;
+  }
+}
+
+function valueOf(entry) {
+  return entry
+    ? html`<value-viewer .value=${entry.value}></value-viewer>`
+    : emptyState('key', 'This key does not exist', 'If it has been deleted, its history may still have its values.');
+}
+
+function metadata({ createRevision, modRevision, version, value, lease }) {
+  const item = (name, content) => html`<div><dt>${name}</dt><dd>${content}</dd></div>`;
+  return html`
+    <dl class="metadata">
+      ${item('Version', `${version}`)}
+      ${item('Modified', `rev ${modRevision}`)}
+      ${item('Created', `rev ${createRevision}`)}
+      ${item('Size', formatSize(value.length))}
+      ${item('Lease', lease ? keyed(lease, html`<lease-status .lease=${lease}></lease-status>`) : 'None')}
+    </dl>`;
+}
+
+customElements.define('key-detail', KeyDetail);

@@ -1,0 +1,158 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+
+/** @file The form that creates a key or changes its value, with compare-and-swap. */
+
+import { escapeBytes, fromHex, fromText, INVISIBLE, toHex, toText, unescapeBytes } from '../bytes.js';
+import { html } from '../lib/lit-html.js';
+import { putIfUnchanged } from '../store.js';
+import { View } from '../view.js';
+import { errorNotice, icon, segmented } from '../widgets.js';
+import { renderDiff } from './diff.js';
+
+/** The notations in which a value can be edited. `format` returns null if the notation would corrupt the value. */
+const NOTATIONS = {
+  Text: { format: toEditableText, parse: fromText, hint: 'UTF-8' },
+  Escaped: {
+    format: (bytes) => escapeBytes(bytes, { multiline: true }),
+    parse: unescapeBytes,
+    hint: 'Write any byte as \\xNN, and a backslash as \\\\',
+  },
+  Hex: {
+    format: (bytes) => toHex(bytes, ' ').replace(/(.{47}) /g, '$1\n'),
+    parse: fromHex,
+    hint: 'Two digits per byte',
+  },
+};
+
+/** A text area turns carriage returns into line feeds, and hides other invisible characters. */
+function toEditableText(bytes) {
+  const text = toText(bytes);
+  return text === null || INVISIBLE.test(text.replace(/[\n\t]/g, '')) ? null : text;
+}
+
+/** Dispatches `editor-closed`, with the key as its detail if it was written. */
+class KeyEditor extends View {
+  /** The key to write. If undefined, the user enters it, starting from `suggestedKey`. */
+  key;
+  suggestedKey = '';
+
+  /** @type {?import('../store.js').Entry} the entry that the edit is based on, or null to create the key */
+  expected = null;
+
+  #notation;
+  #initialText;
+  #dirty = false;
+  #busy = false;
+  #error;
+
+  /** @type {{key: string, current: ?import('../store.js').Entry, diff: unknown} | undefined} */
+  #conflict;
+
+  start() {
+    const value = this.expected?.value ?? '';
+    this.#notation = toEditableText(value) === null ? 'Escaped' : 'Text';
+    this.#initialText = NOTATIONS[this.#notation].format(value);
+    addEventListener('beforeunload', (event) => this.#dirty && event.preventDefault(), { signal: this.signal });
+  }
+
+  firstRendered() {
+    const field = this.querySelector('input, textarea');
+    const caret = this.key === undefined ? field.value.length : 0;
+    field.setSelectionRange(caret, caret);
+    field.focus();
+  }
+
+  #draft() {
+    return NOTATIONS[this.#notation].parse(this.querySelector('textarea').value);
+  }
+
+  #switchNotation(notation) {
+    try {
+      const text = NOTATIONS[notation].format(this.#draft());
+      if (text === null) {
+        throw new RangeError('The value is not plain text: it has invalid UTF-8 or invisible characters.');
+      }
+      this.querySelector('textarea').value = text;
+      this.#notation = notation;
+      this.#error = undefined;
+    } catch (error) {
+      this.#error = error;
+    }
+    this.update();
+  }
+
+  /** @param {boolean} overwrite whether to replace the entry of the conflict instead of the expected one */
+  async #save(overwrite) {
+    this.#busy = true;
+    this.#error = undefined;
+    this.update();
+    try {
+      const key = this.key ?? unescapeBytes(this.querySelector('input').value);
+      const value = this.#draft();
+      const expected = overwrite && key === this.#conflict.key ? this.#conflict.current : this.expected;
+      const { succeeded, current } = await putIfUnchanged(key, value, expected, this.signal);
+      if (succeeded) {
+        this.emit('editor-closed', key);
+      } else {
+        this.#conflict = { key, current, diff: current && renderDiff(current.value, value) };
+      }
+    } catch (error) {
+      this.#error = error;
+    }
+    this.#busy = false;
+    this.update();
+  }
+
+  #onSubmit(event) {
+    event.preventDefault();
+    if (!this.#busy) {
+      this.#save(false);
+    }
+  }
+
+  #onKeyDown(event) {
+    if (event.key === 'Enter' && (event.ctrlKey || event.metaKey)) {
+      event.currentTarget.requestSubmit();
+    } else if (event.key === 'Escape' && !this.#dirty) {
+      this.emit('editor-closed');
+    }
+  }
+
+  render() {
+    return html`
+      <form @submit=${this.#onSubmit} @keydown=${this.#onKeyDown} @input=${() => { this.#dirty = true; }}>
+        ${this.key === undefined ? html`
+          <label>Key <input class="mono" value=${escapeBytes(this.suggestedKey)} spellcheck="false" required></label>`
+          : ''}
+        <div class="toolbar">
+          ${segmented('Notation', Object.keys(NOTATIONS), this.#notation, (name) => this.#switchNotation(name))}
+          <span class="muted">${NOTATIONS[this.#notation].hint}</span>
+        </div>
+        <textarea class="mono" aria-label="Value" spellcheck="false" .value=${this.#initialText}></textarea>
+        ${errorNotice(this.#error)}
+        ${this.#conflict ? this.#conflictNotice(this.#conflict) : ''}
+        <div class="toolbar">
+          <button class="primary" ?hidden=${this.#conflict && this.key} ?disabled=${this.#busy}>Save</button>
+          ${this.#conflict ? html`
+            <button type="button" class="primary danger" ?disabled=${this.#busy} @click=${() => this.#save(true)}>
+              ${this.#conflict.current ? 'Overwrite' : 'Create again'}
+            </button>` : ''}
+          <button type="button" @click=${() => this.emit('editor-closed')}>Cancel</button>
+        </div>
+        ${this.#conflict?.diff ? html`<h2>From the stored value to yours</h2>${this.#conflict.diff}` : ''}
+      </form>`;
+  }
+
+  #conflictNotice({ current }) {
+    let reason = 'the key has been deleted';
+    if (current) {
+      reason = this.expected ? `the key was changed at revision ${current.modRevision}` : 'the key already exists';
+    }
+    return html`<p class="notice warning" role="alert">${icon('alert')}<span>Not saved: ${reason}.</span></p>`;
+  }
+}
+
+customElements.define('key-editor', KeyEditor);

@@ -1,0 +1,114 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+
+/** @file Search by key. The store indexes only prefixes, so other matches need a scan of the keys. */
+
+import { delay } from '../async.js';
+import { abbreviate } from '../bytes.js';
+import { plural } from '../format.js';
+import { intersect, prefixRange } from '../ranges.js';
+import { listKeys } from '../store.js';
+
+const DEBOUNCE_MILLIS = 150;
+const MAX_MATCHES = 200;
+
+/** The keys to scan before asking the user whether to continue. */
+const KEYS_PER_ROUND = 100_000;
+
+/** The number of keys per request follows from their average size, within these limits. */
+const BATCH = { minKeys: 10, maxKeys: 5000, bytes: 500_000 };
+
+/** Finds the keys that start with a text, and then those that contain it. */
+export class Search {
+  #text;
+  #context;
+  #signal;
+  #matches = new Set();
+  #scanned = 0;
+
+  /** The key at which the scan continues; null at its end. */
+  #cursor = '';
+  #busy = true;
+  #error;
+
+  /** @see Folder for the context */
+  constructor(text, context, signal) {
+    this.#text = text;
+    this.#context = context;
+    this.#signal = signal;
+    this.#run();
+  }
+
+  /** Keeps the matches current. */
+  onChange(key, deleted) {
+    if (deleted ? this.#matches.delete(key) : this.#add(key)) {
+      this.#context.onChange();
+    }
+  }
+
+  /** @returns {import('./key-tree.js').Row[]} the matches, and a last row with the state of the search */
+  rows() {
+    const rows = [...this.#matches].map((key) => ({ id: `key ${key}`, level: 1, label: abbreviate(key), key }));
+    return [...rows, { id: 'search', level: 1, ...this.#status() }];
+  }
+
+  get #isFull() {
+    return this.#matches.size >= MAX_MATCHES;
+  }
+
+  #status() {
+    const scanned = plural(this.#scanned, 'key');
+    if (this.#busy) {
+      return { label: `Searching… ${scanned} so far` };
+    }
+    if (this.#error) {
+      return { label: `${this.#error.message} Try again`, activate: () => this.#run() };
+    }
+    if (this.#isFull) {
+      return { label: `Showing the first ${MAX_MATCHES} matches` };
+    }
+    return this.#cursor === null
+      ? { label: `Found ${plural(this.#matches.size, 'key')}` }
+      : { label: `Searched ${scanned}. Continue`, activate: () => this.#run() };
+  }
+
+  #add(key) {
+    return !this.#isFull && key.includes(this.#text) && this.#matches.add(key);
+  }
+
+  async #run() {
+    this.#busy = true;
+    this.#error = undefined;
+    this.#context.onChange();
+    await delay(DEBOUNCE_MILLIS, this.#signal);
+    try {
+      await this.#collect(prefixRange(this.#text), MAX_MATCHES);
+      await this.#scan();
+    } catch (error) {
+      this.#error = error;
+    }
+    this.#busy = false;
+    this.#context.onChange();
+  }
+
+  async #scan() {
+    const stop = this.#scanned + KEYS_PER_ROUND;
+    let limit = BATCH.minKeys;
+    while (this.#cursor !== null && this.#scanned < stop && !this.#isFull) {
+      const { keys, more } = await this.#collect(prefixRange('', this.#cursor), Math.min(limit, stop - this.#scanned));
+      this.#scanned += keys.length;
+      this.#cursor = more ? `${keys.at(-1)}\0` : null;
+      const averageBytes = keys.reduce((sum, key) => sum + key.length, 0) / keys.length;
+      limit = Math.min(Math.max(Math.floor(BATCH.bytes / averageBytes), BATCH.minKeys), BATCH.maxKeys);
+    }
+  }
+
+  async #collect(range, limit) {
+    const batch = await listKeys(intersect(this.#context.scope(), range), limit, this.#signal);
+    batch.keys.forEach((key) => this.#add(key));
+    this.#context.onChange();
+    return batch;
+  }
+}

@@ -1,0 +1,112 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+
+/**
+ * @file Reads and conditional writes of keys.
+ *
+ * Reads are serializable, so that browsing works without a quorum. A stale read does no harm: the member's subscription
+ * reports the change once it is applied, and every write compares revisions.
+ */
+
+import { call } from './api.js';
+import { fromBase64, toBase64 } from './bytes.js';
+import { apiRangeEnd } from './ranges.js';
+
+/**
+ * @typedef {object} Entry a key with its value and metadata
+ * @property {string} key
+ * @property {string} value
+ * @property {bigint} createRevision
+ * @property {bigint} modRevision
+ * @property {bigint} version
+ * @property {bigint} lease
+ */
+
+/** Converts a `KeyValue` message to an {@link Entry}. */
+export function toEntry(kv) {
+  return {
+    key: fromBase64(kv.key),
+    value: fromBase64(kv.value),
+    createRevision: BigInt(kv.create_revision ?? 0),
+    modRevision: BigInt(kv.mod_revision),
+    version: BigInt(kv.version ?? 0),
+    lease: BigInt(kv.lease ?? 0),
+  };
+}
+
+/**
+ * Reads a key, by default at the current revision.
+ *
+ * @returns {Promise<?Entry>} null if the key does not exist
+ */
+export async function get(key, { revision = 0n, keysOnly = false }, signal) {
+  return firstEntry(await range({ key: toBase64(key), revision: `${revision}`, keys_only: keysOnly }, signal));
+}
+
+/** Returns the member's current revision. The request has to name a key that the user may read. */
+export async function currentRevision(readableKey, signal) {
+  const { header } = await range({ key: toBase64(readableKey), count_only: true }, signal);
+  return BigInt(header.revision);
+}
+
+/**
+ * Returns the first keys of some ranges, without their values.
+ *
+ * @returns {Promise<{keys: string[], more: boolean}>} `more` is true if further keys may follow
+ */
+export async function listKeys(ranges, limit, signal) {
+  const keys = [];
+  for (const part of ranges) {
+    const { kvs = [] } = await range({ ...bounds(part), keys_only: true, limit: limit - keys.length }, signal);
+    keys.push(...kvs.map((kv) => fromBase64(kv.key)));
+    if (keys.length === limit) {
+      return { keys, more: true };
+    }
+  }
+  return { keys, more: false };
+}
+
+/** Returns the number of keys in some ranges. */
+export async function countKeys(ranges, signal) {
+  const responses = await Promise.all(ranges.map((part) => range({ ...bounds(part), count_only: true }, signal)));
+  return responses.reduce((sum, { count = 0 }) => sum + Number(count), 0);
+}
+
+/**
+ * Writes a value unless the key has changed. The key keeps its lease.
+ *
+ * @param {?Entry} expected the entry to replace, or null if the key must not exist
+ * @returns {Promise<{succeeded: boolean, current: ?Entry}>} `current` is the entry that prevented the write
+ */
+export function putIfUnchanged(key, value, expected, signal) {
+  const put = { key: toBase64(key), value: toBase64(value), ignore_lease: Boolean(expected?.lease) };
+  return compareAndSwap(key, expected, { request_put: put }, signal);
+}
+
+/** Like {@link putIfUnchanged}, for a deletion. */
+export function deleteIfUnchanged(expected, signal) {
+  return compareAndSwap(expected.key, expected, { request_delete_range: { key: toBase64(expected.key) } }, signal);
+}
+
+async function compareAndSwap(key, expected, operation, signal) {
+  const { succeeded = false, responses } = await call('/v3/kv/txn', {
+    compare: [{ key: toBase64(key), target: 'MOD', result: 'EQUAL', mod_revision: `${expected?.modRevision ?? 0}` }],
+    success: [operation],
+    failure: [{ request_range: { key: toBase64(key) } }],
+  }, signal);
+  return { succeeded, current: succeeded ? null : firstEntry(responses[0].response_range) };
+}
+
+function range(request, signal) {
+  return call('/v3/kv/range', { ...request, serializable: true }, signal);
+}
+
+function bounds(part) {
+  return { key: toBase64(part.start), range_end: toBase64(apiRangeEnd(part)) };
+}
+
+function firstEntry({ kvs }) {
+  return kvs ? toEntry(kvs[0]) : null;
+}

@@ -1,0 +1,101 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+
+/** @file The state of the Watch view: the latest events of a prefix, and the revision at which to resume. */
+
+import { ApiError, Code } from '../api.js';
+import { abbreviate } from '../bytes.js';
+import { covers, intersect, prefixRange, readableRanges } from '../ranges.js';
+import { currentRevision, toEntry } from '../store.js';
+import { subscribe } from '../subscription.js';
+
+/**
+ * @typedef {object} Row an event, or a gap between two revisions whose events are lost
+ * @property {'PUT' | 'DELETE' | 'GAP'} type
+ * @property {bigint} revision for a gap, the last revision before it
+ * @property {bigint} [resumedAt] the last revision of a gap
+ * @property {Date} received
+ * @property {string} [key]
+ * @property {string} [preview] the abbreviated value
+ * @property {number} [size] the size of the value in bytes
+ */
+
+export const MAX_ROWS = 500;
+
+export class Tail {
+  /** @type {Row[]} oldest first */
+  rows = [];
+
+  /** The number of events since the start or the last {@link Tail#clear}, including those no longer in `rows`. */
+  eventCount = 0;
+
+  /** True if the user may read only a part of the prefix. */
+  isPartial = false;
+
+  /** @type {bigint | undefined} all events up to this revision have been received */
+  revision;
+
+  /** @param {string} prefix a byte string */
+  constructor(prefix) {
+    this.prefix = prefix;
+  }
+
+  clear() {
+    this.rows = [];
+    this.eventCount = 0;
+  }
+
+  /**
+   * Receives events until the stream ends. The first call starts at the current revision; later ones resume.
+   *
+   * @param {() => void} onResponse called after each response
+   * @param {AbortSignal} signal
+   */
+  async follow(onResponse, signal) {
+    const scope = await readableRanges(signal);
+    const ranges = intersect(scope, prefixRange(this.prefix));
+    if (ranges.length === 0) {
+      throw new ApiError({ code: Code.PERMISSION_DENIED, message: 'Your roles do not allow reading this prefix.' });
+    }
+    this.isPartial = !covers(scope, prefixRange(this.prefix));
+    this.revision ??= await currentRevision(ranges[0].start, signal);
+
+    // A large transaction spans several responses, and is sent again as a whole if the stream ends within it.
+    let staged = { rows: [], eventCount: 0 };
+    for await (const response of subscribe(ranges, { resume_after: this.revision }, signal)) {
+      signal.throwIfAborted();
+      if (response.reset) {
+        await this.#skipGap(ranges[0].start, signal);
+        return;
+      }
+      const events = response.changes?.events ?? [];
+      staged.rows = latest(staged.rows, events.slice(-MAX_ROWS).map(toRow));
+      staged.eventCount += events.length;
+      if (response.resume_revision) {
+        this.rows = latest(this.rows, staged.rows);
+        this.eventCount += staged.eventCount;
+        this.revision = BigInt(response.resume_revision);
+        staged = { rows: [], eventCount: 0 };
+      }
+      onResponse();
+    }
+  }
+
+  /** Continues at the current revision instead of receiving the snapshot that follows a reset. */
+  async #skipGap(readableKey, signal) {
+    const resumedAt = await currentRevision(readableKey, signal);
+    this.rows = latest(this.rows, [{ type: 'GAP', revision: this.revision, resumedAt, received: new Date() }]);
+    this.revision = resumedAt;
+  }
+}
+
+function latest(older, newer) {
+  return older.concat(newer).slice(-MAX_ROWS);
+}
+
+function toRow({ type = 'PUT', kv }) {
+  const { key, value, modRevision } = toEntry(kv);
+  return { type, revision: modRevision, received: new Date(), key, preview: abbreviate(value), size: value.length };
+}

@@ -1,0 +1,156 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+
+/** @file The Watch view: a live tail of the changes under a prefix, newest first. */
+
+import { abbreviate, escapeBytes, unescapeBytes } from '../bytes.js';
+import { formatSize, plural } from '../format.js';
+import { keyed } from '../lib/directives/keyed.js';
+import { repeat } from '../lib/directives/repeat.js';
+import { html } from '../lib/lit-html.js';
+import { currentRoute, href } from '../router.js';
+import { View } from '../view.js';
+import { emptyState, errorState, icon, loadingState } from '../widgets.js';
+import { MAX_ROWS, Tail } from './tail.js';
+
+const RECONNECT_MILLIS = 1000;
+const RENDER_MILLIS = 200;
+
+const TIME = new Intl.DateTimeFormat('en-GB', { timeStyle: 'medium' });
+
+class WatchView extends View {
+  #tail;
+  #paused = false;
+
+  /** Aborted to pause or to change the prefix. */
+  #following;
+  #connected = false;
+  #renderTimer;
+
+  start() {
+    addEventListener('hashchange', () => this.#showRoute(), { signal: this.signal });
+    this.#showRoute();
+  }
+
+  #showRoute() {
+    const prefix = currentRoute().parameters.get('prefix') ?? '';
+    if (prefix !== this.#tail?.prefix) {
+      this.#tail = new Tail(prefix);
+      this.#setPaused(false);
+    }
+  }
+
+  /** Pausing closes the stream. The server's history then holds the events, so nothing is buffered here. */
+  #setPaused(paused) {
+    this.#paused = paused;
+    this.#connected = false;
+    this.error = undefined;
+    this.#following?.abort();
+    if (!paused) {
+      this.#following = new AbortController();
+      const signal = AbortSignal.any([this.signal, this.#following.signal]);
+      this.poll(RECONNECT_MILLIS, () => this.#tail.follow(() => this.#onResponse(), signal), signal);
+    }
+    this.update();
+  }
+
+  #onResponse() {
+    this.#connected = true;
+    this.error = undefined;
+    this.#renderTimer ??= setTimeout(() => {
+      this.#renderTimer = undefined;
+      this.update();
+    }, RENDER_MILLIS);
+  }
+
+  #onSubmit(event) {
+    event.preventDefault();
+    location.hash = href('watch', { prefix: unescapeBytes(new FormData(event.target).get('prefix')) });
+    this.#showRoute();
+    this.querySelector('.events').focus();
+  }
+
+  #clear() {
+    this.#tail.clear();
+    this.update();
+  }
+
+  render() {
+    const { prefix, eventCount, isPartial, revision } = this.#tail;
+    return html`
+      <form class="toolbar" @submit=${this.#onSubmit}>
+        <label class="field">
+          ${icon('pulse')}
+          ${keyed(prefix, html`
+            <input name="prefix" class="mono" value=${escapeBytes(prefix)} placeholder="Prefix; empty for all keys"
+                   aria-label="Prefix" aria-keyshortcuts="/" spellcheck="false" autocomplete="off">`)}
+        </label>
+        <button class="primary">Watch</button>
+        <span class="spacer"></span>
+        <button type="button" aria-keyshortcuts="p" @click=${() => this.#setPaused(!this.#paused)}>
+          ${this.#paused ? 'Resume' : 'Pause'}
+        </button>
+        <button type="button" aria-keyshortcuts="c" @click=${this.#clear}>Clear</button>
+      </form>
+      <div class="events" tabindex="0" role="region" aria-label="Events">${this.#events()}</div>
+      <footer>
+        <span>${plural(eventCount, 'event')}${eventCount > MAX_ROWS ? `, showing the latest ${MAX_ROWS}` : ''}</span>
+        ${isPartial ? html`<span class="badge">Limited by your roles</span>` : ''}
+        <span class="spacer"></span>
+        ${revision ? html`<span>rev ${`${revision}`}</span>` : ''}
+        ${this.#status()}
+      </footer>`;
+  }
+
+  #status() {
+    if (this.#paused) {
+      return html`<span class="dot">Paused</span>`;
+    }
+    if (this.error) {
+      return html`<span class="dot warning" title=${this.error.message}>Reconnecting</span>`;
+    }
+    return this.#connected ? html`<span class="dot ok">Live</span>` : html`<span class="dot">Connecting</span>`;
+  }
+
+  #events() {
+    const { rows, revision } = this.#tail;
+    if (rows.length === 0 && this.error) {
+      return errorState(this.error);
+    }
+    if (rows.length === 0) {
+      return revision
+        ? emptyState('pulse', 'No changes yet', 'Puts and deletes under this prefix appear here as they happen.')
+        : loadingState();
+    }
+    return html`
+      <table>
+        <thead>
+          <tr><th>Received</th><th>Revision</th><th>Type</th><th>Key</th><th>Value</th><th class="number">Size</th></tr>
+        </thead>
+        <tbody>${repeat(rows.toReversed(), (row) => row, (row) => (row.type === 'GAP' ? gap(row) : event(row)))}</tbody>
+      </table>`;
+  }
+}
+
+function event({ type, revision, received, key, preview, size }) {
+  return html`
+    <tr>
+      <td class="muted">${TIME.format(received)}</td>
+      <td>${`${revision}`}</td>
+      <td><span class="badge ${type === 'PUT' ? 'ok' : 'danger'}">${type}</span></td>
+      <td><a class="bytes" href=${href('keys', { key })}>${abbreviate(key)}</a></td>
+      <td><span class="bytes muted">${preview}</span></td>
+      <td class="number muted">${type === 'PUT' ? formatSize(size) : ''}</td>
+    </tr>`;
+}
+
+function gap({ revision, resumedAt }) {
+  const text = resumedAt > revision
+    ? `Changes in revisions ${revision + 1n} to ${resumedAt} are missing: history was compacted before it was read.`
+    : `The store went back from revision ${revision} to ${resumedAt}, as after a restore.`;
+  return html`<tr class="gap"><td colspan="6">${text}</td></tr>`;
+}
+
+customElements.define('watch-view', WatchView);

@@ -1,0 +1,199 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+
+/** @file Tests of the Keys view. Each test has a prefix of its own. */
+
+import assert from 'node:assert/strict';
+import { base64, browserTest, call, put, putAll, remove } from './browser.mjs';
+
+const HTML = '<img src=x onerror=alert(1)><script>alert(2)</script>';
+
+const row = (page, name) => page.getByRole('treeitem', { name, exact: true });
+const button = (page, name) => page.getByRole('button', { name, exact: true });
+const editor = (page) => page.getByRole('textbox', { name: 'Value' });
+const shownValue = (page, text) => page.locator('.value', { hasText: text }).waitFor();
+
+async function stored(key) {
+  const { kvs } = await call('/v3/kv/range', { key: base64(key) });
+  return kvs?.[0];
+}
+
+async function save(page, name = 'Save') {
+  await button(page, name).click();
+  await editor(page).waitFor({ state: 'detached' });
+}
+
+browserTest('the_tree_and_the_value_follow_changes', async (page) => {
+  await page.goto('');
+  await page.getByText('No keys yet').waitFor();
+  await put('/live/a', 'first');
+  await row(page, '/live/ 1').click();
+  await row(page, 'a').click();
+  await shownValue(page, 'first');
+
+  await put('/live/a', 'second');
+  await put('/live/b/c', '');
+  await shownValue(page, 'second');
+  await row(page, 'b/ 1').waitFor();
+
+  await remove('/live/a');
+  await page.getByText('This key does not exist').waitFor();
+  await row(page, 'a').waitFor({ state: 'detached' });
+});
+
+browserTest('keys_are_found_created_and_deleted_by_keyboard', async (page) => {
+  await put('/board/dir/one', 'value one');
+  await page.goto('');
+  await row(page, '/board/ 1').waitFor();
+  await page.keyboard.press('/');
+  await page.keyboard.press('ArrowDown');
+  for (const name of ['dir/ 1', 'one']) {
+    await page.keyboard.press('ArrowRight');
+    await row(page, name).waitFor();
+    await page.keyboard.press('ArrowDown');
+  }
+  await page.keyboard.press('Enter');
+  await shownValue(page, 'value one');
+
+  await page.keyboard.type('ntwo');
+  await editor(page).fill('välue');
+  await page.keyboard.press('Control+Enter');
+  await shownValue(page, 'välue');
+  assert.equal((await stored('/board/dir/two')).value, base64('välue'));
+
+  await page.keyboard.type('d');
+  await page.keyboard.press('Tab');
+  await page.keyboard.press('Enter');
+  await page.getByText('This key does not exist').waitFor();
+  assert.equal(await stored('/board/dir/two'), undefined);
+});
+
+browserTest('a_concurrent_change_is_not_overwritten_or_deleted_without_consent', async (page) => {
+  await put('/cas', 'base');
+  await page.goto('#/keys?key=/cas');
+  await button(page, 'Edit').click();
+  await editor(page).fill('mine');
+  const revision = await put('/cas', 'theirs');
+  await page.getByText(`rev ${revision}`).waitFor();
+  await button(page, 'Save').click();
+  await page.getByText(`Not saved: the key was changed at revision ${revision}`).waitFor();
+  assert.equal(await page.locator('del').textContent(), 'theirs');
+  assert.equal((await stored('/cas')).value, base64('theirs'));
+  await save(page, 'Overwrite');
+  await shownValue(page, 'mine');
+
+  await button(page, 'Delete').click();
+  await put('/cas', 'again');
+  await page.getByRole('dialog').getByRole('button', { name: 'Delete' }).click();
+  await page.getByText('Not deleted').waitFor();
+  await button(page, 'Cancel').click();
+
+  await button(page, 'New key').click();
+  await page.getByRole('textbox', { name: 'Key', exact: true }).fill('/cas');
+  await button(page, 'Save').click();
+  await page.getByText('Not saved: the key already exists').waitFor();
+  assert.equal((await stored('/cas')).value, base64('again'));
+});
+
+browserTest('large_numbers_are_exact_and_an_edit_keeps_the_lease', async (page) => {
+  const lease = '9223372036854775807';
+  await call('/v3/lease/grant', { ID: lease, TTL: 7200 });
+  await call('/v3/kv/put', { key: base64('/leased'), value: base64('{"id":9007199254740993,"a":[]}'), lease });
+  await page.goto('#/keys?key=/leased');
+  await page.getByText(/7fffffffffffffff TTL .* of 2h/).waitFor();
+  assert.equal(await page.locator('.value').textContent(), '{\n  "id": 9007199254740993,\n  "a": []\n}');
+
+  await button(page, 'Edit').click();
+  await save(page);
+  const { version, lease: kept } = await stored('/leased');
+  assert.deepEqual([version, kept], ['2', lease]);
+});
+
+browserTest('history_has_diffs_and_deletions_down_to_the_compaction', async (page) => {
+  await put('/past', 'compacted');
+  const first = await put('/past', 'same\none');
+  await call('/v3/kv/compaction', { revision: await put('/past-other', '') });
+  const deletion = await remove('/past');
+  const second = await put('/past', 'same\ntwo');
+  const third = await put('/past', 'same\nthree');
+
+  await page.goto('#/keys?key=/past');
+  await button(page, 'History').click();
+  await page.getByText('Older history has been compacted').waitFor();
+  assert.deepEqual(
+    (await page.locator('.revision').allInnerTexts()).map((text) => text.replace(/\s+/g, ' ')),
+    [`rev ${third} v2`, `rev ${second} Created`, `rev ${deletion} Deleted`, `rev ${first} v2`]);
+  await page.locator('del', { hasText: /^two$/ }).waitFor();
+  await page.getByLabel('Compare with').selectOption({ label: `rev ${first}` });
+  await page.locator('del', { hasText: /^one$/ }).waitFor();
+  assert.equal(await page.locator('ins').textContent(), 'three');
+});
+
+browserTest('hostile_keys_and_values_are_shown_as_text_and_saved_unchanged', async (page) => {
+  const everyByte = Buffer.from(Array.from({ length: 256 }, (_, i) => i));
+  const cases = [
+    { name: '', label: '∅', value: 'line\r\nfeed' },
+    { name: '<b onclick=alert(1)>"&#%41+', label: '<b onclick=alert(1)>"&#%41+', value: HTML },
+    { name: '__proto__', label: '__proto__', value: `{"__proto__":"${HTML}"}` },
+    { name: 'a\u202eb\n\\x41é', label: 'a\\xe2\\x80\\xaeb\\x0a\\\\x41é', value: '\ufeffmark\\x41' },
+    { name: Buffer.from([0xff, 0, 0xc3]), label: '\\xff\\x00\\xc3', value: everyByte },
+    { name: 'k'.repeat(100_000), label: `${'k'.repeat(150)}…${'k'.repeat(50)}`, value: '\n\nleading' },
+  ];
+  const keyOf = (name) => Buffer.concat([Buffer.from('/hostile//'), Buffer.from(name)]);
+  await putAll(cases.map(({ name, value }) => [keyOf(name), value]));
+  await page.goto('#/keys?key=/hostile//');
+
+  for (const { name, label, value } of cases) {
+    await row(page, label).click();
+    await button(page, 'Edit').click();
+    await button(page, 'Hex').click();
+    await save(page);
+    const { version, value: saved } = await stored(keyOf(name));
+    assert.deepEqual([version, saved], ['2', base64(value)], label);
+    assert.equal(await page.locator('main :is(img, script, b)').count(), 0);
+  }
+});
+
+browserTest('a_value_of_the_maximum_size_is_previewed_and_saved_unchanged', async (page) => {
+  const value = 'a line of the large value\n'.repeat(1000).padEnd(1_500_000, `${'x'.repeat(999)}\n`);
+  await put('/large', value);
+  await page.goto('#/keys?key=/large');
+  await button(page, 'Show all 1.4 MiB').waitFor();
+  await button(page, 'Edit').click();
+  await save(page);
+  const { version, value: saved } = await stored('/large');
+  assert.ok(version === '2' && saved === base64(value));
+});
+
+browserTest('many_keys_are_listed_page_by_page', async (page) => {
+  const name = (i) => `${i}`.padStart(5, '0');
+  await putAll(Array.from({ length: 12_000 }, (_, i) => [`/many/${i < 2000 ? 'a' : 'flat'}/${name(i)}`, '']));
+  let received = 0;
+  page.on('response', (response) => {
+    received += response.url().endsWith('/range') ? Number(response.request().postDataJSON().limit ?? 0) : 0;
+  });
+
+  await page.goto('#/keys?key=/many/flat/09000');
+  await row(page, '09099').waitFor();
+  await row(page, 'a/ 2,000').waitFor();
+  await row(page, '2,900 more keys').click();
+  await row(page, '09199').waitFor();
+  assert.ok(await page.getByRole('treeitem').count() < 150);
+  assert.ok(received < 4000, `asked for ${received} keys`);
+
+  await page.getByRole('searchbox').fill('t/1199');
+  await row(page, 'Found 10 keys').waitFor();
+  await remove('/many/flat/11990');
+  await row(page, 'Found 9 keys').waitFor();
+});
+
+browserTest('the_tree_recovers_from_a_burst_of_changes', async (page) => {
+  await putAll(Array.from({ length: 3000 }, (_, i) => [`/burst/${i}`, '']));
+  await page.goto('');
+  await row(page, '/burst/ 3,000').waitFor();
+  await call('/v3/kv/deleterange', { key: base64('/burst/'), range_end: base64('/burst0') });
+  await put('/burst/last', '');
+  await row(page, '/burst/ 1').waitFor();
+});
