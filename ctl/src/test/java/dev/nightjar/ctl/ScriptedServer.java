@@ -13,6 +13,7 @@ import dev.nightjar.api.etcdserverpb.KVGrpc;
 import dev.nightjar.api.etcdserverpb.LeaseGrpc;
 import dev.nightjar.api.etcdserverpb.MaintenanceGrpc;
 import dev.nightjar.api.etcdserverpb.WatchGrpc;
+import dev.nightjar.api.v1.AdminGrpc;
 import dev.nightjar.api.v1.SubscriptionGrpc;
 import io.grpc.Grpc;
 import io.grpc.Metadata;
@@ -68,7 +69,8 @@ final class ScriptedServer implements AutoCloseable {
                         ClusterGrpc.getServiceDescriptor(),
                         MaintenanceGrpc.getServiceDescriptor(),
                         LeaseGrpc.getServiceDescriptor(),
-                        AuthGrpc.getServiceDescriptor())
+                        AuthGrpc.getServiceDescriptor(),
+                        AdminGrpc.getServiceDescriptor())
                 .forEach(service -> builder.addService(definition(service)));
         server = builder.build().start();
     }

@@ -5,9 +5,14 @@
 package dev.nightjar.ctl;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.sun.net.httpserver.HttpsConfigurator;
 import com.sun.net.httpserver.HttpsServer;
+import dev.nightjar.ctl.client.ConnectionOptions;
+import dev.nightjar.ctl.client.ConnectionOptions.Tls;
+import dev.nightjar.ctl.client.Endpoint;
+import dev.nightjar.ctl.client.MemberHttpClient;
 import io.grpc.netty.GrpcSslContexts;
 import io.netty.handler.ssl.ClientAuth;
 import io.netty.handler.ssl.SslContext;
@@ -15,11 +20,12 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.security.KeyStore;
-import java.util.ArrayList;
+import java.time.Duration;
 import java.util.Base64;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -130,30 +136,32 @@ class TlsTest {
     }
 
     @Test
-    void watchers_command_supports_tls() throws Exception {
+    void metrics_are_fetched_over_tls() throws Exception {
         HttpsServer httpServer = HttpsServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
         httpServer.setHttpsConfigurator(new HttpsConfigurator(serverContext()));
-        httpServer.createContext("/debug/watchers", exchange -> {
-            exchange.sendResponseHeaders(200, 2);
-            exchange.getResponseBody().write(new byte[] {'{', '}'});
+        httpServer.createContext("/metrics", exchange -> {
+            byte[] body = "answer 42\n".getBytes(StandardCharsets.UTF_8);
+            exchange.sendResponseHeaders(200, body.length);
+            exchange.getResponseBody().write(body);
             exchange.close();
         });
         httpServer.start();
         try {
-            String endpoint = "https://127.0.0.1:" + httpServer.getAddress().getPort();
-            String[] command = {"--endpoints", endpoint, "watchers", "-w", "json"};
-            assertThat(ctl.run(InputStream.nullInputStream(), command)).isEqualTo(1);
-            assertThat(ctl.err.text()).contains("does this client trust its certificate?");
-            for (String trust : List.of("--cacert=" + certificate, "--insecure-skip-tls-verify")) {
-                List<String> words = new ArrayList<>(List.of(command));
-                words.add(trust);
-                assertThat(ctl.run(InputStream.nullInputStream(), words.toArray(String[]::new)))
-                        .isZero();
-            }
-            assertThat(ctl.out.text()).contains("{}");
+            String url = "https://127.0.0.1:" + httpServer.getAddress().getPort();
+            assertThatThrownBy(() -> metric(url, new Tls(null, null, null, false)))
+                    .hasMessageContaining("does this client trust its certificate?");
+            assertThat(metric(url, new Tls(certificate, null, null, false))).isEqualTo(42);
+            assertThat(metric(url, new Tls(null, null, null, true))).isEqualTo(42);
         } finally {
             httpServer.stop(0);
         }
+    }
+
+    private static double metric(String url, Tls tls) {
+        List<Endpoint> endpoints = Endpoint.parseAll(List.of(url));
+        Duration timeout = Duration.ofSeconds(TIMEOUT_SECONDS);
+        var options = new ConnectionOptions(endpoints, timeout, timeout, timeout, timeout, tls, null);
+        return MemberHttpClient.metric(options, endpoints.getFirst(), "answer");
     }
 
     private SSLContext serverContext() throws IOException, GeneralSecurityException {

@@ -26,7 +26,6 @@ import dev.nightjar.server.http.HashKvHandler;
 import dev.nightjar.server.http.MonitoringHandler;
 import dev.nightjar.server.http.NodeHealth;
 import dev.nightjar.server.http.PeerHandler;
-import dev.nightjar.server.http.WatchersHandler;
 import dev.nightjar.server.integrity.CorruptionChecker;
 import dev.nightjar.server.integrity.Scrubber;
 import dev.nightjar.server.integrity.VersionMonitor;
@@ -363,11 +362,9 @@ final class ServerStartup {
 
     private HttpHandler clientHandler(Node node, MonitoringHandler monitoring, @Nullable HttpHandler gateway) {
         ServerConfig.Http http = config.http();
-        WatchersHandler watchers =
-                http.debugEndpoints() ? new WatchersHandler(node::watchStats, node.metricsExecutor()) : null;
         DebugHandler debug = new DebugHandler(
                 () -> DebugHandler.variables(node.identity().memberId().toString(), node.status()),
-                watchers,
+                http.debugEndpoints(),
                 node.metricsExecutor());
         ConsoleHandler console = http.console() ? new ConsoleHandler(node.metricsExecutor()) : null;
         HttpHandler routes =

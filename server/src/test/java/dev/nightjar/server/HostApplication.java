@@ -103,7 +103,7 @@ public final class HostApplication implements Callable<Boolean> {
         ServerConfig config = config(Map.of("enable-pprof", "true"));
         try (NightjarServer server = NightjarServer.start(config)) {
             use(server);
-            assertThat(request(server, "GET /debug/watchers", "")).startsWith("HTTP/1.1 200");
+            assertThat(request(server, "GET /debug/pprof/", "")).startsWith("HTTP/1.1 200");
             assertThat(newThreads()).isNotEmpty().allSatisfy(thread -> {
                 assertThat(thread.getName()).startsWith("nightjar-");
                 assertThat(thread.isDaemon()).as(thread.getName()).isTrue();

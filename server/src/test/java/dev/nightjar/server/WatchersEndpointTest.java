@@ -11,6 +11,11 @@ import dev.nightjar.api.etcdserverpb.WatchCreateRequest;
 import dev.nightjar.api.etcdserverpb.WatchGrpc;
 import dev.nightjar.api.etcdserverpb.WatchRequest;
 import dev.nightjar.api.etcdserverpb.WatchResponse;
+import dev.nightjar.api.v1.AdminGrpc;
+import dev.nightjar.api.v1.ListWatchersRequest;
+import dev.nightjar.api.v1.ListWatchersResponse;
+import dev.nightjar.api.v1.SubscribeRequest;
+import dev.nightjar.api.v1.SubscriptionGrpc;
 import dev.nightjar.server.config.ServerConfig;
 import io.grpc.CallOptions;
 import io.grpc.ClientCall;
@@ -36,7 +41,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Tests {@code /debug/watchers} and the watch metrics against a running server. */
+/** Tests the watcher listing and the watch metrics against a running server. */
 @Timeout(300)
 final class WatchersEndpointTest {
     @TempDir
@@ -85,36 +90,62 @@ final class WatchersEndpointTest {
         }
     }
 
+    private static HttpResponse<String> list(NightjarServer server, String body) throws Exception {
+        URI target = URI.create(server.clientUrls().getFirst() + "/nightjar/v1/admin/watchers");
+        try (HttpClient client = HttpClient.newHttpClient()) {
+            HttpRequest request = HttpRequest.newBuilder(target)
+                    .version(HttpClient.Version.HTTP_1_1)
+                    .POST(HttpRequest.BodyPublishers.ofString(body))
+                    .build();
+            return client.send(request, HttpResponse.BodyHandlers.ofString());
+        }
+    }
+
+    /** Creates identical watchers on a new stream, and waits until they exist. */
+    private static void watch(ManagedChannel channel, WatchCreateRequest.Builder create, int count)
+            throws InterruptedException {
+        BlockingQueue<WatchResponse> responses = new LinkedBlockingQueue<>();
+        StreamObserver<WatchRequest> requests = WatchGrpc.newStub(channel).watch(new ResponseQueue(responses));
+        WatchRequest request =
+                WatchRequest.newBuilder().setCreateRequest(create).build();
+        for (int i = 0; i < count; i++) {
+            requests.onNext(request);
+        }
+        for (int i = 0; i < count; i++) {
+            assertThat(responses.take().getCancelReason()).isEmpty();
+        }
+    }
+
     @Test
     void watcher_is_listed_with_its_range_client_and_options() throws Exception {
-        try (NightjarServer server = start(Map.of("enable-pprof", "true"))) {
+        try (NightjarServer server = start(Map.of())) {
             ManagedChannel channel = connect(server);
             try {
-                BlockingQueue<WatchResponse> responses = new LinkedBlockingQueue<>();
-                StreamObserver<WatchRequest> requests =
-                        WatchGrpc.newStub(channel).watch(new ResponseQueue(responses));
-                requests.onNext(WatchRequest.newBuilder()
-                        .setCreateRequest(WatchCreateRequest.newBuilder()
-                                .setKey(ByteString.copyFromUtf8("é\"/"))
+                watch(
+                        channel,
+                        WatchCreateRequest.newBuilder()
+                                .setKey(ByteString.copyFromUtf8("a"))
                                 .setRangeEnd(ByteString.copyFrom(new byte[] {(byte) 0xff, 0}))
                                 .setPrevKv(true)
-                                .addFilters(WatchCreateRequest.FilterType.NODELETE))
-                        .build());
-                long revision = responses.take().getHeader().getRevision();
+                                .addFilters(WatchCreateRequest.FilterType.NODELETE),
+                        1);
 
-                HttpResponse<String> listing = get(server, "/debug/watchers?limit=5");
-                assertThat(listing.statusCode()).isEqualTo(200);
-                assertThat(listing.body())
-                        .startsWith("{\"revision\":" + revision + ",\"totals\":{\"streams\":1,\"watchers\":1,"
-                                + "\"unsynced\":0,\"victims\":0,\"queued_bytes\":0},\"streams\":[{\"stream\":1,"
-                                + "\"client\":\"127.0.0.1:")
-                        .contains("\"watchers\":1,\"lagging\":0,\"queued_bytes\":0,\"takes_events\":true}]")
-                        .contains("{\"lag\":0,\"state\":\"synced\",\"next_revision\":" + (revision + 1)
-                                + ",\"key\":\"é\\\"/\",\"range_end_base64\":\"/wA=\",\"client\":\"127.0.0.1:")
-                        .endsWith(",\"stream\":1,\"watch_id\":0,\"options\":[\"nodelete\",\"prev_kv\"]}]}\n");
+                assertThat(list(server, "{}").body())
+                        .contains("\"revision\":\"1\",\"totals\":{\"streams\":\"1\",\"watchers\":\"1\"},"
+                                + "\"streams\":[{\"id\":\"1\",\"client\":\"127.0.0.1:")
+                        .contains("\"watchers\":\"1\",\"writable\":true}],\"watchers\":[{\"stream_id\":\"1\","
+                                + "\"ranges\":[{\"key\":\"YQ==\",\"range_end\":\"/wA=\"}],\"state\":\"SYNCED\","
+                                + "\"next_revision\":\"2\",\"options\":[\"nodelete\",\"prev_kv\"]}]}");
                 assertThat(get(server, "/metrics").body())
                         .contains("nightjar_watch_watchers{state=\"synced\"} 1\n")
-                        .containsPattern("nightjar_watch_sent_bytes_total [1-9]");
+                        .containsPattern("nightjar_watch_sent_bytes_total [1-9]")
+                        .contains(
+                                "grpc_server_started_total{grpc_method=\"ListWatchers\",grpc_service=\"nightjar.v1.Admin\",grpc_type=\"unary\"} 1\n");
+                for (int limit : new int[] {-1, 10_001}) {
+                    HttpResponse<String> rejected = list(server, "{\"limit\":" + limit + "}");
+                    assertThat(rejected.statusCode()).isEqualTo(400);
+                    assertThat(rejected.body()).contains("limit must be from 0 to 10000");
+                }
             } finally {
                 channel.shutdownNow();
             }
@@ -122,12 +153,28 @@ final class WatchersEndpointTest {
     }
 
     @Test
-    void endpoint_is_disabled_by_default() throws Exception {
+    void listing_of_long_keys_fits_the_default_message_size_of_grpc() throws Exception {
+        int count = 5000;
+        ByteString key = ByteString.copyFromUtf8("k".repeat(600));
         try (NightjarServer server = start(Map.of())) {
-            assertThat(get(server, "/debug/watchers").statusCode()).isEqualTo(404);
-        }
-        try (NightjarServer server = start(Map.of("log-level", "debug"))) {
-            assertThat(get(server, "/debug/watchers").statusCode()).isEqualTo(200);
+            ManagedChannel channel = connect(server);
+            try {
+                watch(channel, WatchCreateRequest.newBuilder().setKey(key).setRangeEnd(key.concat(key)), count);
+                AdminGrpc.AdminBlockingStub admin = AdminGrpc.newBlockingStub(channel);
+
+                ListWatchersResponse all = admin.listWatchers(
+                        ListWatchersRequest.newBuilder().setLimit(count).build());
+
+                assertThat(all.getTotals().getWatchers()).isEqualTo(count);
+                assertThat(all.getWatchersCount()).isBetween(2500, count - 1);
+                assertThat(all.getWatchers(0).getTruncated()).isTrue();
+                assertThat(all.getWatchers(0).getRanges(0).getKey()).isEqualTo(key.substring(0, 512));
+                assertThat(admin.listWatchers(ListWatchersRequest.getDefaultInstance())
+                                .getWatchersCount())
+                        .isEqualTo(100);
+            } finally {
+                channel.shutdownNow();
+            }
         }
     }
 
@@ -172,6 +219,33 @@ final class WatchersEndpointTest {
         @Override
         public byte[] parse(InputStream stream) {
             return new byte[0];
+        }
+    }
+
+    @Test
+    void subscription_is_listed_with_its_own_options_and_a_bounded_number_of_ranges() throws Exception {
+        SubscribeRequest.Builder request = SubscribeRequest.newBuilder().setKeysOnly(true);
+        for (int i = 0; i < 100; i++) {
+            request.addRangesBuilder().setKey(ByteString.copyFromUtf8("%0128d".formatted(i)));
+        }
+        try (NightjarServer server = start(Map.of())) {
+            ManagedChannel channel = connect(server);
+            try {
+                var _ = SubscriptionGrpc.newBlockingStub(channel)
+                        .subscribe(request.build())
+                        .next();
+
+                ListWatchersResponse listing =
+                        AdminGrpc.newBlockingStub(channel).listWatchers(ListWatchersRequest.getDefaultInstance());
+
+                assertThat(listing.getStreams(0).getSubscription()).isTrue();
+                assertThat(listing.getWatchers(0).getOptionsList()).containsExactly("keys_only");
+                assertThat(listing.getWatchers(0).getRangesList())
+                        .isEqualTo(request.getRangesList().subList(0, 32));
+                assertThat(listing.getWatchers(0).getTruncated()).isTrue();
+            } finally {
+                channel.shutdownNow();
+            }
         }
     }
 }

@@ -17,6 +17,8 @@ import dev.nightjar.api.etcdserverpb.StatusRequest;
 import dev.nightjar.api.etcdserverpb.StatusResponse;
 import dev.nightjar.api.v1.AddReplicaRequest;
 import dev.nightjar.api.v1.AdminGrpc;
+import dev.nightjar.api.v1.DescribeClusterRequest;
+import dev.nightjar.api.v1.DescribeClusterResponse;
 import io.grpc.ManagedChannel;
 import io.grpc.netty.NettyChannelBuilder;
 import java.util.List;
@@ -92,5 +94,11 @@ record AdminClient(LocalMember member) {
         } finally {
             channel.shutdownNow();
         }
+    }
+
+    DescribeClusterResponse describe() {
+        return call(channel -> AdminGrpc.newBlockingStub(channel)
+                .withDeadlineAfter(TIMEOUT_SECONDS, TimeUnit.SECONDS)
+                .describeCluster(DescribeClusterRequest.getDefaultInstance()));
     }
 }

@@ -138,7 +138,7 @@ final class StreamState {
 
     StreamInfo info() {
         return new StreamInfo(
-                number, sink.clientAddress(), watchers.size(), laggingWatchers, sink.queuedBytes(), sink.isWritable());
+                number, sink.client(), watchers.size(), laggingWatchers, sink.queuedBytes(), sink.isWritable());
     }
 
     /** The watchers of a stream by ID. */

@@ -5,6 +5,7 @@
 package dev.nightjar.core.watch;
 
 import dev.nightjar.core.watch.model.EventBatch;
+import dev.nightjar.core.watch.stats.ClientInfo;
 import java.io.Serial;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -91,9 +92,9 @@ public interface WatchSink {
         return 0;
     }
 
-    /** Returns the client's address, for stats. */
-    default String clientAddress() {
-        return "";
+    /** Describes the client, for stats. */
+    default ClientInfo client() {
+        return ClientInfo.INTERNAL;
     }
 
     /**

@@ -17,29 +17,7 @@ import javax.net.ssl.SSLException;
 /** Queries a member's HTTP endpoints for data that the gRPC API does not expose. */
 public final class MemberHttpClient {
 
-    private static final int OK = 200;
-    private static final int NOT_FOUND = 404;
-
-    private record Response(int statusCode, String body) {}
-
     private MemberHttpClient() {}
-
-    /**
-     * Returns the JSON listing of the member's watchers with the largest lag.
-     *
-     * @throws CtlException if the request fails
-     */
-    public static String watchers(ConnectionOptions options, Endpoint endpoint, int limit) {
-        Response response = get(options, endpoint, "/debug/watchers?limit=" + limit);
-        return switch (response.statusCode()) {
-            case OK -> response.body().strip();
-            case NOT_FOUND ->
-                throw new CtlException(
-                        ExitCode.ERROR,
-                        "watcher listing is unavailable; it requires a Nightjar server started with --enable-pprof");
-            default -> throw new CtlException(ExitCode.ERROR, response.body().strip());
-        };
-    }
 
     /**
      * Returns the value of an unlabeled metric.
@@ -48,7 +26,6 @@ public final class MemberHttpClient {
      */
     public static double metric(ConnectionOptions options, Endpoint endpoint, String name) {
         return get(options, endpoint, "/metrics")
-                .body()
                 .lines()
                 .filter(line -> line.startsWith(name + " "))
                 .mapToDouble(line -> Double.parseDouble(line.substring(name.length() + 1)))
@@ -56,15 +33,14 @@ public final class MemberHttpClient {
                 .orElseThrow(() -> new CtlException(ExitCode.ERROR, "the server does not export the metric " + name));
     }
 
-    private static Response get(ConnectionOptions options, Endpoint endpoint, String path) {
+    private static String get(ConnectionOptions options, Endpoint endpoint, String path) {
         try {
             HttpURLConnection connection = open(options, endpoint, path);
             int status = connection.getResponseCode();
             try (InputStream body = status < HttpURLConnection.HTTP_BAD_REQUEST
                     ? connection.getInputStream()
                     : connection.getErrorStream()) {
-                return new Response(
-                        status, body == null ? "" : new String(body.readAllBytes(), StandardCharsets.UTF_8));
+                return body == null ? "" : new String(body.readAllBytes(), StandardCharsets.UTF_8);
             }
         } catch (SSLException e) {
             throw new CtlException(ExitCode.ERROR, "TLS handshake failed; does this client trust its certificate?", e);

@@ -29,7 +29,11 @@ import dev.nightjar.api.etcdserverpb.TxnResponse;
 import dev.nightjar.api.etcdserverpb.WatchResponse;
 import dev.nightjar.api.mvccpb.Event;
 import dev.nightjar.api.mvccpb.KeyValue;
+import dev.nightjar.api.v1.ListWatchersResponse;
+import dev.nightjar.api.v1.StreamInfo;
 import dev.nightjar.api.v1.SubscribeResponse;
+import dev.nightjar.api.v1.WatcherInfo;
+import dev.nightjar.api.v1.WatcherTotals;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -237,6 +241,49 @@ final class FieldsPrinter extends Printer {
                 + response.getRolesList().stream()
                         .map(role -> " " + Quoted.of(role))
                         .collect(Collectors.joining()));
+    }
+
+    @Override
+    public void watchers(String endpoint, ListWatchersResponse response) {
+        WatcherTotals totals = response.getTotals();
+        field("Endpoint", Quoted.of(endpoint));
+        field("MemberID", id(response.getMemberId()));
+        field("Revision", Long.toString(response.getRevision()));
+        field("TotalStreams", Long.toString(totals.getStreams()));
+        field("TotalWatchers", Long.toString(totals.getWatchers()));
+        field("TotalUnsynced", Long.toString(totals.getUnsynced()));
+        field("TotalVictims", Long.toString(totals.getVictims()));
+        field("TotalQueuedBytes", Long.toString(totals.getQueuedBytes()));
+        output.line("");
+        response.getStreamsList().forEach(this::stream);
+        response.getWatchersList().forEach(this::watcher);
+    }
+
+    private void stream(StreamInfo stream) {
+        field("StreamID", Long.toString(stream.getId()));
+        field("Client", Quoted.of(stream.getClient()));
+        field("User", Quoted.of(stream.getUser()));
+        field("Subscription", Boolean.toString(stream.getSubscription()));
+        field("Watchers", Long.toString(stream.getWatchers()));
+        field("Lagging", Long.toString(stream.getLagging()));
+        field("QueuedBytes", Long.toString(stream.getQueuedBytes()));
+        field("Writable", Boolean.toString(stream.getWritable()));
+        output.line("");
+    }
+
+    private void watcher(WatcherInfo watcher) {
+        field("WatchID", Long.toString(watcher.getWatchId()));
+        field("StreamID", Long.toString(watcher.getStreamId()));
+        watcher.getRangesList().forEach(range -> {
+            field("Key", Quoted.of(range.getKey()));
+            field("RangeEnd", Quoted.of(range.getRangeEnd()));
+        });
+        field("Truncated", Boolean.toString(watcher.getTruncated()));
+        field("State", watcher.getState().name());
+        field("NextRevision", Long.toString(watcher.getNextRevision()));
+        field("Lag", Long.toString(watcher.getLag()));
+        watcher.getOptionsList().forEach(option -> field("Option", Quoted.of(option)));
+        output.line("");
     }
 
     private void header(ResponseHeader header) {

@@ -17,6 +17,7 @@ import dev.nightjar.api.etcdserverpb.MemberListResponse;
 import dev.nightjar.api.etcdserverpb.ResponseHeader;
 import dev.nightjar.api.etcdserverpb.WatchResponse;
 import dev.nightjar.api.mvccpb.Event;
+import dev.nightjar.api.v1.ListWatchersResponse;
 import dev.nightjar.api.v1.SubscribeResponse;
 import java.io.IOException;
 import java.io.StringWriter;
@@ -205,11 +206,9 @@ final class JsonPrinter extends Printer {
         });
     }
 
-    /** Prints the server's JSON unchanged. */
     @Override
-    public void watchers(String endpoint, String json) {
-        output.line(json);
-        output.flush();
+    public void watchers(String endpoint, ListWatchersResponse response) {
+        withIds(response);
     }
 
     private interface Body {

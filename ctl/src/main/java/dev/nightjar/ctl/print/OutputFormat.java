@@ -65,9 +65,8 @@ public enum OutputFormat {
             case KV, LEASE, ALARM, ROLE -> this != TABLE;
             case USER, CLUSTER_CHANGE -> this != TABLE && this != FIELDS;
             case SUBSCRIPTION -> this != TABLE && this != PROTOBUF;
-            case MEMBER_LIST -> true;
+            case MEMBER_LIST, WATCHERS -> true;
             case ENDPOINT -> this != PROTOBUF;
-            case WATCHERS -> this != PROTOBUF && this != FIELDS;
         };
     }
 

@@ -27,6 +27,7 @@ import dev.nightjar.api.etcdserverpb.StatusResponse;
 import dev.nightjar.api.etcdserverpb.TxnResponse;
 import dev.nightjar.api.etcdserverpb.WatchResponse;
 import dev.nightjar.api.v1.AddReplicaResponse;
+import dev.nightjar.api.v1.ListWatchersResponse;
 import dev.nightjar.api.v1.SubscribeResponse;
 import java.util.List;
 import java.util.Set;
@@ -190,8 +191,7 @@ public abstract class Printer {
         throw new UnsupportedOperationException();
     }
 
-    /** Prints the JSON listing returned by an endpoint's {@code /debug/watchers}. */
-    public void watchers(String endpoint, String json) {
-        throw new UnsupportedOperationException();
+    public void watchers(String endpoint, ListWatchersResponse response) {
+        print(response);
     }
 }

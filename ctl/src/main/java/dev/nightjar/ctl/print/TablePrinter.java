@@ -4,24 +4,16 @@
  */
 package dev.nightjar.ctl.print;
 
-import com.google.gson.JsonElement;
-import com.google.gson.JsonObject;
-import com.google.gson.JsonParser;
 import dev.nightjar.api.etcdserverpb.MemberListResponse;
+import dev.nightjar.api.v1.ListWatchersResponse;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import java.util.stream.StreamSupport;
 
 /** The {@code printTable} format, with centered headers and right-aligned cells. */
 final class TablePrinter extends Printer {
-
-    static final List<String> WATCHER_COLUMNS = List.of(
-            "LAG", "STATE", "NEXT REVISION", "KEY", "RANGE END", "CLIENT", "STREAM", "WATCH ID", "QUEUED", "READS");
 
     TablePrinter(Output output) {
         super(output);
@@ -48,61 +40,9 @@ final class TablePrinter extends Printer {
     }
 
     @Override
-    public void watchers(String endpoint, String json) {
-        JsonObject parsed = JsonParser.parseString(json).getAsJsonObject();
-        output.line(watcherSummary(endpoint, parsed));
-        printTable(WATCHER_COLUMNS, watcherRows(parsed));
-    }
-
-    /** Returns the line that summarizes all watchers of the server. */
-    static String watcherSummary(String endpoint, JsonObject json) {
-        JsonObject totals = json.getAsJsonObject("totals");
-        return endpoint + ": revision " + stringField(json, "revision") + ", streams " + stringField(totals, "streams")
-                + ", watchers " + stringField(totals, "watchers") + ", unsynced " + stringField(totals, "unsynced")
-                + ", victims "
-                + stringField(totals, "victims") + ", queued "
-                + Formats.size(totals.get("queued_bytes").getAsLong());
-    }
-
-    static List<List<String>> watcherRows(JsonObject json) {
-        Map<String, JsonObject> streams = new HashMap<>();
-        json.getAsJsonArray("streams")
-                .forEach(stream ->
-                        streams.put(stringField(stream.getAsJsonObject(), "stream"), stream.getAsJsonObject()));
-        return StreamSupport.stream(json.getAsJsonArray("watchers").spliterator(), false)
-                .map(JsonElement::getAsJsonObject)
-                .map(watcher ->
-                        watcherRow(watcher, streams.getOrDefault(stringField(watcher, "stream"), new JsonObject())))
-                .toList();
-    }
-
-    private static List<String> watcherRow(JsonObject watcher, JsonObject stream) {
-        List<String> cells = new ArrayList<>();
-        cells.add(stringField(watcher, "lag"));
-        cells.add(stringField(watcher, "state"));
-        cells.add(stringField(watcher, "next_revision"));
-        cells.add(keyField(watcher, "key"));
-        cells.add(keyField(watcher, "range_end"));
-        cells.add(stringField(watcher, "client"));
-        cells.add(stringField(watcher, "stream"));
-        cells.add(stringField(watcher, "watch_id"));
-        cells.add(
-                stream.has("queued_bytes")
-                        ? Formats.size(stream.get("queued_bytes").getAsLong())
-                        : "");
-        cells.add(stringField(stream, "takes_events"));
-        return cells;
-    }
-
-    /** Returns a key field as text, or with a {@code base64:} prefix if it is binary. */
-    private static String keyField(JsonObject object, String name) {
-        return object.has(name + "_base64")
-                ? "base64:" + stringField(object, name + "_base64")
-                : stringField(object, name);
-    }
-
-    private static String stringField(JsonObject object, String name) {
-        return object.has(name) ? object.get(name).getAsString() : "";
+    public void watchers(String endpoint, ListWatchersResponse response) {
+        output.line(WatcherRows.summary(endpoint, response));
+        printTable(WatcherRows.COLUMNS, WatcherRows.of(response));
     }
 
     private void printTable(List<String> headers, List<List<String>> cells) {

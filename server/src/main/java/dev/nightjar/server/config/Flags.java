@@ -318,8 +318,8 @@ final class Flags {
     static final Flag<Boolean> ENABLE_GRPC_REFLECTION = define(HTTP, "enable-grpc-reflection", BOOL, "true")
             .help("Enable gRPC server reflection for tools such as grpcurl. Not an etcd flag.");
     static final Flag<Boolean> ENABLE_PPROF = define(HTTP, "enable-pprof", BOOL, "false")
-            .help("Serve JVM profiles at /debug/pprof/ and watched keys, client addresses and watcher lag at"
-                    + " /debug/watchers, on the client port and without authentication. Implied by --log-level=debug.");
+            .help("Serve JVM profiles at /debug/pprof/, on the client port and without authentication. Implied by"
+                    + " --log-level=debug.");
 
     static final Flag<Long> MAX_REQUEST_BYTES =
             define(LIMITS, "max-request-bytes", UINT, "1572864").help("Maximum size of a client request, in bytes.");

@@ -106,7 +106,7 @@ public record ServerConfig(
      * @param corsOrigins allowed origins, or {@code *} alone
      * @param hostWhitelist allowed {@code Host} values for plaintext requests, or {@code *} alone
      * @param console whether the web console is served; false without the gateway, which it needs
-     * @param debugEndpoints whether {@code /debug/pprof/} and {@code /debug/watchers} are served
+     * @param debugEndpoints whether {@code /debug/pprof/} is served
      */
     public record Http(
             List<ServerUrl> listenUrls,

@@ -24,8 +24,8 @@ import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Serves the paths under {@code /v3/} by translating each HTTP request into a call of a gRPC handler. Immutable; called
- * on event loops.
+ * Serves the paths under {@code /v3/} and {@code /nightjar/v1/} by translating each HTTP request into a call of a gRPC
+ * handler. Immutable; called on event loops.
  */
 public final class Gateway implements HttpHandler {
 

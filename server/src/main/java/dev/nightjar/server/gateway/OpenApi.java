@@ -69,7 +69,7 @@ final class OpenApi {
                         body("A stream of response objects, one per line", wrap("result", response)),
                         "default",
                         body("An error", wrap("error", error)));
-        String id = path.substring("/v3/".length()).replace('/', '_');
+        String id = path.replaceFirst("^/(v3|nightjar/v1)/", "").replace('/', '_');
         String summary = method.getFullMethodName();
         return object("operationId", id, "summary", summary, "requestBody", requestBody, "responses", responses);
     }

@@ -11,6 +11,7 @@ import dev.nightjar.api.etcdserverpb.KVGrpc;
 import dev.nightjar.api.etcdserverpb.LeaseGrpc;
 import dev.nightjar.api.etcdserverpb.MaintenanceGrpc;
 import dev.nightjar.api.etcdserverpb.WatchGrpc;
+import dev.nightjar.api.v1.AdminGrpc;
 import dev.nightjar.api.v1.SubscriptionGrpc;
 import dev.nightjar.api.v3electionpb.ElectionGrpc;
 import dev.nightjar.api.v3lockpb.LockGrpc;
@@ -141,6 +142,9 @@ record Route(
         methods.put("/v3/auth/role/delete", AuthGrpc.getRoleDeleteMethod());
         methods.put("/v3/auth/role/grant", AuthGrpc.getRoleGrantPermissionMethod());
         methods.put("/v3/auth/role/revoke", AuthGrpc.getRoleRevokePermissionMethod());
+        methods.put("/nightjar/v1/admin/watchers", AdminGrpc.getListWatchersMethod());
+        methods.put("/nightjar/v1/admin/cluster", AdminGrpc.getDescribeClusterMethod());
+        methods.put("/nightjar/v1/admin/replica/add", AdminGrpc.getAddReplicaMethod());
         return methods;
     }
 }

@@ -17,7 +17,6 @@ import java.util.Set;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Supplier;
-import org.jspecify.annotations.Nullable;
 
 /** Serves the operator endpoints under {@code /debug/}. Called on event loops; slow work runs on an executor. */
 public final class DebugHandler implements HttpHandler {
@@ -35,19 +34,18 @@ public final class DebugHandler implements HttpHandler {
         """;
 
     private final Supplier<Map<String, Object>> variables;
-    private final @Nullable WatchersHandler watchers;
+    private final boolean profiling;
     private final ProfileHandler profiles = new ProfileHandler();
     private final Executor executor;
 
     /**
      * @param variables supplies the content of {@code /debug/vars}
-     * @param watchers null to disable all endpoints except {@code /debug/vars}
+     * @param profiling false to disable all endpoints except {@code /debug/vars}
      * @param executor builds the responses; a rejection results in status 503
      */
-    public DebugHandler(
-            Supplier<Map<String, Object>> variables, @Nullable WatchersHandler watchers, Executor executor) {
+    public DebugHandler(Supplier<Map<String, Object>> variables, boolean profiling, Executor executor) {
         this.variables = variables;
-        this.watchers = watchers;
+        this.profiling = profiling;
         this.executor = executor;
     }
 
@@ -81,13 +79,11 @@ public final class DebugHandler implements HttpHandler {
         String path = exchange.path();
         if (path.equals("/debug/vars")) {
             offload(exchange, this::serveVariables);
-        } else if (watchers != null && path.equals("/debug/watchers")) {
-            watchers.handle(exchange);
-        } else if (watchers != null && path.startsWith(ProfileHandler.PATH)) {
+        } else if (profiling && path.startsWith(ProfileHandler.PATH)) {
             offload(exchange, profiles);
-        } else if (watchers != null && ProfileHandler.PATH.equals(path + "/")) {
+        } else if (profiling && ProfileHandler.PATH.equals(path + "/")) {
             Response.redirect(exchange, ProfileHandler.PATH).send(exchange);
-        } else if (watchers != null && REQUEST_TRACE_PATHS.contains(path)) {
+        } else if (profiling && REQUEST_TRACE_PATHS.contains(path)) {
             Response.text(200, REQUEST_TRACE_HINT).send(exchange);
         } else {
             Response.notFound().send(exchange);
@@ -114,15 +110,5 @@ public final class DebugHandler implements HttpHandler {
             separator = ",\n";
         }
         Response.json(out.append("\n}\n").toString()).send(exchange);
-    }
-
-    /** Returns a query parameter in the range 1 to {@code max}, or 0 if it is malformed or out of range. */
-    static int intParameter(HttpExchange exchange, String name, int defaultValue, int max) {
-        List<String> values = exchange.query().getOrDefault(name, List.of());
-        if (values.isEmpty()) {
-            return defaultValue;
-        }
-        int value = values.getFirst().matches("\\d{1,9}") ? Integer.parseInt(values.getFirst()) : 0;
-        return value <= max ? value : 0;
     }
 }

@@ -48,7 +48,6 @@ final class ProfileHandler implements HttpHandler {
         /debug/pprof/profile?seconds=30  CPU and allocation profile as a Java Flight Recording; open it with
                                          'jfr view hot-methods FILE', 'jfr summary FILE' or JDK Mission Control
         /debug/vars                      command line, memory statistics and Raft status
-        /debug/watchers                  watchers and their lag
         """;
 
     /** Hints for the Go profiles that have no direct JVM equivalent. */
@@ -100,7 +99,7 @@ final class ProfileHandler implements HttpHandler {
     }
 
     private void profile(HttpExchange exchange) {
-        int seconds = DebugHandler.intParameter(exchange, "seconds", DEFAULT_SECONDS, MAX_SECONDS);
+        int seconds = requestedSeconds(exchange);
         if (seconds == 0) {
             Response.error(400, "seconds must be a number from 1 to " + MAX_SECONDS)
                     .send(exchange);
@@ -196,5 +195,15 @@ final class ProfileHandler implements HttpHandler {
                 throw new UncheckedIOException(e);
             }
         }
+    }
+
+    /** Returns the {@code seconds} parameter, or 0 if it is malformed or out of range. */
+    private static int requestedSeconds(HttpExchange exchange) {
+        List<String> values = exchange.query().getOrDefault("seconds", List.of());
+        if (values.isEmpty()) {
+            return DEFAULT_SECONDS;
+        }
+        int seconds = values.getFirst().matches("\\d{1,9}") ? Integer.parseInt(values.getFirst()) : 0;
+        return seconds <= MAX_SECONDS ? seconds : 0;
     }
 }

@@ -32,6 +32,7 @@ import dev.nightjar.server.rpc.admin.ClusterServer;
 import dev.nightjar.server.rpc.admin.HealthService;
 import dev.nightjar.server.rpc.admin.MaintenanceServer;
 import dev.nightjar.server.rpc.admin.ReflectionService;
+import dev.nightjar.server.rpc.admin.WatcherListServer;
 import dev.nightjar.server.rpc.kv.KvServer;
 import dev.nightjar.server.rpc.lease.ElectionServer;
 import dev.nightjar.server.rpc.lease.LeaseServer;
@@ -124,6 +125,7 @@ public final class ClientServices {
                 .add(new AuthServer(node, headers, observer, tokens, passwords, sizeLimit))
                 .add(new MaintenanceServer(node, headers, config.maxThrottleDelay()))
                 .add(new ClusterServer(node, headers, config.cluster().reconfig(), InstantSource.system(), observer))
+                .add(new WatcherListServer(node))
                 .handlers();
         handlers.replaceAll(decorator);
         health = new HealthService(node::isOrdinaryLearner, () -> node.storageFault() == null);

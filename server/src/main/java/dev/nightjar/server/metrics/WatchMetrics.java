@@ -94,7 +94,7 @@ public final class WatchMetrics implements WatchObserver {
         if (longest != null && tryAcquireWarning(longest.nowNanos())) {
             StreamInfo stream = longest.stream();
             LOG.atWarn()
-                    .addKeyValue("remote-addr", stream.client())
+                    .addKeyValue("remote-addr", stream.client().address())
                     .addKeyValue("stream", stream.number())
                     .addKeyValue("waiting-watchers", stream.lagging())
                     .addKeyValue("lag-revisions", longest.lag())

@@ -7,6 +7,7 @@ package dev.nightjar.server.node;
 import static dev.nightjar.server.node.NodeThreads.repeat;
 
 import dev.nightjar.api.etcdserverpb.Member;
+import dev.nightjar.api.v1.MemberStatus;
 import dev.nightjar.common.TaskRunner;
 import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.consensus.Consensus;
@@ -51,6 +52,7 @@ import dev.nightjar.server.node.maintenance.StoreMaintenance;
 import dev.nightjar.server.node.maintenance.StoreMaintenance.CompactionWaiter;
 import dev.nightjar.server.node.maintenance.StoreQuota;
 import dev.nightjar.server.node.membership.MemberLifecycle;
+import dev.nightjar.server.node.membership.MemberStatusCollector;
 import dev.nightjar.server.node.membership.MembershipReconciler;
 import dev.nightjar.server.node.membership.MembershipRequests;
 import dev.nightjar.server.node.membership.ReplicaRole;
@@ -68,6 +70,7 @@ import dev.nightjar.server.peer.RaftTransport;
 import io.netty.channel.EventLoop;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
@@ -132,6 +135,7 @@ public final class Node implements AutoCloseable {
     private final MembershipRequests membership;
     private final MemberLifecycle lifecycle;
     private final ReplicaRole replicaRole;
+    private final MemberStatusCollector memberStatuses;
     private volatile boolean closing;
 
     /** The receivers of a node's metrics. */
@@ -256,6 +260,7 @@ public final class Node implements AutoCloseable {
         membership = new MembershipRequests(self, consensus, members, network, queries, reconciler, tasks, timeouts);
         lifecycle = new MemberLifecycle(identity(), consensus, members, network, proposer, ticker, stopped::complete);
         replicaRole = new ReplicaRole(self, settings.replicas().requested(), members, membership, ticker);
+        memberStatuses = new MemberStatusCollector(self, members::all, queries, this::localStatus, System::nanoTime);
     }
 
     private void startBackgroundTasks() {
@@ -517,6 +522,20 @@ public final class Node implements AutoCloseable {
         return network.connectedSinceNanos(member);
     }
 
+    /** See {@link MemberStatusCollector#collect}. */
+    public CompletableFuture<Map<MemberId, MemberStatus>> memberStatuses() {
+        return memberStatuses.collect();
+    }
+
+    private MemberStatus localStatus() {
+        return MemberStatus.newBuilder()
+                .setRevision(store().publishedRevision())
+                .setAppliedIndex(status().appliedIndex())
+                .setDbSize(store().sizeBytes())
+                .setDbSizeQuota(reportedQuotaBytes())
+                .build();
+    }
+
     public PeerQueries queries() {
         return queries;
     }
@@ -530,6 +549,11 @@ public final class Node implements AutoCloseable {
 
     public long quotaBytes() {
         return settings.quotaBytes();
+    }
+
+    /** Returns the quota as the API reports it: -1 if there is none. */
+    public long reportedQuotaBytes() {
+        return quotaBytes() == Long.MAX_VALUE ? -1 : quotaBytes();
     }
 
     public int watchersPerConnection() {

@@ -40,6 +40,8 @@ public final class PeerQueries {
         HEALTH(9),
         /** Whether the member could accept a write of a given size without raising {@code NOSPACE}. */
         HEADROOM(10),
+        /** The member's revision, applied index and store size. */
+        STATUS(11),
         /**
          * A learner's request to become a read replica, which an older leader would take for a removal as a
          * {@link #VOTER_CHANGE}.

@@ -33,8 +33,12 @@ public final class CallInterceptor {
     private static final String UNKNOWN_VERSION = "unknown";
 
     /** The methods that a learner serves. The KV service also rejects linearizable ranges there. */
-    private static final Set<String> LEARNER_METHODS =
-            Set.of("etcdserverpb.KV/Range", "etcdserverpb.Maintenance/Status", "etcdserverpb.Maintenance/Snapshot");
+    private static final Set<String> LEARNER_METHODS = Set.of(
+            "etcdserverpb.KV/Range",
+            "etcdserverpb.Maintenance/Status",
+            "etcdserverpb.Maintenance/Snapshot",
+            "nightjar.v1.Admin/ListWatchers",
+            "nightjar.v1.Admin/DescribeCluster");
 
     /** An election may take one or two timeouts, and waiting for it is cheaper for a client than reconnecting. */
     private static final int MAX_NO_LEADER_CHECKS = 3;

@@ -21,7 +21,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class ClientHandlerTest {
     private final FakeHealth health = new FakeHealth();
     private final Metrics metrics = new Metrics();
-    private final HttpHandler handler = TestHandlers.of(health, metrics, Runnable::run, null);
+    private final HttpHandler handler = TestHandlers.of(health, metrics, Runnable::run, false);
 
     @Test
     void healthy_response_has_no_trailing_newline() {
@@ -219,7 +219,7 @@ class ClientHandlerTest {
                 _ -> {
                     throw new RejectedExecutionException();
                 },
-                null);
+                false);
         FakeExchange exchange = new FakeExchange("GET", "/metrics");
         closing.handle(exchange);
 

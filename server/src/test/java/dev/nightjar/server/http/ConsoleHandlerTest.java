@@ -27,7 +27,7 @@ class ConsoleHandlerTest {
     private static final Path SOURCES = Path.of("src/main/resources/console");
     private static final Pattern RELATIVE_IMPORT = Pattern.compile("(?:from|import) ?['\"](\\.[^'\"]+)['\"]");
 
-    private final HttpHandler handler = TestHandlers.of(new FakeHealth(), new Metrics(), Runnable::run, null);
+    private final HttpHandler handler = TestHandlers.of(new FakeHealth(), new Metrics(), Runnable::run, false);
 
     @Test
     void every_source_file_is_served() throws IOException {

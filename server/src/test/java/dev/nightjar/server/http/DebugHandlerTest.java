@@ -29,8 +29,7 @@ class DebugHandlerTest {
     Path directory;
 
     private static HttpHandler handler(boolean enabled) {
-        return TestHandlers.of(
-                new FakeHealth(), new Metrics(), Runnable::run, enabled ? _ -> new CompletableFuture<>() : null);
+        return TestHandlers.of(new FakeHealth(), new Metrics(), Runnable::run, enabled);
     }
 
     private static FakeExchange get(String target) {
@@ -111,7 +110,7 @@ class DebugHandlerTest {
                         _ -> {
                             throw new RejectedExecutionException();
                         },
-                        null)
+                        false)
                 .handle(exchange);
         assertThat(exchange.status()).isEqualTo(503);
     }

@@ -7,6 +7,7 @@ package dev.nightjar.server.metrics;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.core.watch.model.WatcherState;
+import dev.nightjar.core.watch.stats.ClientInfo;
 import dev.nightjar.core.watch.stats.WatchStats.StalledStream;
 import dev.nightjar.core.watch.stats.WatchStats.StreamInfo;
 import dev.nightjar.server.LogCapture;
@@ -47,7 +48,7 @@ class WatchMetricsTest {
     }
 
     private static StalledStream stalled(long atSeconds) {
-        StreamInfo stream = new StreamInfo(3, "10.0.0.7:4711", 20, 17, 65_536, false);
+        StreamInfo stream = new StreamInfo(3, new ClientInfo("10.0.0.7:4711", "", false, false), 20, 17, 65_536, false);
         long now = TimeUnit.SECONDS.toNanos(atSeconds);
         return new StalledStream(stream, 1200, now - TimeUnit.SECONDS.toNanos(35), now);
     }

@@ -34,6 +34,7 @@ import dev.nightjar.api.etcdserverpb.RangeResponse;
 import dev.nightjar.api.etcdserverpb.RequestOp;
 import dev.nightjar.api.etcdserverpb.StatusRequest;
 import dev.nightjar.api.etcdserverpb.TxnRequest;
+import dev.nightjar.api.v1.AdminGrpc;
 import dev.nightjar.api.v3electionpb.CampaignRequest;
 import dev.nightjar.api.v3electionpb.ElectionGrpc;
 import dev.nightjar.api.v3electionpb.LeaderKey;
@@ -52,6 +53,7 @@ import dev.nightjar.testkit.LocalMember;
 import dev.nightjar.verify.driver.Accounts;
 import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.Await;
+import dev.nightjar.verify.driver.ServerHttp;
 import dev.nightjar.verify.driver.WatchCall;
 import io.grpc.CallOptions;
 import io.grpc.ClientCall;
@@ -98,6 +100,7 @@ class AuthorizationTest {
                     ClusterGrpc.getServiceDescriptor(),
                     MaintenanceGrpc.getServiceDescriptor(),
                     AuthGrpc.getServiceDescriptor(),
+                    AdminGrpc.getServiceDescriptor(),
                     LockGrpc.getServiceDescriptor(),
                     ElectionGrpc.getServiceDescriptor())
             .flatMap(service -> service.getMethods().stream())
@@ -427,5 +430,27 @@ class AuthorizationTest {
         Accounts.addUser(restarted.withToken(valid), "after");
         assertThatThrownBy(() -> Accounts.addUser(restarted.withToken(revoked), "never"))
                 .hasMessage(OLD_REVISION_ERROR);
+    }
+
+    @Test
+    void only_root_sees_the_watchers_with_their_users_and_the_cluster() throws StartupException {
+        ApiClient anonymous = start();
+        ApiClient root = Accounts.enable(anonymous);
+        Accounts.addUser(root, "plain");
+        ApiClient plain = Accounts.logIn(anonymous, "plain");
+        AdminGrpc.getServiceDescriptor()
+                .getMethods()
+                .forEach(method -> assertThat(OpenCall.start(plain, method.getFullMethodName())
+                                .finish(EMPTY))
+                        .as(method.getFullMethodName())
+                        .endsWith(AuthAssertions.DENIED));
+
+        try (WatchCall watch = WatchCall.open(root)) {
+            watch.createAndAwait(WatchCall.key("k"));
+            String token = Accounts.token(anonymous, Accounts.ROOT);
+            assertThat(ServerHttp.send(address(), "POST", "/nightjar/v1/admin/watchers", "{}", "Authorization", token)
+                            .body())
+                    .contains("\"user\":\"root\"");
+        }
     }
 }

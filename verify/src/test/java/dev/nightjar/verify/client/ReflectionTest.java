@@ -49,7 +49,12 @@ class ReflectionTest {
                 .map(ServiceResponse::getName)
                 .toList();
         assertThat(services)
-                .contains("etcdserverpb.KV", "etcdserverpb.Watch", "v3lockpb.Lock", "grpc.health.v1.Health");
+                .contains(
+                        "etcdserverpb.KV",
+                        "etcdserverpb.Watch",
+                        "v3lockpb.Lock",
+                        "nightjar.v1.Admin",
+                        "grpc.health.v1.Health");
 
         ServerReflectionResponse file = query(
                 version,

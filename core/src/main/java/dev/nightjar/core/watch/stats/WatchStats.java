@@ -49,12 +49,11 @@ public final class WatchStats {
      * One stream.
      *
      * @param number sequence number within the server, from 1
-     * @param client the client's address
      * @param lagging watchers that are unsynced or victims
      * @param queuedBytes bytes written but not yet read by the client
      */
     public record StreamInfo(
-            long number, String client, int watchers, int lagging, long queuedBytes, boolean writable) {}
+            long number, ClientInfo client, int watchers, int lagging, long queuedBytes, boolean writable) {}
 
     /**
      * A stream that has pending events and has not been writable for a long time.

@@ -2,6 +2,6 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-/** Statistics about watchers, for metrics and the debug endpoint. Start with {@link WatchStats}. */
+/** Statistics about watchers, for metrics and the Admin service. Start with {@link WatchStats}. */
 @org.jspecify.annotations.NullMarked
 package dev.nightjar.core.watch.stats;

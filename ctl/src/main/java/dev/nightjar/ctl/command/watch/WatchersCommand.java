@@ -4,14 +4,19 @@
  */
 package dev.nightjar.ctl.command.watch;
 
+import dev.nightjar.api.v1.ListWatchersRequest;
+import dev.nightjar.api.v1.ListWatchersResponse;
+import dev.nightjar.ctl.client.Connection;
 import dev.nightjar.ctl.client.ConnectionOptions;
 import dev.nightjar.ctl.client.CtlException;
 import dev.nightjar.ctl.client.Endpoint;
 import dev.nightjar.ctl.client.ExitCode;
-import dev.nightjar.ctl.client.MemberHttpClient;
+import dev.nightjar.ctl.client.RpcErrors;
 import dev.nightjar.ctl.command.CommandContext;
 import dev.nightjar.ctl.command.CtlCommand;
 import dev.nightjar.ctl.print.Printer;
+import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
@@ -20,9 +25,10 @@ import picocli.CommandLine.Option;
         name = "watchers",
         description = {
             "Lists the watchers of each endpoint in descending order of lag.",
-            "Requires a Nightjar server started with --enable-pprof."
+            "Requires a Nightjar server, and the root role if authentication is enabled."
         })
 public final class WatchersCommand extends CtlCommand {
+    private static final int MAX_LIMIT = 10_000;
 
     @Option(
             names = "--limit",
@@ -34,23 +40,36 @@ public final class WatchersCommand extends CtlCommand {
     @Override
     protected void run(CommandContext context) {
         Printer printer = context.printer(Printer.Kind.WATCHERS);
+        if (limit < 1 || limit > MAX_LIMIT) {
+            throw new CtlException(ExitCode.BAD_ARGUMENTS, "--limit must be from 1 to " + MAX_LIMIT);
+        }
+        ListWatchersRequest request =
+                ListWatchersRequest.newBuilder().setLimit(limit).build();
         ConnectionOptions options = context.connectionOptions();
         boolean complete = true;
         for (Endpoint endpoint : options.endpoints()) {
-            try {
-                printer.watchers(endpoint.text(), MemberHttpClient.watchers(options, endpoint, limit));
-            } catch (CtlException e) {
-                if (e.exitCode() != ExitCode.ERROR) {
-                    throw e;
-                }
+            ListWatchersResponse response;
+            try (Connection connection = Connection.open(options.withEndpoint(endpoint))) {
+                response = connection.admin().listWatchers(request);
+            } catch (StatusRuntimeException | CtlException e) {
                 complete = false;
                 context.console()
                         .err()
-                        .print("Failed to get the watchers of endpoint " + endpoint.text() + " (" + e.text() + ")\n");
+                        .print("Failed to get the watchers of endpoint " + endpoint.text() + " (" + reason(e) + ")\n");
+                continue;
             }
+            printer.watchers(endpoint.text(), response);
         }
         if (!complete) {
             throw new CtlException(ExitCode.ERROR, "");
         }
+    }
+
+    private static String reason(RuntimeException failure) {
+        return switch (Status.fromThrowable(failure).getCode()) {
+            case UNIMPLEMENTED -> "the server cannot list watchers; this is a Nightjar extension that etcd lacks";
+            case PERMISSION_DENIED -> RpcErrors.message(failure) + "; listing watchers requires the root role";
+            default -> RpcErrors.message(failure);
+        };
     }
 }

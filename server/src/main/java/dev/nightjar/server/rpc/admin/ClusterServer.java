@@ -21,7 +21,9 @@ import dev.nightjar.api.etcdserverpb.ResponseHeader;
 import dev.nightjar.api.v1.AddReplicaRequest;
 import dev.nightjar.api.v1.AddReplicaResponse;
 import dev.nightjar.api.v1.AdminGrpc;
+import dev.nightjar.api.v1.DescribeClusterResponse;
 import dev.nightjar.api.v1.MemberInfo;
+import dev.nightjar.api.v1.MemberStatus;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.MemberChange;
@@ -32,12 +34,14 @@ import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerUrl;
 import dev.nightjar.server.node.Node;
 import dev.nightjar.server.rpc.AccessPolicy;
+import dev.nightjar.server.rpc.Authorization;
 import dev.nightjar.server.rpc.HeaderWriter;
 import dev.nightjar.server.rpc.RequestObserver;
 import dev.nightjar.server.rpc.ServiceRegistry;
 import dev.nightjar.server.rpc.UnaryCall;
 import java.time.InstantSource;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
 import java.util.function.Function;
@@ -46,7 +50,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The Cluster service and {@code Admin.AddReplica}. As in etcd, the member that receives a change applies
+ * The Cluster service and the Admin methods for members. As in etcd, the member that receives a change applies
  * {@code --strict-reconfig-check} to it. The leader and the member registry check everything else.
  */
 public final class ClusterServer implements ServiceRegistry.Service {
@@ -82,6 +86,10 @@ public final class ClusterServer implements ServiceRegistry.Service {
         registry.unary(ClusterGrpc.getMemberUpdateMethod(), AccessPolicy.ROOT_PROPOSAL, this::memberUpdate);
         registry.unary(ClusterGrpc.getMemberPromoteMethod(), AccessPolicy.ROOT_PROPOSAL, this::memberPromote);
         registry.unary(AdminGrpc.getAddReplicaMethod(), AccessPolicy.ROOT_PROPOSAL, this::addReplica);
+        registry.unary(
+                AdminGrpc.getDescribeClusterMethod(),
+                AccessPolicy.ROOT_MAINTENANCE,
+                (call, _) -> describeCluster(call));
     }
 
     private void memberList(UnaryCall call, MemberListRequest request) {
@@ -94,6 +102,26 @@ public final class ClusterServer implements ServiceRegistry.Service {
         } else {
             respond.run();
         }
+    }
+
+    private void describeCluster(UnaryCall call) {
+        call.reauthorizeBeforeResponse(Authorization.Check.NONE);
+        var _ = node.memberStatuses()
+                .thenAcceptAsync(
+                        statuses -> call.runStep(() -> call.respond(clusterDescription(statuses))), call.eventLoop());
+    }
+
+    private DescribeClusterResponse clusterDescription(Map<MemberId, MemberStatus> statuses) {
+        DescribeClusterResponse.Builder response = DescribeClusterResponse.newBuilder()
+                .setClusterId(node.identity().clusterId())
+                .setMemberId(node.identity().memberId().value());
+        for (Member member : node.members().all()) {
+            MemberInfo info = describe(member);
+            MemberStatus status = statuses.get(new MemberId(member.getID()));
+            response.addMembers(
+                    status == null ? info : info.toBuilder().setStatus(status).build());
+        }
+        return response.build();
     }
 
     private void memberAdd(UnaryCall call, MemberAddRequest request) {

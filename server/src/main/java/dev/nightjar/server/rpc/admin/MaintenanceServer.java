@@ -67,7 +67,6 @@ import org.slf4j.LoggerFactory;
 public final class MaintenanceServer implements ServiceRegistry.Service {
 
     private static final Logger LOG = LoggerFactory.getLogger(MaintenanceServer.class);
-    private static final long NO_QUOTA = -1;
 
     /** Each snapshot reads the whole store twice. */
     private static final int MAX_CONCURRENT_SNAPSHOTS = 4;
@@ -110,7 +109,7 @@ public final class MaintenanceServer implements ServiceRegistry.Service {
                 .setVersion(Version.ETCD)
                 .setDbSize(node.store().sizeBytes())
                 .setDbSizeInUse(node.store().sizeInUseBytes())
-                .setDbSizeQuota(node.quotaBytes() == Long.MAX_VALUE ? NO_QUOTA : node.quotaBytes())
+                .setDbSizeQuota(node.reportedQuotaBytes())
                 .setLeader(leader == null ? 0 : leader.value())
                 .setRaftIndex(status.committedIndex())
                 .setRaftTerm(status.term())

@@ -14,13 +14,11 @@ import dev.nightjar.core.watch.WatchStream;
 import dev.nightjar.core.watch.model.EventBatch;
 import dev.nightjar.core.watch.model.WatchCreate;
 import dev.nightjar.core.watch.model.WatchOptions;
+import dev.nightjar.core.watch.stats.ClientInfo;
 import dev.nightjar.server.node.Node;
 import dev.nightjar.server.rpc.CallTasks;
 import dev.nightjar.server.rpc.watch.WatchServer;
 import dev.nightjar.wire.RawCall;
-import io.netty.util.NetUtil;
-import java.net.InetSocketAddress;
-import java.net.SocketAddress;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -31,6 +29,7 @@ final class ChangeFeed implements WatchSink {
     private static final long WATCH_ID = 1;
 
     private final RawCall call;
+    private final String user;
     private final ResponseSender responses;
     private final SubscribeOptions options;
     private final SubscriptionControl control;
@@ -51,8 +50,14 @@ final class ChangeFeed implements WatchSink {
     private record CatchUp(ChangeHistory history, Runnable onSynced) {}
 
     ChangeFeed(
-            RawCall call, ResponseSender responses, SubscribeOptions options, Node node, SubscriptionControl control) {
+            RawCall call,
+            String user,
+            ResponseSender responses,
+            SubscribeOptions options,
+            Node node,
+            SubscriptionControl control) {
         this.call = call;
+        this.user = user;
         this.responses = responses;
         this.options = options;
         this.control = control;
@@ -239,9 +244,8 @@ final class ChangeFeed implements WatchSink {
     }
 
     @Override
-    public String clientAddress() {
-        SocketAddress address = call.remoteAddress();
-        return address instanceof InetSocketAddress inet ? NetUtil.toSocketAddressString(inet) : address.toString();
+    public ClientInfo client() {
+        return new ClientInfo(WatchServer.clientAddress(call), user, true, options.keysOnly());
     }
 
     @Override

@@ -49,4 +49,8 @@ final class ReadPermission {
         // Hashes are salted, so this also detects a user that was deleted and created again.
         return Arrays.equals(currentHash, passwordHash) ? null : ApiError.INVALID_AUTH_TOKEN;
     }
+
+    String user() {
+        return user;
+    }
 }

@@ -129,7 +129,7 @@ final class Subscriber implements SubscriptionControl {
     }
 
     private void start() {
-        ChangeFeed changes = new ChangeFeed(call, responses, options, node, this);
+        ChangeFeed changes = new ChangeFeed(call, permission.user(), responses, options, node, this);
         feed = changes;
         if (resetReason != null || !isResumable()) {
             startSnapshot(changes, Objects.requireNonNullElse(resetReason, Reset.Reason.COMPACTED));

@@ -18,6 +18,7 @@ import dev.nightjar.core.watch.WatcherQuota;
 import dev.nightjar.core.watch.model.EventBatch;
 import dev.nightjar.core.watch.model.WatchCreate;
 import dev.nightjar.core.watch.model.WatchOptions;
+import dev.nightjar.core.watch.stats.ClientInfo;
 import dev.nightjar.server.rpc.Authorization;
 import dev.nightjar.server.rpc.CallTasks;
 import dev.nightjar.server.rpc.Errors;
@@ -31,9 +32,6 @@ import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
-import io.netty.util.NetUtil;
-import java.net.InetSocketAddress;
-import java.net.SocketAddress;
 import java.util.ArrayDeque;
 import java.util.Objects;
 import java.util.function.Consumer;
@@ -329,16 +327,16 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink {
     }
 
     @Override
-    public String clientAddress() {
-        SocketAddress address = call.remoteAddress();
-        return address instanceof InetSocketAddress inet ? NetUtil.toSocketAddressString(inet) : address.toString();
+    public ClientInfo client() {
+        return new ClientInfo(
+                WatchServer.clientAddress(call), authorization.caller().user(), false, false);
     }
 
     @Override
     public void fail(Throwable cause) {
         if (cause instanceof StalledClientException) {
             LOG.atWarn()
-                    .addKeyValue("client", clientAddress())
+                    .addKeyValue("client", WatchServer.clientAddress(call))
                     .log("closing watch stream; the client stalled in the middle of a chunked response");
             finish(Status.UNAVAILABLE.withDescription(cause.getMessage())); // so that the client reconnects
             return;

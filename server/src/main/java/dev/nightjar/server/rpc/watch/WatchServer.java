@@ -15,7 +15,10 @@ import dev.nightjar.server.rpc.watch.WatchEncoder.ResponseBuffer;
 import dev.nightjar.wire.CallConnection;
 import dev.nightjar.wire.RawCall;
 import io.netty.util.AttributeKey;
+import io.netty.util.NetUtil;
 import io.netty.util.concurrent.FastThreadLocal;
+import java.net.InetSocketAddress;
+import java.net.SocketAddress;
 
 /** The Watch service. Opens a {@link ServerWatchStream} for each call, on the watch shard of the call's event loop. */
 public final class WatchServer implements ServiceRegistry.Service {
@@ -53,5 +56,11 @@ public final class WatchServer implements ServiceRegistry.Service {
     /** Returns the watcher quota of a connection, which its watch streams and subscriptions share. */
     public static WatcherQuota quota(CallConnection connection, Node node) {
         return connection.connectionAttribute(WATCHERS, () -> new WatcherQuota(node.watchersPerConnection()));
+    }
+
+    /** Returns the address of a call's client, as logs and the watcher listing show it. */
+    public static String clientAddress(RawCall call) {
+        SocketAddress address = call.remoteAddress();
+        return address instanceof InetSocketAddress inet ? NetUtil.toSocketAddressString(inet) : address.toString();
     }
 }

@@ -25,23 +25,21 @@ import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** An operator can identify a stalled watcher on a running server through the debug endpoint, metrics and the CLI. */
+/** An operator can identify a stalled watcher on a running server through the Admin service, metrics and the CLI. */
 class SlowWatcherTest {
     /** More data than the client, the network and the server buffer for an unread stream. */
     private static final int PUTS = 200;
 
     private static final ByteString VALUE = ByteString.copyFrom(new byte[100_000]);
-    private static final Pattern FIRST_WATCHER = Pattern.compile(
-            "\"watchers\":\\[\\{\"lag\":(\\d+),\"state\":\"victim\",\"next_revision\":(\\d+),\"key\":\"k/\",\"range_end\":\"k0\"");
+    private static final Pattern FIRST_WATCHER =
+            Pattern.compile("\"state\":\"VICTIM\",\"next_revision\":\"(\\d+)\",\"lag\":\"(\\d+)\"");
 
     @RegisterExtension
-    final FreshServer fresh = new FreshServer(ServerKind.NIGHTJAR, "--enable-pprof");
-
-    @RegisterExtension
-    final FreshServer withoutPprof = new FreshServer(ServerKind.NIGHTJAR);
+    final FreshServer fresh = new FreshServer(ServerKind.NIGHTJAR);
 
     private String report() {
-        return ServerHttp.get(fresh.server(), "/debug/watchers?limit=1").body();
+        return ServerHttp.send(fresh.server().endpoint(), "POST", "/nightjar/v1/admin/watchers", "{\"limit\":1}")
+                .body();
     }
 
     @Test
@@ -62,24 +60,17 @@ class SlowWatcherTest {
             String report = report();
             Matcher first = FIRST_WATCHER.matcher(report);
             assertThat(first.find()).as(report).isTrue();
-            long lag = Long.parseLong(first.group(1));
-            assertThat(lag).isPositive().isEqualTo(fresh.api().revision() + 1 - Long.parseLong(first.group(2)));
+            long lag = Long.parseLong(first.group(2));
+            assertThat(lag).isPositive().isEqualTo(fresh.api().revision() + 1 - Long.parseLong(first.group(1)));
             assertThat(report)
-                    .contains("\"totals\":{\"streams\":2,\"watchers\":2,\"unsynced\":0,\"victims\":1,")
-                    .contains("\"takes_events\":false");
+                    .contains("\"totals\":{\"streams\":\"2\",\"watchers\":\"2\",\"victims\":\"1\",")
+                    .doesNotContain("writable");
             assertThat(ServerHttp.get(fresh.server(), "/metrics").body())
                     .contains("nightjar_watch_watchers{state=\"victim\"} 1\n")
                     .contains("nightjar_watch_lag_revisions{quantile=\"1\"} " + lag + "\n")
                     .containsPattern("nightjar_watch_queued_bytes [1-9]");
             assertThat(runCtl(fresh)).contains(" victim │").contains(" k/ │").doesNotContain("other");
         }
-    }
-
-    @Test
-    void watcher_endpoint_is_disabled_by_default() {
-        assertThat(ServerHttp.get(withoutPprof.server(), "/debug/watchers").statusCode())
-                .isEqualTo(404);
-        assertThat(runCtl(withoutPprof)).contains("--enable-pprof");
     }
 
     /** Runs {@code nightjar ctl watchers} and returns its combined output. */

@@ -1,0 +1,93 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.ctl.print;
+
+import com.google.protobuf.ByteString;
+import dev.nightjar.api.v1.KeyRange;
+import dev.nightjar.api.v1.ListWatchersResponse;
+import dev.nightjar.api.v1.StreamInfo;
+import dev.nightjar.api.v1.WatcherInfo;
+import dev.nightjar.api.v1.WatcherTotals;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+
+/** The table of the {@code watchers} command. */
+final class WatcherRows {
+    static final List<String> COLUMNS = List.of(
+            "LAG",
+            "STATE",
+            "NEXT REVISION",
+            "KEY",
+            "RANGE END",
+            "CLIENT",
+            "USER",
+            "STREAM",
+            "WATCH ID",
+            "QUEUED",
+            "READS");
+
+    private static final int KEY_COLUMN = COLUMNS.indexOf("KEY");
+
+    private WatcherRows() {}
+
+    /** Returns the line that summarizes all watchers of the member. */
+    static String summary(String endpoint, ListWatchersResponse response) {
+        WatcherTotals totals = response.getTotals();
+        return endpoint + ": revision " + response.getRevision() + ", streams " + totals.getStreams() + ", watchers "
+                + totals.getWatchers() + ", unsynced " + totals.getUnsynced() + ", victims " + totals.getVictims()
+                + ", queued " + Formats.size(totals.getQueuedBytes());
+    }
+
+    /** Returns a row for each watcher, followed by one for each of its further ranges. */
+    static List<List<String>> of(ListWatchersResponse response) {
+        Map<Long, StreamInfo> streams = new HashMap<>();
+        response.getStreamsList().forEach(stream -> streams.put(stream.getId(), stream));
+        List<List<String>> rows = new ArrayList<>();
+        for (WatcherInfo watcher : response.getWatchersList()) {
+            rows.add(row(watcher, streams.getOrDefault(watcher.getStreamId(), StreamInfo.getDefaultInstance())));
+            watcher.getRangesList().stream()
+                    .skip(1)
+                    .forEach(range -> rows.add(continuation(text(range.getKey()), text(range.getRangeEnd()))));
+            if (watcher.getTruncated()) {
+                rows.add(continuation("(truncated)", ""));
+            }
+        }
+        return rows;
+    }
+
+    private static List<String> row(WatcherInfo watcher, StreamInfo stream) {
+        KeyRange range = watcher.getRangesCount() == 0 ? KeyRange.getDefaultInstance() : watcher.getRanges(0);
+        return List.of(
+                Long.toString(watcher.getLag()),
+                watcher.getState().name().toLowerCase(Locale.ROOT),
+                Long.toString(watcher.getNextRevision()),
+                text(range.getKey()),
+                text(range.getRangeEnd()),
+                stream.getClient(),
+                text(stream.getUserBytes()),
+                Long.toString(watcher.getStreamId()),
+                stream.getSubscription() ? "subscription" : Long.toString(watcher.getWatchId()),
+                Formats.size(stream.getQueuedBytes()),
+                Boolean.toString(stream.getWritable()));
+    }
+
+    private static List<String> continuation(String key, String rangeEnd) {
+        List<String> cells = new ArrayList<>(Collections.nCopies(COLUMNS.size(), ""));
+        cells.set(KEY_COLUMN, key);
+        cells.set(KEY_COLUMN + 1, rangeEnd);
+        return cells;
+    }
+
+    /** Quotes bytes that contain spaces or need escapes, so that other clients' keys cannot control the terminal. */
+    private static String text(ByteString bytes) {
+        String plain = bytes.toStringUtf8();
+        String quoted = Quoted.of(bytes);
+        return quoted.equals('"' + plain + '"') && !plain.contains(" ") ? plain : quoted;
+    }
+}

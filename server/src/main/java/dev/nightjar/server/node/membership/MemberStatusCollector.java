@@ -1,0 +1,119 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.node.membership;
+
+import com.google.protobuf.InvalidProtocolBufferException;
+import dev.nightjar.api.etcdserverpb.Member;
+import dev.nightjar.api.v1.MemberStatus;
+import dev.nightjar.consensus.MemberId;
+import dev.nightjar.server.peer.PeerQueries;
+import dev.nightjar.server.peer.PeerQueries.Topic;
+import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Collects the status of all members by querying them. Callers share a round of queries, so the load on the peers does
+ * not depend on the number of requests. Thread-safe.
+ */
+public final class MemberStatusCollector {
+    private static final Logger LOG = LoggerFactory.getLogger(MemberStatusCollector.class);
+
+    private static final Duration QUERY_TIMEOUT = Duration.ofSeconds(1);
+
+    /** The minimum time between the starts of two rounds. */
+    static final Duration MIN_INTERVAL = Duration.ofMillis(200);
+
+    private final MemberId self;
+    private final Supplier<List<Member>> members;
+    private final PeerQueries queries;
+    private final Supplier<MemberStatus> localStatus;
+    private final LongSupplier nanoClock;
+
+    private @Nullable CompletableFuture<Map<MemberId, MemberStatus>> round; // guarded by this
+    private long roundStartNanos; // guarded by this
+
+    /**
+     * Creates the collector and starts to serve the queries of peers.
+     *
+     * @param localStatus supplies this member's status without its lag; must not block
+     */
+    public MemberStatusCollector(
+            MemberId self,
+            Supplier<List<Member>> members,
+            PeerQueries queries,
+            Supplier<MemberStatus> localStatus,
+            LongSupplier nanoClock) {
+        this.self = self;
+        this.members = members;
+        this.queries = queries;
+        this.localStatus = localStatus;
+        this.nanoClock = nanoClock;
+        queries.serve(
+                Topic.STATUS,
+                (_, _) -> CompletableFuture.completedFuture(
+                        ByteBuffer.wrap(localStatus.get().toByteArray())));
+    }
+
+    /** Returns the status of each member that responds within a second. The future never fails. */
+    public synchronized CompletableFuture<Map<MemberId, MemberStatus>> collect() {
+        long nowNanos = nanoClock.getAsLong();
+        if (round == null || (round.isDone() && nowNanos - roundStartNanos >= MIN_INTERVAL.toNanos())) {
+            roundStartNanos = nowNanos;
+            round = queryAll();
+        }
+        return round.copy();
+    }
+
+    private CompletableFuture<Map<MemberId, MemberStatus>> queryAll() {
+        Map<MemberId, MemberStatus> statuses = new ConcurrentHashMap<>();
+        statuses.put(self, localStatus.get());
+        CompletableFuture<?>[] responses = members.get().stream()
+                .map(member -> new MemberId(member.getID()))
+                .filter(member -> !member.equals(self))
+                .map(member -> query(member, statuses))
+                .toArray(CompletableFuture[]::new);
+        return CompletableFuture.allOf(responses).thenApply(_ -> withLag(statuses));
+    }
+
+    private CompletableFuture<Void> query(MemberId member, Map<MemberId, MemberStatus> statuses) {
+        return queries.send(member, Topic.STATUS, ByteBuffer.allocate(0), QUERY_TIMEOUT)
+                .thenAccept(response -> statuses.put(member, parse(response)))
+                .exceptionally(failure -> {
+                    LOG.atDebug()
+                            .addKeyValue("remote-peer-id", member.toString())
+                            .addKeyValue("error", failure.toString())
+                            .log("failed to get the status of a member");
+                    return null;
+                });
+    }
+
+    private static MemberStatus parse(ByteBuffer response) {
+        try {
+            return MemberStatus.parseFrom(response);
+        } catch (InvalidProtocolBufferException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    private static Map<MemberId, MemberStatus> withLag(Map<MemberId, MemberStatus> statuses) {
+        long highest = statuses.values().stream()
+                .mapToLong(MemberStatus::getAppliedIndex)
+                .max()
+                .orElseThrow();
+        statuses.replaceAll((_, status) ->
+                status.toBuilder().setLag(highest - status.getAppliedIndex()).build());
+        return Map.copyOf(statuses);
+    }
+}

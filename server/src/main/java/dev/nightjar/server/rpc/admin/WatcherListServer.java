@@ -1,0 +1,85 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.rpc.admin;
+
+import dev.nightjar.api.v1.AdminGrpc;
+import dev.nightjar.api.v1.ListWatchersRequest;
+import dev.nightjar.core.ApiError;
+import dev.nightjar.server.node.Node;
+import dev.nightjar.server.rpc.AccessPolicy;
+import dev.nightjar.server.rpc.Authorization;
+import dev.nightjar.server.rpc.ProtoEncoding;
+import dev.nightjar.server.rpc.ServiceRegistry;
+import dev.nightjar.server.rpc.UnaryCall;
+import io.grpc.Status;
+import io.netty.buffer.ByteBuf;
+import java.util.Objects;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeoutException;
+import org.jspecify.annotations.Nullable;
+
+/** Serves {@code Admin.ListWatchers} from local state, so it needs no leader. */
+public final class WatcherListServer implements ServiceRegistry.Service {
+    private static final int DEFAULT_LIMIT = 100;
+    private static final int MAX_LIMIT = 10_000;
+
+    /** Bounds memory: each listing can hold up to {@link #MAX_LIMIT} watchers per event loop. */
+    private static final int MAX_CONCURRENT_LISTINGS = 4;
+
+    private final Node node;
+    private final Semaphore listings = new Semaphore(MAX_CONCURRENT_LISTINGS);
+
+    public WatcherListServer(Node node) {
+        this.node = node;
+    }
+
+    @Override
+    public void register(ServiceRegistry registry) {
+        registry.unary(AdminGrpc.getListWatchersMethod(), AccessPolicy.ROOT_MAINTENANCE, this::listWatchers);
+    }
+
+    private void listWatchers(UnaryCall call, ListWatchersRequest request) {
+        int limit = request.getLimit() == 0 ? DEFAULT_LIMIT : request.getLimit();
+        if (limit < 0 || limit > MAX_LIMIT) {
+            call.finish(
+                    Status.INVALID_ARGUMENT.withDescription("limit must be from 0 to " + MAX_LIMIT + ", not " + limit));
+            return;
+        }
+        call.reauthorizeBeforeResponse(Authorization.Check.NONE);
+        call.raw()
+                .reserveResponse(
+                        WatcherListing.MAX_RESPONSE_BYTES, () -> call.runStep(() -> startListing(call, limit)));
+    }
+
+    /** The shards collect their watchers in short tasks; merging and encoding run outside the event loops. */
+    private void startListing(UnaryCall call, int limit) {
+        if (!listings.tryAcquire()) {
+            call.fail(ApiError.TOO_MANY_REQUESTS);
+            return;
+        }
+        long memberId = node.identity().memberId().value();
+        var _ = node.watchStats(limit)
+                .thenApplyAsync(
+                        stats -> WatcherListing.of(memberId, stats, limit).toByteArray(), node.metricsExecutor())
+                .whenComplete((_, _) -> listings.release())
+                .whenCompleteAsync(
+                        (response, failure) -> call.runStep(() -> finishListing(call, response, failure)),
+                        call.eventLoop());
+    }
+
+    private static void finishListing(UnaryCall call, byte @Nullable [] response, @Nullable Throwable failure) {
+        if (response != null) {
+            ByteBuf frame = ProtoEncoding.beginFrame(call.raw().buffer(ProtoEncoding.PREFIX_BYTES + response.length));
+            call.respond(ProtoEncoding.endFrame(frame.writeBytes(response)));
+            return;
+        }
+        switch (Objects.requireNonNull(failure).getCause()) {
+            case RejectedExecutionException _ -> call.fail(ApiError.TOO_MANY_REQUESTS);
+            case TimeoutException _ -> call.fail(ApiError.TIMEOUT);
+            case null, default -> call.failInternal(failure);
+        }
+    }
+}
