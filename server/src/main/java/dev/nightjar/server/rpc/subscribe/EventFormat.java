@@ -7,6 +7,7 @@ package dev.nightjar.server.rpc.subscribe;
 import com.google.protobuf.InvalidProtocolBufferException;
 import dev.nightjar.api.v1.Event;
 import dev.nightjar.api.v1.KeyValue;
+import dev.nightjar.core.ProtoParser;
 import dev.nightjar.core.watch.model.EventBatch;
 import dev.nightjar.server.rpc.ProtoEncoding;
 import java.io.ByteArrayOutputStream;
@@ -76,7 +77,7 @@ enum EventFormat implements EventBatch.Format {
     /** Parses a stored key-value. */
     static KeyValue parse(byte[] keyValue) {
         try {
-            return KeyValue.parseFrom(keyValue);
+            return ProtoParser.parse(KeyValue.parser(), keyValue);
         } catch (InvalidProtocolBufferException e) {
             throw new IllegalStateException("malformed key-value in the store", e);
         }
