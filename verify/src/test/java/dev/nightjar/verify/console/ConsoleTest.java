@@ -35,7 +35,7 @@ class ConsoleTest {
     final FreshServer fresh = new FreshServer(ServerKind.NIGHTJAR);
 
     @ParameterizedTest
-    @ValueSource(strings = {"keys.mjs", "shell.mjs"})
+    @ValueSource(strings = {"event-source.mjs", "keys.mjs", "shell.mjs"})
     void browser_tests_pass(String script) throws IOException, InterruptedException {
         ProcessBuilder builder = new ProcessBuilder(
                         "node", script, fresh.server().endpoint())
