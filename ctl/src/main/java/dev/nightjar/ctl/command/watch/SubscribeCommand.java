@@ -34,7 +34,7 @@ public final class SubscribeCommand extends CtlCommand {
     private static final Duration MIN_BOOKMARK_INTERVAL = Duration.ofMillis(10);
     private static final Duration MAX_BOOKMARK_INTERVAL = Duration.ofHours(1);
 
-    @Parameters(paramLabel = "KEY", arity = "0..*", description = "Keys to subscribe to.")
+    @Parameters(paramLabel = "[KEY...]", arity = "0..*")
     private List<String> keys = new ArrayList<>();
 
     @Option(

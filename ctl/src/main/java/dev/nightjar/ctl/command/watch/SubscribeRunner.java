@@ -61,7 +61,7 @@ final class SubscribeRunner {
         while (true) {
             Status status = stream(options.withEndpoints(List.copyOf(endpoints)), output);
             checkRetryable(status);
-            report(RpcErrors.format(status));
+            report(describe(status));
             console.pause().accept(backoff);
             backoff = Collections.min(List.of(backoff.multipliedBy(2), MAX_BACKOFF));
             Collections.rotate(endpoints, -1);
@@ -109,6 +109,13 @@ final class SubscribeRunner {
         return RpcErrors.isUnavailable(status)
                 || RpcErrors.isStreamFailure(status)
                 || status.getCode() == Status.Code.RESOURCE_EXHAUSTED;
+    }
+
+    /** gRPC describes a refused connection and a failed TLS handshake alike, as "io exception". */
+    private static String describe(Status status) {
+        Throwable cause = status.getCause();
+        return RpcErrors.format(status)
+                + (cause == null || cause.getMessage() == null ? "" : ": " + cause.getMessage());
     }
 
     private void onResponse() {
