@@ -7,7 +7,6 @@ package dev.nightjar.server.rpc.subscribe;
 import dev.nightjar.core.mvcc.ReadView;
 import dev.nightjar.server.rpc.ChunkedResponse.MinReadRate;
 import dev.nightjar.wire.RawCall;
-import java.util.Objects;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -26,11 +25,12 @@ final class SnapshotPin {
     private final ChangeFeed feed;
     private final MinReadRate minReadRate;
     private final SubscriptionControl control;
+    /** The next check; null once the pin is released. */
     private @Nullable Future<?> timer;
+
     private boolean catchingUp;
     private long lastReadBytes;
     private long lastLag = Long.MAX_VALUE;
-    private boolean closed;
 
     /** Takes ownership of the view. */
     SnapshotPin(
@@ -58,9 +58,9 @@ final class SnapshotPin {
 
     /** Releases the revision. Idempotent. */
     void close() {
-        if (!closed) {
-            closed = true;
-            Objects.requireNonNull(timer).cancel(false);
+        if (timer != null) {
+            timer.cancel(false);
+            timer = null;
             feed.endCatchUp();
             view.close();
         }
