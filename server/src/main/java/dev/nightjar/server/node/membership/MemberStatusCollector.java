@@ -8,6 +8,7 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.api.v1.MemberStatus;
 import dev.nightjar.consensus.MemberId;
+import dev.nightjar.core.ProtoParser;
 import dev.nightjar.server.peer.PeerQueries;
 import dev.nightjar.server.peer.PeerQueries.Topic;
 import java.io.UncheckedIOException;
@@ -101,7 +102,7 @@ public final class MemberStatusCollector {
 
     private static MemberStatus parse(ByteBuffer response) {
         try {
-            return MemberStatus.parseFrom(response);
+            return ProtoParser.parse(MemberStatus.parser(), response);
         } catch (InvalidProtocolBufferException e) {
             throw new UncheckedIOException(e);
         }
