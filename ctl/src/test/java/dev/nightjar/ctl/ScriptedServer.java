@@ -141,6 +141,9 @@ final class ScriptedServer implements AutoCloseable {
     }
 
     private synchronized List<String> response(String request) {
+        if (responses.isEmpty() && request.startsWith("Admin/DescribeCluster")) {
+            return List.of("<! UNIMPLEMENTED unknown service"); // not recorded, so that a script also fits etcdctl
+        }
         requests.add(request);
         notifyAll();
         List<String> next = responses.poll();
