@@ -11,8 +11,10 @@ import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.node.datadir.Identity;
 import dev.nightjar.server.node.datadir.UnusableFilesException;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorCompletionService;
@@ -30,25 +32,24 @@ final class DevCluster implements AutoCloseable {
 
     private static final int TRAINING_MEMBERS = 3;
 
-    private final List<ServerConfig> configs;
+    private final List<ServerConfig> configs = new ArrayList<>();
     private final Map<Integer, NightjarServer> members = new ConcurrentHashMap<>();
 
-    private DevCluster(List<ServerConfig> configs) {
-        this.configs = configs;
-    }
+    private DevCluster() {}
 
     /**
-     * Starts the members and waits until all of them are serving.
+     * Starts the voters and then the read replicas, and waits until all of them are serving.
      *
      * @throws StartupException if a member fails to start; the others are stopped
      */
-    static DevCluster start(List<ServerConfig> configs) throws StartupException {
-        for (ServerConfig config : configs) {
-            requireSameCluster(config);
+    static DevCluster start(DevClusterConfig config) throws StartupException {
+        for (ServerConfig voter : config.voters()) {
+            requireSameCluster(voter);
         }
-        DevCluster cluster = new DevCluster(configs);
+        DevCluster cluster = new DevCluster();
         try {
-            cluster.startAll();
+            cluster.startAll(config.voters());
+            cluster.startAll(new DevReplicas(config, Objects.requireNonNull(cluster.members.get(0))).reconcile());
             return cluster;
         } catch (StartupException e) {
             cluster.close();
@@ -63,8 +64,8 @@ final class DevCluster implements AutoCloseable {
     static void runTrainingIfRequested() throws StartupException {
         String directory = System.getProperty(TRAINING_DIRECTORY_PROPERTY);
         if (directory != null) {
-            try (DevCluster cluster = start(DevClusterConfig.forMembers(
-                    Path.of(directory), DevClusterConfig.freePorts(TRAINING_MEMBERS), Map.of()))) {
+            try (DevCluster cluster = start(new DevClusterConfig(
+                    Path.of(directory), DevClusterConfig.freePorts(TRAINING_MEMBERS), List.of(), Map.of()))) {
                 cluster.restartLeader();
             } catch (ConfigException e) {
                 throw new StartupException(e.getMessage(), e);
@@ -89,18 +90,20 @@ final class DevCluster implements AutoCloseable {
     }
 
     /** Starts the members concurrently, because each waits for a quorum. */
-    private void startAll() throws StartupException {
+    private void startAll(List<ServerConfig> added) throws StartupException {
+        int first = configs.size();
+        configs.addAll(added);
         ExecutorService threads = Executors.newCachedThreadPool();
         try {
             var starts = new ExecutorCompletionService<Integer>(threads);
-            for (int i = 0; i < configs.size(); i++) {
+            for (int i = first; i < configs.size(); i++) {
                 int index = i;
                 var _ = starts.submit(() -> {
                     startMember(index);
                     return index;
                 });
             }
-            for (int i = 0; i < configs.size(); i++) {
+            for (int i = 0; i < added.size(); i++) {
                 var _ = starts.take().get();
             }
         } catch (InterruptedException e) {
@@ -114,6 +117,11 @@ final class DevCluster implements AutoCloseable {
             threads.shutdownNow(); // interrupts members that wait for a failed one
             threads.close();
         }
+    }
+
+    /** Returns the configurations of the voters, followed by those of the read replicas. */
+    List<ServerConfig> configs() {
+        return List.copyOf(configs);
     }
 
     /** Stops the leader, or the first member during an election, and starts it again. */

@@ -11,7 +11,6 @@ import dev.nightjar.server.StartupException;
 import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.LogLevel;
 import dev.nightjar.server.config.ServerConfig;
-import dev.nightjar.server.config.ServerUrl;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.Path;
@@ -19,7 +18,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
@@ -55,14 +53,21 @@ final class DevClusterCommand extends Subcommand {
     @Option(
             names = "--members",
             paramLabel = "N",
-            description = "Number of members, from 1 to " + MAX_MEMBERS + ". Default: 3.")
+            description = "Number of voting members, from 1 to " + MAX_MEMBERS + ". Default: 3.")
     private int members = DEFAULT_PORTS.size();
+
+    @Option(
+            names = "--replicas",
+            paramLabel = "N",
+            description = "Number of additional read replicas, from 0 to " + DevClusterConfig.MAX_REPLICAS
+                    + ". Can change between runs. Default: 0.")
+    private int replicas;
 
     @Option(
             names = "--base-port",
             paramLabel = "PORT",
             description =
-                    "First of the consecutive ports, a client and a peer port per member; 0 picks free ports. Default: client ports 2379, 22379 and 32379, or 2379 as the base for more members.")
+                    "First of the consecutive ports, a client and a peer port per member; 0 picks free ports. Default: client ports 2379, 22379 and 32379, or 2379 as the base for more members and for read replicas.")
     private @Nullable Integer basePort;
 
     private DevClusterCommand(PrintStream out) {
@@ -77,76 +82,88 @@ final class DevClusterCommand extends Subcommand {
 
     @Override
     public Integer call() throws IOException, StartupException {
-        List<ServerConfig> configs = configs();
+        DevClusterConfig config = config();
+        ServerConfig first = config.voters().getFirst();
         ClusterNoiseFilter noise = new ClusterNoiseFilter();
-        Logging.start(configs.getFirst().log());
-        if (configs.getFirst().log().level() == LogLevel.WARN) {
+        Logging.start(first.log());
+        if (first.log().level() == LogLevel.WARN) {
             Logging.addFilter(noise);
         }
-        DevCluster cluster = DevCluster.start(configs);
+        DevCluster cluster = DevCluster.start(config);
         noise.enter(ClusterNoiseFilter.Phase.RUNNING);
         Signals.install(signal -> {
             noise.enter(ClusterNoiseFilter.Phase.STOPPING);
             cluster.close();
             System.exit(signal.exitCode());
         });
-        out.print(greeting(configs));
+        out.print(greeting(cluster.configs()));
         return Main.KEEP_RUNNING;
     }
 
-    /** Returns the members' configurations for the parsed command line. */
-    List<ServerConfig> configs() throws StartupException {
+    /** Returns the configuration for the parsed command line. */
+    DevClusterConfig config() throws StartupException {
         Map<String, String> flags = new LinkedHashMap<>(Map.of("log-level", "warn", "log-format", "console"));
         flags.putAll(ServerOptions.matched(spec()));
+        List<Ports> ports = ports();
         try {
-            return DevClusterConfig.forMembers(directory, ports(), flags);
+            return new DevClusterConfig(
+                    directory, ports.subList(0, members), ports.subList(members, ports.size()), flags);
         } catch (ConfigException e) {
             throw usageError(e.getMessage());
         }
     }
 
+    /** Returns the ports of the voters, followed by those of the read replicas. */
     private List<Ports> ports() throws StartupException {
         if (members < 1 || members > MAX_MEMBERS) {
             throw usageError("--members must be from 1 to " + MAX_MEMBERS);
         }
-        if (basePort == null && members <= DEFAULT_PORTS.size()) {
-            return DEFAULT_PORTS.subList(0, members);
+        if (replicas < 0 || replicas > DevClusterConfig.MAX_REPLICAS) {
+            throw usageError("--replicas must be from 0 to " + DevClusterConfig.MAX_REPLICAS);
         }
+        int count = members + replicas;
         int base = Objects.requireNonNullElse(basePort, DEFAULT_PORTS.getFirst().client());
-        int maxBase = MAX_PORT + 1 - 2 * members;
+        int maxBase = MAX_PORT + 1 - 2 * count;
         if (base < 0 || base > maxBase) {
             throw usageError("--base-port must be from 0 to " + maxBase);
         }
-        return base == 0
-                ? DevClusterConfig.freePorts(members)
-                : IntStream.range(0, members)
-                        .mapToObj(i -> new Ports(base + 2 * i, base + 2 * i + 1))
-                        .toList();
+        if (base == 0) {
+            return DevClusterConfig.freePorts(count);
+        }
+        boolean useDefaults = basePort == null && members <= DEFAULT_PORTS.size();
+        return IntStream.range(0, count)
+                .mapToObj(i ->
+                        useDefaults && i < members ? DEFAULT_PORTS.get(i) : new Ports(base + 2 * i, base + 2 * i + 1))
+                .toList();
     }
 
     private String greeting(List<ServerConfig> configs) {
-        List<ServerUrl> urls = configs.stream()
-                .map(config -> config.client().advertiseUrls().getFirst())
-                .toList();
-        boolean tls = urls.getFirst().scheme().isSecure();
-        String endpoints =
-                urls.stream().map(url -> tls ? url.toString() : url.address()).collect(Collectors.joining(","));
         ServerConfig first = configs.getFirst();
+        boolean tls = first.client().advertiseUrls().getFirst().scheme().isSecure();
+        List<String> endpoints = configs.stream()
+                .map(config -> config.client().advertiseUrls().getFirst())
+                .map(url -> tls ? url.toString() : url.address())
+                .toList();
+        String replicaEndpoints = String.join(",", endpoints.subList(members, endpoints.size()));
         String console =
                 ConsoleUrl.of(first, first.client().listenUrls(), first.http().listenUrls());
         return """
-                Started %d member%s. Stop with Ctrl-C.
-                  Endpoints:  %s
+                Started %s. Stop with Ctrl-C.
+                  Endpoints:  %s%s
                   Data:       %s
                   Console:    %s
                   Try:        nightjar ctl --endpoints=%s%s endpoint status --cluster -w table
                 """.formatted(
-                        members,
-                        members == 1 ? "" : "s",
-                        endpoints,
+                        count(members, "member") + (replicas == 0 ? "" : " and " + count(replicas, "read replica")),
+                        String.join(",", endpoints.subList(0, members)),
+                        replicas == 0 ? "" : "\n  Replicas:   " + replicaEndpoints,
                         directory.toAbsolutePath(),
                         Objects.requireNonNullElse(console, "disabled"),
-                        endpoints.split(",", 2)[0],
+                        endpoints.getFirst(),
                         tls ? " --insecure-skip-tls-verify" : "");
+    }
+
+    private static String count(int number, String noun) {
+        return number + " " + noun + (number == 1 ? "" : "s");
     }
 }

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.launcher;
 
+import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.server.StartupException;
 import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.ServerConfig;
@@ -18,49 +19,113 @@ import java.util.Map;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
-/** Derives the configurations of a {@link DevCluster}'s members from their ports and from shared server flags. */
+/**
+ * Derives the configurations of a {@link DevCluster}'s members from their ports and from shared server flags. A
+ * listener uses TLS if the flags give it a certificate. Immutable.
+ */
 final class DevClusterConfig {
+    static final int MAX_REPLICAS = 8;
+
     record Ports(int client, int peer) {}
 
-    private DevClusterConfig() {}
+    private final Path directory;
+    private final List<Ports> replicaPorts;
+    private final Map<String, String> flags;
+    private final List<ServerConfig> voters;
 
     /**
-     * Returns one configuration per member. A listener uses TLS if the flags give it a certificate.
-     *
      * @param flags server flags by name, which apply to every member
      * @throws ConfigException if a flag is invalid or cannot be shared by the members
      */
-    static List<ServerConfig> forMembers(Path directory, List<Ports> ports, Map<String, String> flags)
+    DevClusterConfig(Path directory, List<Ports> voterPorts, List<Ports> replicaPorts, Map<String, String> flags)
             throws ConfigException {
         for (String flag : flags.keySet()) {
             requireShareable(flag);
         }
-        String clientPrefix = urlPrefix(flags, "");
-        String peerPrefix = urlPrefix(flags, "peer-");
-        String initialCluster = IntStream.range(0, ports.size())
-                .mapToObj(i -> "m" + i + "=" + peerPrefix + ports.get(i).peer())
+        this.directory = directory;
+        this.replicaPorts = List.copyOf(replicaPorts);
+        this.flags = Map.copyOf(flags);
+        String initialCluster = IntStream.range(0, voterPorts.size())
+                .mapToObj(i -> "m" + i + "=" + peerUrl(voterPorts.get(i)))
                 .collect(Collectors.joining(","));
         List<ServerConfig> configs = new ArrayList<>();
-        for (int i = 0; i < ports.size(); i++) {
-            String clientUrl = clientPrefix + ports.get(i).client();
-            String peerUrl = peerPrefix + ports.get(i).peer();
-            Map<String, String> member = new HashMap<>(flags);
-            member.putAll(Map.of(
-                    "name", "m" + i,
-                    "data-dir", directory.resolve("m" + i).toString(),
-                    "listen-client-urls", clientUrl,
-                    "advertise-client-urls", clientUrl,
-                    "listen-peer-urls", peerUrl,
-                    "initial-advertise-peer-urls", peerUrl,
-                    "initial-cluster", initialCluster));
-            configs.add(ServerConfig.of(member));
+        for (int i = 0; i < voterPorts.size(); i++) {
+            configs.add(member("m" + i, voterPorts.get(i), Map.of("initial-cluster", initialCluster)));
         }
-        return configs;
+        this.voters = List.copyOf(configs);
+    }
+
+    List<ServerConfig> voters() {
+        return voters;
+    }
+
+    int replicaCount() {
+        return replicaPorts.size();
+    }
+
+    static String replicaName(int index) {
+        return "r" + index;
+    }
+
+    Path replicaDirectory(int index) {
+        return directory.resolve(replicaName(index));
+    }
+
+    String replicaPeerUrl(int index) {
+        return peerUrl(replicaPorts.get(index));
+    }
+
+    /**
+     * Returns the configuration of a read replica.
+     *
+     * @param registered all members of the running cluster, including this replica
+     */
+    ServerConfig replica(int index, List<Member> registered) throws ConfigException {
+        List<String> initialCluster = new ArrayList<>();
+        for (Member member : registered) {
+            // The names of the others only group their URLs, and a member has none until it has started.
+            String name = member.getPeerURLsList().contains(replicaPeerUrl(index))
+                    ? replicaName(index)
+                    : Long.toHexString(member.getID());
+            member.getPeerURLsList().forEach(url -> initialCluster.add(name + "=" + url));
+        }
+        return member(
+                replicaName(index),
+                replicaPorts.get(index),
+                Map.of(
+                        "initial-cluster", String.join(",", initialCluster),
+                        "initial-cluster-state", "existing",
+                        "read-replica", "true"));
+    }
+
+    private ServerConfig member(String name, Ports ports, Map<String, String> bootstrapFlags) throws ConfigException {
+        String clientUrl = urlPrefix("") + ports.client();
+        Map<String, String> member = new HashMap<>(flags);
+        member.putAll(bootstrapFlags);
+        member.putAll(Map.of(
+                "name",
+                name,
+                "data-dir",
+                directory.resolve(name).toString(),
+                "listen-client-urls",
+                clientUrl,
+                "advertise-client-urls",
+                clientUrl,
+                "listen-peer-urls",
+                peerUrl(ports),
+                "initial-advertise-peer-urls",
+                peerUrl(ports)));
+        return ServerConfig.of(member);
+    }
+
+    private String peerUrl(Ports ports) {
+        return urlPrefix("peer-") + ports.peer();
     }
 
     private static void requireShareable(String flag) throws ConfigException {
         String reason = switch (flag) {
             case "name" -> "the members are named m0, m1 and so on";
+            case "read-replica" -> "use --replicas to add read replicas";
             case "wal-dir" -> "each member keeps its Raft log under --data-dir";
             case "listen-client-urls", "advertise-client-urls", "listen-peer-urls", "initial-advertise-peer-urls" ->
                 "use --base-port to choose the ports";
@@ -76,7 +141,7 @@ final class DevClusterConfig {
         }
     }
 
-    private static String urlPrefix(Map<String, String> flags, String flagPrefix) {
+    private String urlPrefix(String flagPrefix) {
         boolean tls = !flags.getOrDefault(flagPrefix + "cert-file", "").isEmpty()
                 || Boolean.parseBoolean(flags.get(flagPrefix + "auto-tls"));
         return (tls ? "https" : "http") + "://127.0.0.1:";

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server;
 
+import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.consensus.ConsensusStatus;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerUrl;
@@ -138,6 +139,11 @@ public final class NightjarServer implements AutoCloseable {
     /** Returns the member ID in hexadecimal. */
     public String memberId() {
         return node.identity().memberId().toString();
+    }
+
+    /** Returns the members of the cluster, as far as this member has applied their changes. */
+    public List<Member> members() {
+        return node.members().all();
     }
 
     /** Returns the current term if this member considers itself the leader, otherwise 0. */

@@ -6,16 +6,23 @@ package dev.nightjar.verify.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.api.etcdserverpb.Member;
+import dev.nightjar.api.etcdserverpb.MemberListRequest;
+import dev.nightjar.verify.driver.ApiClient;
+import dev.nightjar.verify.driver.Await;
 import dev.nightjar.verify.driver.Commands;
 import dev.nightjar.verify.driver.Installation;
 import dev.nightjar.verify.driver.Ports;
 import java.io.BufferedReader;
+import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -68,6 +75,63 @@ class DevClusterTest {
                 Map.of());
         assertThat(restart.exitCode()).isEqualTo(1);
         assertThat(restart.errors()).contains("belongs to a cluster with other members or ports");
+    }
+
+    @Test
+    void restart_keeps_adds_and_removes_read_replicas_to_match_the_flag() throws Exception {
+        int base = consecutiveFreePorts(8);
+        Path data = directory.resolve("dev-cluster");
+        Map<String, Long> first = runWithReplicas(base, 2);
+        assertThat(first).containsOnlyKeys("m0", "r0", "r1");
+
+        Files.move(data.resolve("r0"), directory.resolve("lost"));
+        Map<String, Long> grown = runWithReplicas(base, 3);
+        assertThat(grown)
+                .containsOnlyKeys("m0", "r0", "r1", "r2")
+                .containsEntry("r1", first.get("r1"))
+                .doesNotContainValue(first.get("r0"));
+
+        assertThat(runWithReplicas(base, 1)).containsOnlyKeys("m0", "r0").containsEntry("r0", grown.get("r0"));
+        assertThat(data.resolve("r1")).doesNotExist();
+    }
+
+    /** Runs one voter and some replicas, writes through each replica, and returns the member IDs by name. */
+    private Map<String, Long> runWithReplicas(int base, int replicas) throws IOException, InterruptedException {
+        Path log = directory.resolve("log");
+        Process cluster = new ProcessBuilder(
+                        Installation.script(),
+                        "dev-cluster",
+                        "--base-port=" + base,
+                        "--members=1",
+                        "--replicas=" + replicas)
+                .directory(directory.toFile())
+                .redirectError(log.toFile())
+                .start();
+        Commands.destroyOnJvmExit(cluster);
+        try (BufferedReader out = cluster.inputReader(StandardCharsets.UTF_8);
+                ApiClient voter = new ApiClient("127.0.0.1:" + base)) {
+            List<String> endpoints = IntStream.rangeClosed(1, replicas)
+                    .mapToObj(i -> "127.0.0.1:" + (base + 2 * i))
+                    .toList();
+            assertThat(out.lines().limit(GREETING_LINES).toList())
+                    .as(Files.readString(log))
+                    .contains("  Replicas:   " + String.join(",", endpoints));
+            for (String endpoint : endpoints) {
+                try (ApiClient replica = new ApiClient(endpoint)) {
+                    Await.untilSuccess("a write through " + endpoint, TIMEOUT, () -> replica.put("key", "value"));
+                }
+            }
+            return voter
+                    .cluster()
+                    .memberList(
+                            MemberListRequest.newBuilder().setLinearizable(true).build())
+                    .getMembersList()
+                    .stream()
+                    .collect(Collectors.toMap(Member::getName, Member::getID));
+        } finally {
+            cluster.destroy();
+            assertThat(cluster.waitFor(TIMEOUT)).isTrue();
+        }
     }
 
     private static int consecutiveFreePorts(int count) {
