@@ -172,6 +172,7 @@
                 <include>dev/nightjar/verify/SmokeTest.java</include>
                 <include>dev/nightjar/verify/check/*Test.java</include>
                 <include>dev/nightjar/verify/layering/*Test.java</include>
+                <include>dev/nightjar/verify/subscribe/SubscribeModelTest.java</include>
               </includes>
             </configuration>
           </plugin>
@@ -183,7 +184,7 @@
            processes, so they run in two JVMs. -->
       <id>full</id>
       <properties>
-        <concurrent.tests>**/auth/*Test.java,**/backup/*Test.java,**/check/*Test.java,**/client/*Test.java,**/cluster/*Test.java,**/compat/*Test.java,**/console/*Test.java,**/deploy/*Test.java,**/kubernetes/*Test.java,**/layering/*Test.java,**/lease/*Test.java,**/log/*Test.java,**/mirror/*Test.java,**/watch/*Test.java</concurrent.tests>
+        <concurrent.tests>**/auth/*Test.java,**/backup/*Test.java,**/check/*Test.java,**/client/*Test.java,**/cluster/*Test.java,**/compat/*Test.java,**/console/*Test.java,**/deploy/*Test.java,**/kubernetes/*Test.java,**/layering/*Test.java,**/lease/*Test.java,**/log/*Test.java,**/mirror/*Test.java,**/subscribe/*Test.java,**/watch/*Test.java</concurrent.tests>
       </properties>
       <build>
         <plugins>

@@ -80,6 +80,8 @@ import org.slf4j.LoggerFactory;
  * on the startup thread; see {@link Lifecycle}.
  */
 final class ServerStartup {
+    /** Lets tests shrink the in-memory event history, so that watchers fall out of it without large writes. */
+    private static final String HISTORY_BYTES_PROPERTY = "nightjar.test.history-bytes";
 
     private static final Logger LOG = LoggerFactory.getLogger(ServerStartup.class);
 
@@ -244,7 +246,8 @@ final class ServerStartup {
         WatchLimits.Stream stream = WatchLimits.Stream.DEFAULT;
         WatchLimits watch = new WatchLimits(
                 Math.min(
-                        WatchLimits.DEFAULT.historyBytes(), Runtime.getRuntime().maxMemory() / 8),
+                        Long.getLong(HISTORY_BYTES_PROPERTY, WatchLimits.DEFAULT.historyBytes()),
+                        Runtime.getRuntime().maxMemory() / 8),
                 WatchLimits.Dispatch.DEFAULT,
                 WatchLimits.CatchUp.DEFAULT,
                 WatchLimits.Revision.DEFAULT,

@@ -15,9 +15,11 @@ import io.grpc.StatusRuntimeException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -42,6 +44,7 @@ public final class Cluster implements AutoCloseable {
     private final @Nullable PeerLinks links;
     private final boolean hasDisks;
     private final List<MemberHandle> handles = new ArrayList<>();
+    private final Set<Integer> replicas = new HashSet<>();
     private @Nullable PeerUrls nextPeerUrls;
 
     /** The URL that a member listens on for peers, and the one that peers connect to. */
@@ -114,6 +117,9 @@ public final class Cluster implements AutoCloseable {
                 "--initial-advertise-peer-urls=" + urls.advertisedUrl,
                 "--initial-cluster=" + initialCluster,
                 "--initial-cluster-state=" + state));
+        if (isReplica(handles.size())) {
+            arguments.add("--read-replica");
+        }
         ServerUnderTest server = kind.newServer(directory.resolve(name), arguments);
         Optional<SmallDisk> disk = hasDisks ? Optional.of(SmallDisk.mount(server.dataDirectory())) : Optional.empty();
         handles.add(new MemberHandle(name, urls, server, new ApiClient(server.endpoint()), disk));
@@ -130,6 +136,17 @@ public final class Cluster implements AutoCloseable {
                 .build();
         var _ = handles.getFirst().api.cluster().memberAdd(request);
         return join();
+    }
+
+    /** Adds a read replica, starts it and returns its index. */
+    public int addReplica() {
+        Replicas.register(api(leader()), nextPeerUrl());
+        replicas.add(handles.size());
+        return join();
+    }
+
+    public boolean isReplica(int member) {
+        return replicas.contains(member);
     }
 
     /** Returns the advertised peer URL of the next member to join. */

@@ -56,4 +56,14 @@ public final class ServerHttp {
                 .findFirst()
                 .orElseThrow(() -> new AssertionError("no metric " + name));
     }
+
+    /** Returns the sum of a metric over all its labels, or 0 if it has no series. */
+    public static double metricSum(String endpoint, String name) {
+        return send(endpoint, "GET", "/metrics", "")
+                .body()
+                .lines()
+                .filter(line -> line.startsWith(name + " ") || line.startsWith(name + "{"))
+                .mapToDouble(line -> Double.parseDouble(line.substring(line.lastIndexOf(' ') + 1)))
+                .sum();
+    }
 }

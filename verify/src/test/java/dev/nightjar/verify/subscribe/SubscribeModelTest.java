@@ -1,0 +1,90 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.verify.subscribe;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.nightjar.server.StartupException;
+import dev.nightjar.testkit.ClusterSettings;
+import dev.nightjar.testkit.LocalCluster;
+import dev.nightjar.testkit.LocalMember;
+import dev.nightjar.verify.driver.Replicas;
+import dev.nightjar.verify.driver.Seeds;
+import java.util.EnumSet;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Checks that a client which applies a subscription equals the store at every resume revision, on three voters and a
+ * read replica in this JVM. Set {@code -Dnightjar.rounds=200} for a longer run. A failure prints its seed, which
+ * repeats the steps but not their timing.
+ */
+class SubscribeModelTest {
+    private static final Logger LOG = LoggerFactory.getLogger(SubscribeModelTest.class);
+    private static final int ROUNDS = Integer.getInteger("nightjar.rounds", 4);
+    private static final String HISTORY_BYTES_PROPERTY = "nightjar.test.history-bytes";
+
+    /** Compaction affects only subscribers that have fallen out of the in-memory history. */
+    @BeforeAll
+    static void shrinkHistory() {
+        System.setProperty(HISTORY_BYTES_PROPERTY, "" + ModelWriter.BULK_BYTES * 3 / 2);
+    }
+
+    @AfterAll
+    static void restoreHistory() {
+        System.clearProperty(HISTORY_BYTES_PROPERTY);
+    }
+
+    @Test
+    void copy_equals_the_store_through_cuts_compactions_and_failovers() throws StartupException {
+        simulate(1);
+    }
+
+    @Test
+    @Tag("full")
+    @Timeout(value = 120, unit = TimeUnit.MINUTES)
+    void copy_equals_the_store_for_many_seeds() throws StartupException {
+        simulate(ROUNDS);
+    }
+
+    @Test
+    @Tag("full")
+    void stalled_snapshot_lets_a_compaction_finish_and_starts_again() throws StartupException {
+        try (LocalCluster cluster = start(1);
+                Simulation simulation = new Simulation(cluster, Replicas.add(cluster), Seeds.seed())) {
+            assertThat(simulation.stallSnapshot()).contains(Situation.RESET_IN_SNAPSHOT);
+        }
+    }
+
+    private static LocalCluster start(int voters) throws StartupException {
+        return LocalCluster.start(ClusterSettings.of(voters)
+                .with("election-timeout", "500")
+                .with("heartbeat-interval", "50")
+                .with("snapshot-count", "50")
+                .with("max-txn-ops", "" + ModelWriter.MAX_TXN_OPS));
+    }
+
+    private static void simulate(int rounds) throws StartupException {
+        long firstSeed = Seeds.seed();
+        try (LocalCluster cluster = start(3)) {
+            LocalMember replica = Replicas.add(cluster);
+            for (long seed = firstSeed; seed < firstSeed + rounds; seed++) {
+                LOG.info("seed {}", seed);
+                try (Simulation simulation = new Simulation(cluster, replica, seed)) {
+                    assertThat(simulation.run())
+                            .containsAll(EnumSet.complementOf(EnumSet.of(Situation.RESET_IN_SNAPSHOT)));
+                } catch (StartupException | RuntimeException | AssertionError e) {
+                    throw new AssertionError(Seeds.replayCommand(SubscribeModelTest.class, seed), e);
+                }
+            }
+        }
+    }
+}
