@@ -151,7 +151,7 @@ final class Samples {
                 Map.entry("RoleAdd", Template.field(1, Template.repeat(16, Template.text("r")))));
     }
 
-    /** Returns the POST methods of the JSON gateway by path, read from its OpenAPI document. */
+    /** Returns etcd's methods of the JSON gateway by path, read from its OpenAPI document. */
     static Map<String, MethodDescriptor> gatewayPaths() {
         Map<String, MethodDescriptor> byName = METHODS.stream().collect(Collectors.toMap(Samples::path, m -> m));
         Map<String, MethodDescriptor> byPath = new LinkedHashMap<>();
@@ -160,8 +160,8 @@ final class Samples {
             JsonObject paths =
                     JsonParser.parseString(document).getAsJsonObject().getAsJsonObject("paths");
             for (String path : paths.keySet()) {
-                JsonObject post = paths.getAsJsonObject(path).getAsJsonObject("post");
-                if (post != null) {
+                if (path.startsWith("/v3/")) {
+                    JsonObject post = paths.getAsJsonObject(path).getAsJsonObject("post");
                     String name = post.get("summary").getAsString();
                     byPath.put(path, Objects.requireNonNull(byName.get("/" + name), name));
                 }
