@@ -45,8 +45,8 @@ function findBrowser() {
 }
 
 /**
- * Defines a test with a page of its own. It fails on an uncaught exception, a dialog, a CSP violation, a logged error,
- * or a request to another origin.
+ * Defines a test with a page of its own. It fails on an uncaught exception, an alert, a CSP violation, a logged error,
+ * or a request to another origin. Confirmations are declined.
  *
  * @param {string} name
  * @param {(page: import('playwright-core').Page) => Promise<void>} body
@@ -59,7 +59,9 @@ export function browserTest(name, body) {
     const problems = [];
     page.on('pageerror', (error) => problems.push(error.stack));
     page.on('dialog', (dialog) => {
-      problems.push(`dialog: ${dialog.message()}`);
+      if (dialog.type() === 'alert') {
+        problems.push(`alert: ${dialog.message()}`);
+      }
       return dialog.dismiss();
     });
     page.on('request', (request) => request.url().startsWith(origin) || problems.push(`request: ${request.url()}`));

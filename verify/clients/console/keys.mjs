@@ -75,6 +75,7 @@ browserTest('a_concurrent_change_is_not_overwritten_or_deleted_without_consent',
   await page.goto('#/keys?key=/cas');
   await button(page, 'Edit').click();
   await editor(page).fill('mine');
+  await Promise.all([page.waitForEvent('dialog'), page.getByRole('link', { name: 'Watch', exact: true }).click()]);
   const revision = await put('/cas', 'theirs');
   await page.getByText(`rev ${revision}`).waitFor();
   await button(page, 'Save').click();
@@ -154,6 +155,8 @@ browserTest('hostile_keys_and_values_are_shown_as_text_and_saved_unchanged', asy
     assert.deepEqual([version, saved], ['2', base64(value)], label);
     assert.equal(await page.locator('main :is(img, script, b)').count(), 0);
   }
+  await button(page, 'History').click();
+  await page.getByText(/Older history has been compacted|No older revisions/).waitFor();
 });
 
 browserTest('a_value_of_the_maximum_size_is_previewed_and_saved_unchanged', async (page) => {
@@ -170,9 +173,10 @@ browserTest('a_value_of_the_maximum_size_is_previewed_and_saved_unchanged', asyn
 browserTest('many_keys_are_listed_page_by_page', async (page) => {
   const name = (i) => `${i}`.padStart(5, '0');
   await putAll(Array.from({ length: 12_000 }, (_, i) => [`/many/${i < 2000 ? 'a' : 'flat'}/${name(i)}`, '']));
-  let received = 0;
-  page.on('response', (response) => {
-    received += response.url().endsWith('/range') ? Number(response.request().postDataJSON().limit ?? 0) : 0;
+  let requested = 0;
+  page.on('request', (request) => {
+    const { limit = Infinity, range_end: end, count_only: countOnly } = request.postDataJSON() ?? {};
+    requested += end && !countOnly ? limit : 0;
   });
 
   await page.goto('#/keys?key=/many/flat/09000');
@@ -181,7 +185,7 @@ browserTest('many_keys_are_listed_page_by_page', async (page) => {
   await row(page, '2,900 more keys').click();
   await row(page, '09199').waitFor();
   assert.ok(await page.getByRole('treeitem').count() < 150);
-  assert.ok(received < 4000, `asked for ${received} keys`);
+  assert.ok(requested < 4000, `asked for ${requested} keys`);
 
   await page.getByRole('searchbox').fill('t/1199');
   await row(page, 'Found 10 keys').waitFor();

@@ -87,13 +87,11 @@ export function unescapeBytes(text) {
   return fromText(text).replace(/\\(?:\\|x([\da-f]{2}))/gi, (_, digits) => (digits ? byteOf(digits) : '\\'));
 }
 
-/** Like {@link escapeBytes}, with an ellipsis in place of the middle if there are more than `maxBytes`. */
+/** Like {@link escapeBytes}, for a label: omits the middle beyond `maxBytes`, and shows a space at either end. */
 export function abbreviate(bytes, maxBytes = 200) {
-  if (bytes.length <= maxBytes) {
-    return escapeBytes(bytes);
-  }
   const tail = Math.floor(maxBytes / 4);
-  return `${escapeBytes(bytes.slice(0, maxBytes - tail))}…${escapeBytes(bytes.slice(-tail))}`;
+  const parts = bytes.length <= maxBytes ? [bytes] : [bytes.slice(0, maxBytes - tail), bytes.slice(-tail)];
+  return parts.map((part) => escapeBytes(part)).join('…').replace(/^ | $/g, '\\x20');
 }
 
 /** Encodes bytes for the query of a URL. */

@@ -32,8 +32,9 @@ export function formatSize(bytes = 0) {
 export function formatDuration(seconds = 0) {
   const total = BigInt(seconds);
   const parts = [`${total / 86_400n}d`, `${(total / 3600n) % 24n}h`, `${(total / 60n) % 60n}m`, `${total % 60n}s`];
-  const first = parts.findIndex((part) => !part.startsWith('0'));
-  return first < 0 ? '0s' : parts.slice(first, first + 2).join(' ');
+  const isNotZero = (part) => !part.startsWith('0');
+  const first = parts.findIndex(isNotZero);
+  return first < 0 ? '0s' : parts.slice(first, first + 2).filter(isNotZero).join(' ');
 }
 
 /** Formats a member or lease ID in hex, as the command-line client does. */

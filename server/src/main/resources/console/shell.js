@@ -66,7 +66,7 @@ class ConsoleShell extends View {
 
   /** Activates the visible control whose `aria-keyshortcuts` attribute names the key. */
   #onKeyDown(event) {
-    if (event.ctrlKey || event.metaKey || event.altKey || event.target.closest('input, textarea, dialog')) {
+    if (event.ctrlKey || event.metaKey || event.altKey || event.target.closest('input, select, textarea, dialog')) {
       return;
     }
     const control = [...this.querySelectorAll('[aria-keyshortcuts]')]

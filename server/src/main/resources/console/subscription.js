@@ -23,6 +23,9 @@ const IDLE_TIMEOUT_MILLIS = 30_000;
  * @throws {ApiError} if the stream fails
  */
 export async function* subscribe(ranges, options, signal) {
+  if (document.hidden) {
+    return;
+  }
   const query = [
     ...ranges.map((range) => `key=${percentEncode(range.start)}&range_end=${percentEncode(apiRangeEnd(range))}`),
     new URLSearchParams(options),

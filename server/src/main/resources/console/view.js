@@ -73,6 +73,7 @@ export class View extends HTMLElement {
    * @param {AbortSignal} [signal] ends the polling
    */
   async poll(delayMillis, task, signal = this.signal) {
+    await pageVisible(signal);
     while (!signal.aborted) {
       try {
         await task(signal);

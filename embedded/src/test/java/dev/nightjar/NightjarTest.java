@@ -76,6 +76,7 @@ class NightjarTest {
         assertStartFails(Nightjar.builder().flag("--no-such-flag", "1"), "not defined: -no-such-flag");
         assertStartFails(Nightjar.builder().flag("max-txn-ops", "many"), "invalid value \"many\"");
         assertStartFails(Nightjar.builder().flag("config-file", "x.yaml"), "only on the command line");
+        assertStartFails(Nightjar.builder().flag("enable-console", "true"), "an embedded server has no console");
         assertStartFails(Nightjar.builder().tls(directory.resolve("no.crt"), directory.resolve("no.key")), "no.crt");
         try (Nightjar running = Nightjar.builder().dataDirectory(directory).start()) {
             assertStartFails(Nightjar.builder().dataDirectory(directory), directory.toString());

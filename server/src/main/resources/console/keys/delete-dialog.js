@@ -7,6 +7,7 @@
 
 import { abbreviate } from '../bytes.js';
 import { html } from '../lib/lit-html.js';
+import { session } from '../session.js';
 import { deleteIfUnchanged } from '../store.js';
 import { View } from '../view.js';
 import { errorNotice, icon } from '../widgets.js';
@@ -21,11 +22,10 @@ class DeleteDialog extends View {
   #busy = false;
   #error;
 
-  rendered() {
-    const dialog = this.querySelector('dialog');
-    if (!dialog.open) {
-      dialog.showModal();
-    }
+  firstRendered() {
+    this.querySelector('dialog').showModal();
+    // A modal dialog would block the login form.
+    session.addEventListener('change', () => this.#close(), { signal: this.signal });
   }
 
   async #delete() {

@@ -55,7 +55,21 @@ class KeyEditor extends View {
     const value = this.expected?.value ?? '';
     this.#notation = toEditableText(value) === null ? 'Escaped' : 'Text';
     this.#initialText = NOTATIONS[this.#notation].format(value);
-    addEventListener('beforeunload', (event) => this.#dirty && event.preventDefault(), { signal: this.signal });
+    const { signal } = this;
+    addEventListener('beforeunload', (event) => this.#dirty && event.preventDefault(), { signal });
+    // Older browsers lack the Navigation API, and leave without asking.
+    window.navigation?.addEventListener('navigate', (event) => this.#confirmLeaving(event), { signal });
+  }
+
+  #confirmLeaving(event) {
+    if (this.#dirty && event.hashChange && event.cancelable && !confirm('Discard your unsaved changes?')) {
+      event.preventDefault();
+    }
+  }
+
+  #close(writtenKey) {
+    this.#dirty = false;
+    this.emit('editor-closed', writtenKey);
   }
 
   firstRendered() {
@@ -95,7 +109,7 @@ class KeyEditor extends View {
       const expected = overwrite && key === this.#conflict.key ? this.#conflict.current : this.expected;
       const { succeeded, current } = await putIfUnchanged(key, value, expected, this.signal);
       if (succeeded) {
-        this.emit('editor-closed', key);
+        this.#close(key);
       } else {
         this.#conflict = { key, current, diff: current && renderDiff(current.value, value) };
       }
@@ -117,7 +131,7 @@ class KeyEditor extends View {
     if (event.key === 'Enter' && (event.ctrlKey || event.metaKey)) {
       event.currentTarget.requestSubmit();
     } else if (event.key === 'Escape' && !this.#dirty) {
-      this.emit('editor-closed');
+      this.#close();
     }
   }
 
@@ -140,7 +154,7 @@ class KeyEditor extends View {
             <button type="button" class="primary danger" ?disabled=${this.#busy} @click=${() => this.#save(true)}>
               ${this.#conflict.current ? 'Overwrite' : 'Create again'}
             </button>` : ''}
-          <button type="button" @click=${() => this.emit('editor-closed')}>Cancel</button>
+          <button type="button" @click=${() => this.#close()}>Cancel</button>
         </div>
         ${this.#conflict?.diff ? html`<h2>From the stored value to yours</h2>${this.#conflict.diff}` : ''}
       </form>`;

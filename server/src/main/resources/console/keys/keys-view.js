@@ -109,8 +109,12 @@ class KeysView extends View {
   }
 
   #select(key) {
-    location.hash = href('keys', { key });
-    this.#showRoute();
+    const target = href('keys', { key });
+    location.hash = target;
+    // An editor with unsaved changes can cancel the navigation.
+    if (location.hash === target) {
+      this.#showRoute();
+    }
   }
 
   #setCreating(creating) {

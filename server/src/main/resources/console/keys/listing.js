@@ -6,8 +6,8 @@
 /**
  * @file Presents the flat key space as folders, which are the prefixes that end in a slash.
  *
- * Listing a folder skips over each large subfolder with one request, so its cost depends on the number of children
- * shown and not on the number of keys below them.
+ * Listing a folder counts and skips each large subfolder, so its cost depends on the number of children shown and not
+ * on the number of keys below them.
  */
 
 import { prefixEnd } from '../bytes.js';
@@ -42,9 +42,10 @@ export function childOf(prefix, key) {
 export async function listPage(scope, prefix, start, signal) {
   const from = (key) => intersect(scope, prefixRange(prefix, key));
   const children = [];
-  for (let cursor = start; ;) {
-    const { keys, more } = await listKeys(from(cursor), PAGE_SIZE + 1, signal);
-    for (const key of keys) {
+  const readBatch = (key) => listKeys(from(key), PAGE_SIZE + 1, signal);
+  let batch = await readBatch(start);
+  for (;;) {
+    for (const key of batch.keys) {
       const child = childOf(prefix, key);
       if (child.path === children.at(-1)?.path) {
         children.at(-1).count++;
@@ -54,13 +55,15 @@ export async function listPage(scope, prefix, start, signal) {
         return { children, next: child.path, remaining: await countKeys(from(child.path), signal) };
       }
     }
-    if (!more) {
+    if (!batch.more) {
       return { children };
     }
     const last = children.at(-1);
     if (last.isFolder) {
-      last.count = await countKeys(intersect(scope, prefixRange(last.path)), signal);
+      const count = countKeys(intersect(scope, prefixRange(last.path)), signal);
+      [last.count, batch] = await Promise.all([count, readBatch(prefixEnd(last.path))]);
+    } else {
+      batch = await readBatch(`${last.path}\0`);
     }
-    cursor = last.isFolder ? prefixEnd(last.path) : `${last.path}\0`;
   }
 }

@@ -6,7 +6,8 @@
 /** @file Finds the revisions of a key that have not been compacted. */
 
 import { ApiError, Code } from '../api.js';
-import { keyRange } from '../ranges.js';
+import { fromBase64 } from '../bytes.js';
+import { keyRange, prefixRange } from '../ranges.js';
 import { currentRevision, get } from '../store.js';
 import { subscribe } from '../subscription.js';
 
@@ -19,6 +20,9 @@ import { subscribe } from '../subscription.js';
 
 /** Bookmarks tell when a replay has caught up. */
 const BOOKMARK_MILLIS = 50;
+
+/** A longer key may not fit into a URL. */
+const MAX_URL_KEY_BYTES = 1000;
 
 const COMPACTED = Symbol('compacted');
 
@@ -73,12 +77,14 @@ async function oldestReadable(key, readable, signal) {
 /** Reads cannot find a deletion, so this replays the key's events after `from` and up to `to`. */
 async function lastDeletion(key, from, to, signal) {
   const options = { keys_only: true, resume_after: from, bookmark_interval_ms: BOOKMARK_MILLIS };
+  const range = key.length > MAX_URL_KEY_BYTES ? prefixRange(key.slice(0, MAX_URL_KEY_BYTES)) : keyRange(key);
+  const isDeletion = ({ type, kv }) => type === 'DELETE' && fromBase64(kv.key) === key && BigInt(kv.mod_revision) <= to;
   let deletion = null;
-  for await (const { reset, changes, resume_revision: progress = 0 } of subscribe([keyRange(key)], options, signal)) {
+  for await (const { reset, changes, resume_revision: progress = 0 } of subscribe([range], options, signal)) {
     if (reset) {
       break;
     }
-    const event = changes?.events.findLast(({ type, kv }) => type === 'DELETE' && BigInt(kv.mod_revision) <= to);
+    const event = changes?.events.findLast(isDeletion);
     deletion = event ? BigInt(event.kv.mod_revision) : deletion;
     if (BigInt(progress) >= to) {
       return deletion;

@@ -8,24 +8,26 @@
 import { ApiError, Code } from '../api.js';
 import { abbreviate } from '../bytes.js';
 import { covers, intersect, prefixRange, readableRanges } from '../ranges.js';
+import { href } from '../router.js';
 import { currentRevision, toEntry } from '../store.js';
 import { subscribe } from '../subscription.js';
 
 /**
- * @typedef {object} Row an event, or a gap between two revisions whose events are lost
- * @property {'PUT' | 'DELETE' | 'GAP'} type
- * @property {bigint} revision for a gap, the last revision before it
- * @property {bigint} [resumedAt] the last revision of a gap
+ * @typedef {object} EventRow an event, abbreviated so that its size is bounded
+ * @property {'PUT' | 'DELETE'} type
+ * @property {bigint} revision
  * @property {Date} received
- * @property {string} [key]
- * @property {string} [preview] the abbreviated value
- * @property {number} [size] the size of the value in bytes
+ * @property {string} label the key
+ * @property {string} [link] the key's location in the console, unless the key is too long
+ * @property {string} preview the value
+ * @property {number} size the size of the value in bytes
  */
 
 export const MAX_ROWS = 500;
+const MAX_LINKED_KEY_BYTES = 4096;
 
 export class Tail {
-  /** @type {Row[]} oldest first */
+  /** @type {(EventRow | {gap: string})[]} oldest first; a gap describes lost events */
   rows = [];
 
   /** The number of events since the start or the last {@link Tail#clear}, including those no longer in `rows`. */
@@ -36,6 +38,8 @@ export class Tail {
 
   /** @type {bigint | undefined} all events up to this revision have been received */
   revision;
+
+  #clusterId = '0';
 
   /** @param {string} prefix a byte string */
   constructor(prefix) {
@@ -64,12 +68,14 @@ export class Tail {
 
     // A large transaction spans several responses, and is sent again as a whole if the stream ends within it.
     let staged = { rows: [], eventCount: 0 };
-    for await (const response of subscribe(ranges, { resume_after: this.revision }, signal)) {
+    const position = { resume_after: this.revision, cluster_id: this.#clusterId };
+    for await (const response of subscribe(ranges, position, signal)) {
       signal.throwIfAborted();
       if (response.reset) {
-        await this.#skipGap(ranges[0].start, signal);
+        this.#skipGap(response, await currentRevision(ranges[0].start, signal));
         return;
       }
+      this.#clusterId = response.cluster_id ?? this.#clusterId;
       const events = response.changes?.events ?? [];
       staged.rows = latest(staged.rows, events.slice(-MAX_ROWS).map(toRow));
       staged.eventCount += events.length;
@@ -84,10 +90,13 @@ export class Tail {
   }
 
   /** Continues at the current revision instead of receiving the snapshot that follows a reset. */
-  async #skipGap(readableKey, signal) {
-    const resumedAt = await currentRevision(readableKey, signal);
-    this.rows = latest(this.rows, [{ type: 'GAP', revision: this.revision, resumedAt, received: new Date() }]);
-    this.revision = resumedAt;
+  #skipGap({ reset, cluster_id: clusterId }, revision) {
+    const gap = reset.reason === 'COMPACTED'
+      ? `Changes in revisions ${this.revision + 1n} to ${revision} are missing: history was compacted.`
+      : `The store was replaced, as by a restore. Continuing after revision ${revision}.`;
+    this.rows = latest(this.rows, [{ gap }]);
+    this.revision = revision;
+    this.#clusterId = clusterId;
   }
 }
 
@@ -97,5 +106,13 @@ function latest(older, newer) {
 
 function toRow({ type = 'PUT', kv }) {
   const { key, value, modRevision } = toEntry(kv);
-  return { type, revision: modRevision, received: new Date(), key, preview: abbreviate(value), size: value.length };
+  return {
+    type,
+    revision: modRevision,
+    received: new Date(),
+    label: abbreviate(key),
+    link: key.length <= MAX_LINKED_KEY_BYTES ? href('keys', { key }) : undefined,
+    preview: abbreviate(value),
+    size: value.length,
+  };
 }

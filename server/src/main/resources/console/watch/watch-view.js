@@ -5,11 +5,11 @@
 
 /** @file The Watch view: a live tail of the changes under a prefix, newest first. */
 
-import { abbreviate, escapeBytes, unescapeBytes } from '../bytes.js';
+import { escapeBytes, unescapeBytes } from '../bytes.js';
 import { formatSize, plural } from '../format.js';
 import { keyed } from '../lib/directives/keyed.js';
 import { repeat } from '../lib/directives/repeat.js';
-import { html } from '../lib/lit-html.js';
+import { html, nothing } from '../lib/lit-html.js';
 import { currentRoute, href } from '../router.js';
 import { View } from '../view.js';
 import { emptyState, errorState, icon, loadingState } from '../widgets.js';
@@ -129,28 +129,25 @@ class WatchView extends View {
         <thead>
           <tr><th>Received</th><th>Revision</th><th>Type</th><th>Key</th><th>Value</th><th class="number">Size</th></tr>
         </thead>
-        <tbody>${repeat(rows.toReversed(), (row) => row, (row) => (row.type === 'GAP' ? gap(row) : event(row)))}</tbody>
+        <tbody>${repeat(rows.toReversed(), (row) => row, (row) => (row.gap ? gapRow(row) : eventRow(row)))}</tbody>
       </table>`;
   }
 }
 
-function event({ type, revision, received, key, preview, size }) {
+function eventRow({ type, revision, received, label, link, preview, size }) {
   return html`
     <tr>
       <td class="muted">${TIME.format(received)}</td>
       <td>${`${revision}`}</td>
       <td><span class="badge ${type === 'PUT' ? 'ok' : 'danger'}">${type}</span></td>
-      <td><a class="bytes" href=${href('keys', { key })}>${abbreviate(key)}</a></td>
+      <td><a class="bytes" href=${link ?? nothing}>${label}</a></td>
       <td><span class="bytes muted">${preview}</span></td>
       <td class="number muted">${type === 'PUT' ? formatSize(size) : ''}</td>
     </tr>`;
 }
 
-function gap({ revision, resumedAt }) {
-  const text = resumedAt > revision
-    ? `Changes in revisions ${revision + 1n} to ${resumedAt} are missing: history was compacted before it was read.`
-    : `The store went back from revision ${revision} to ${resumedAt}, as after a restore.`;
-  return html`<tr class="gap"><td colspan="6">${text}</td></tr>`;
+function gapRow({ gap }) {
+  return html`<tr class="gap"><td colspan="6">${gap}</td></tr>`;
 }
 
 customElements.define('watch-view', WatchView);
