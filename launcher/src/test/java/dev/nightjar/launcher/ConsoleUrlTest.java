@@ -4,6 +4,15 @@
  */
 package dev.nightjar.launcher;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.nightjar.server.config.ConfigException;
+import dev.nightjar.server.config.ServerConfig;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
 class ConsoleUrlTest {
 
     @ParameterizedTest
