@@ -4,6 +4,10 @@
  */
 package dev.nightjar.testkit;
 
+import java.util.HashSet;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
 import static dev.nightjar.testkit.Polling.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -76,11 +80,7 @@ final class ReadReplicaFaultTest {
             replica.kill();
             cluster.member(cluster.leader()).stop();
             LocalMember leader = cluster.member(cluster.leader());
-            try (var client = new OperatorClient(leader)) {
-                for (int i = 0; i < 100; i++) {
-                    await(() -> client.put("key", 1).isOk());
-                }
-            }
+            truncateLog(leader);
             replica.start();
             assertReplicated(leader, replica, "after an election without the replica");
             try (var client = new OperatorClient(replica)) {
@@ -115,6 +115,20 @@ final class ReadReplicaFaultTest {
             assertReplicated(cluster.member(0), cluster.member(0), "without the replica");
             cluster.firewall().heal();
             assertReplicated(cluster.member(0), replica, "with the replica");
+        }
+    }
+
+    /** Writes through several snapshots. The first may have begun earlier, and each truncates up to its predecessor. */
+    private static void truncateLog(LocalMember leader) {
+        try (var client = new OperatorClient(leader)) {
+            Set<String> snapshots = new HashSet<>();
+            await(() -> {
+                var _ = client.put("key", 1);
+                String[] names =
+                        leader.dataDirectory().resolve("snap").toFile().list((_, name) -> name.startsWith("snapshot_"));
+                snapshots.addAll(List.of(Objects.requireNonNull(names)));
+                return snapshots.size() > 5;
+            });
         }
     }
 

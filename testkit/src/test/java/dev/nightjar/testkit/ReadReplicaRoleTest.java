@@ -129,7 +129,7 @@ final class ReadReplicaRoleTest {
     }
 
     private static boolean promoteUntilDecided(AdminClient admin, long id) {
-        while (true) {
+        while (!Thread.currentThread().isInterrupted()) {
             Throwable failure = catchThrowable(() -> admin.promote(id));
             String error = failure == null ? "" : String.valueOf(failure.getMessage());
             if (failure == null
@@ -138,5 +138,6 @@ final class ReadReplicaRoleTest {
                 return !error.contains(NOT_PROMOTABLE);
             }
         }
+        throw new AssertionError("interrupted by the test timeout");
     }
 }

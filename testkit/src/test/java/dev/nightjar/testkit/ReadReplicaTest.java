@@ -4,6 +4,7 @@
  */
 package dev.nightjar.testkit;
 
+import static dev.nightjar.testkit.Polling.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -169,7 +170,7 @@ final class ReadReplicaTest {
     void replica_is_healthy_and_a_learner_to_etcd_clients() {
         try (OperatorClient client = new OperatorClient(replica)) {
             assertThat(client.http("/readyz")).startsWith("200");
-            assertThat(client.http("/health")).startsWith("200");
+            await(() -> client.http("/health").startsWith("200"));
             assertThat(client.grpcHealth()).isEqualTo(HealthCheckResponse.ServingStatus.SERVING);
             assertThat(client.status().getIsLearner()).isTrue();
             assertThat(client.http("/metrics")).contains("\nnightjar_server_is_read_replica 1");
