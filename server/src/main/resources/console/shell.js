@@ -5,6 +5,8 @@
 
 /** @file The entry point: navigation, login, the connection state and keyboard shortcuts around the current view. */
 
+import './dashboard/cluster-view.js';
+import './dashboard/watchers-view.js';
 import './keys/keys-view.js';
 import './login.js';
 import './watch/watch-view.js';
@@ -21,6 +23,8 @@ import { icon, loadingState } from './widgets.js';
 const VIEWS = [
   { name: 'keys', title: 'Keys', icon: 'key', content: html`<keys-view></keys-view>` },
   { name: 'watch', title: 'Watch', icon: 'pulse', content: html`<watch-view></watch-view>` },
+  { name: 'watchers', title: 'Watchers', icon: 'eye', content: html`<watchers-view></watchers-view>` },
+  { name: 'cluster', title: 'Cluster', icon: 'cluster', content: html`<cluster-view></cluster-view>` },
 ];
 
 const SHORTCUTS = [
@@ -32,7 +36,7 @@ const SHORTCUTS = [
   ['d', 'Delete the selected key'],
   ['v  h', 'Show its value or history'],
   ['Ctrl Enter', 'Save'],
-  ['p', 'Pause or resume a watch'],
+  ['p', 'Pause or resume updates'],
   ['c', 'Clear a watch'],
   ['t', 'Switch the theme'],
   ['?', 'Show this list'],
@@ -55,7 +59,7 @@ class ConsoleShell extends View {
 
   /** Detects a lost connection, and that authentication has been enabled or disabled. */
   async #heartbeat() {
-    const { enabled } = await callAnonymously('/v3/auth/status', {}, HEARTBEAT_TIMEOUT_MILLIS);
+    const enabled = await isAuthEnabled();
     if (enabled && !session.token && !session.loginRequired) {
       session.expire();
     } else if (!enabled && (session.user || session.loginRequired)) {
@@ -126,6 +130,19 @@ class ConsoleShell extends View {
           ${icon('theme')}
         </button>
       </header>`;
+  }
+}
+
+/** AuthStatus needs a quorum, and learners reject it. Status is local, and fails if a login is required. */
+async function isAuthEnabled() {
+  const ask = (path) => callAnonymously(path, {}, HEARTBEAT_TIMEOUT_MILLIS);
+  try {
+    return (await ask('/v3/auth/status').catch(() => ask('/v3/maintenance/status'))).enabled === true;
+  } catch (error) {
+    if (error.needsLogin) {
+      return true;
+    }
+    throw error;
   }
 }
 

@@ -6,6 +6,12 @@ package dev.nightjar.verify.console;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.api.etcdserverpb.MemberAddRequest;
+import dev.nightjar.server.NightjarServer;
+import dev.nightjar.server.StartupException;
+import dev.nightjar.server.config.ConfigException;
+import dev.nightjar.server.config.ServerConfig;
+import dev.nightjar.testkit.ClusterSettings.MemberPorts;
 import dev.nightjar.verify.driver.Commands;
 import dev.nightjar.verify.driver.FreshServer;
 import dev.nightjar.verify.driver.ServerKind;
@@ -16,10 +22,14 @@ import java.io.Writer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -35,8 +45,41 @@ class ConsoleTest {
     final FreshServer fresh = new FreshServer(ServerKind.NIGHTJAR);
 
     @ParameterizedTest
-    @ValueSource(strings = {"event-source.mjs", "keys.mjs", "shell.mjs"})
+    @ValueSource(strings = {"event-source.mjs", "keys.mjs", "shell.mjs", "watchers.mjs"})
     void browser_tests_pass(String script) throws IOException, InterruptedException {
+        run(script);
+    }
+
+    @Test
+    void cluster_view_tests_pass(@TempDir Path directory)
+            throws IOException, InterruptedException, ConfigException, StartupException {
+        try (NightjarServer _ =
+                join(directory.resolve("replica"), "<script>alert(1)</script>" + Character.toString(0x202e), true)) {
+            join(directory.resolve("learner"), "stopped", false).close();
+            run("cluster.mjs");
+        }
+    }
+
+    /** Adds a read replica or a learner to the server's cluster, and starts it in this JVM. */
+    private NightjarServer join(Path directory, String name, boolean replica) throws ConfigException, StartupException {
+        MemberPorts ports = MemberPorts.free();
+        var add = MemberAddRequest.newBuilder().addPeerURLs(ports.peerUrl()).setIsLearner(true);
+        String initialCluster = fresh.api().cluster().memberAdd(add.build()).getMembersList().stream()
+                .map(member -> (member.getName().isEmpty() ? name : member.getName()) + "=" + member.getPeerURLs(0))
+                .collect(Collectors.joining(","));
+        return NightjarServer.start(ServerConfig.of(Map.of(
+                "name", name,
+                "data-dir", directory.toString(),
+                "listen-client-urls", ports.clientUrl(),
+                "advertise-client-urls", ports.clientUrl(),
+                "listen-peer-urls", ports.peerUrl(),
+                "initial-advertise-peer-urls", ports.peerUrl(),
+                "initial-cluster", initialCluster,
+                "initial-cluster-state", "existing",
+                "read-replica", Boolean.toString(replica))));
+    }
+
+    private void run(String script) throws IOException, InterruptedException {
         ProcessBuilder builder = new ProcessBuilder(
                         "node", script, fresh.server().endpoint())
                 .directory(SOURCES.toFile())

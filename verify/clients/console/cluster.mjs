@@ -1,0 +1,87 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+
+/** @file Tests of the Cluster view. The cluster has a voter, a replica with a hostile name and a stopped learner. */
+
+import assert from 'node:assert/strict';
+import { browserTest, call, enableAuth, logIn, put } from './browser.mjs';
+
+function row(page, ...texts) {
+  return texts.reduce((rows, hasText) => rows.filter({ hasText }), page.getByRole('row'));
+}
+
+/** Returns a scrape with the cumulative counts of puts up to 1 ms, up to 2 ms, and in all. */
+function scrape(startTime, ...counts) {
+  const buckets = ['0.001', '0.002', '+Inf'].map((bound, i) =>
+    `etcd_server_request_duration_seconds_bucket{success="true",type="Put",le="${bound}"} ${counts[i]}`);
+  return [`process_start_time_seconds ${startTime}`, ...buckets].join('\n');
+}
+
+browserTest('members_are_shown_with_their_roles_and_states', async (page) => {
+  await page.goto('#/cluster');
+  await row(page, 'Leader', 'this member', 'Up', 'of 2.0 GiB').waitFor();
+  await row(page, 'Read replica', '<script>alert(1)</script>\\xe2\\x80\\xae', 'Up').waitFor();
+  await row(page, 'Learner', 'Not responding').waitFor();
+  await page.getByText('2 of 3').waitFor();
+});
+
+browserTest('the_view_opens_while_the_member_cannot_reach_a_quorum', async (page) => {
+  await page.route('**/v3/auth/status', (route) =>
+    route.fulfill({ status: 503, json: { code: 14, message: 'etcdserver: request timed out' } }));
+  await page.goto('#/cluster');
+  await row(page, 'this member').waitFor();
+});
+
+browserTest('writes_appear_in_the_charts', async (page) => {
+  await page.goto('#/cluster');
+  let shown = false;
+  const latency = page.getByRole('figure', { name: 'Write latency' }).getByText(/p99 \d/).waitFor().finally(() => {
+    shown = true;
+  });
+  await Promise.all([latency, (async () => {
+    while (!shown) {
+      await put('key', 'value');
+    }
+  })()]);
+});
+
+browserTest('rates_and_latencies_come_from_differences_and_skip_a_restart', async (page) => {
+  await page.goto('');
+  const between = (...texts) => page.evaluate(async ([before, after]) => {
+    const { activity, parseScrape } = await import('./dashboard/metrics.js');
+    return JSON.stringify(activity(parseScrape(before, 10), parseScrape(after, 12)));
+  }, texts).then(JSON.parse);
+  const before = scrape(1, 1000, 1000, 1000);
+
+  assert.deepEqual(await between(before, scrape(1, 1010, 1090, 1100)),
+    { readRate: 0, writeRate: 50, writeP50: 0.0015, writeP99: 0.002 });
+  assert.deepEqual(await between(before, before), { readRate: 0, writeRate: 0 });
+  assert.deepEqual(await between(before, scrape(1, 5, 5, 5)), {});
+  assert.deepEqual(await between(before, scrape(2, 2000, 2000, 2000)), {});
+});
+
+browserTest('a_failed_poll_leaves_a_gap_and_the_view_recovers', async (page) => {
+  const rate = (value) => page.getByRole('figure', { name: 'Requests' }).getByText(`Writes ${value}`).waitFor();
+  await page.goto('#/cluster');
+  await rate('0');
+  await page.context().setOffline(true);
+  await rate('–');
+  await page.context().setOffline(false);
+  await rate('0');
+});
+
+browserTest('a_user_without_the_root_role_sees_members_and_alarms_but_no_lag', async (page) => {
+  const root = await enableAuth();
+  await call('/v3/auth/user/add', { name: 'plain', password: 'plain' }, root);
+  const { header } = await call('/v3/maintenance/status', {}, root);
+  await call('/v3/maintenance/alarm', { action: 'ACTIVATE', alarm: 'NOSPACE', memberID: header.member_id }, root);
+
+  await page.goto('#/cluster');
+  await logIn(page, 'plain');
+  await page.getByRole('heading', { name: 'Replication lag needs the root role' }).waitFor();
+  await page.getByRole('alert').filter({ hasText: 'NOSPACE alarm on' }).waitFor();
+  await row(page, 'Leader', 'this member').waitFor();
+  assert.equal(await row(page, 'Non-voting').count(), 2);
+});
