@@ -65,14 +65,27 @@ tests:
               summary: At least half of the members of nightjar are down.
               runbook: docs/operating/runbook.md#recover-from-a-lost-quorum
 
-  - name: a lasting loss of the leader alerts, but an election does not
+  - name: a lasting loss of the leader alerts, on a read replica only as a warning, but an election does not
     interval: 1m
     input_series:
       - series: etcd_server_has_leader{job="nightjar", instance="m1"}
         values: 1 0x30
       - series: etcd_server_has_leader{job="nightjar", instance="m2"}
         values: 1x9 0 1x20
+      - series: etcd_server_has_leader{job="nightjar", instance="r1"}
+        values: 1 0x30
+      - series: nightjar_server_is_read_replica{job="nightjar", instance="m1"}
+        values: 0x30
+      - series: nightjar_server_is_read_replica{job="nightjar", instance="r1"}
+        values: 1x30
     alert_rule_test:
+      - alertname: NightjarReplicaNoLeader
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { job: nightjar, instance: r1, severity: warning }
+            exp_annotations:
+              summary: The read replica r1 has no leader, so its data is stale.
+              runbook: docs/operating/runbook.md#a-member-is-down-or-unreachable
       - { alertname: NightjarNoLeader, eval_time: 1m, exp_alerts: [] }
       - alertname: NightjarNoLeader
         eval_time: 10m

@@ -25,13 +25,26 @@ groups:
           runbook: docs/operating/runbook.md#recover-from-a-lost-quorum
 
       - alert: NightjarNoLeader
-        expr: etcd_server_has_leader{job=~".*nightjar.*"} == 0
+        expr: |-
+          etcd_server_has_leader{job=~".*nightjar.*"} == 0
+          unless on (job, instance) nightjar_server_is_read_replica{job=~".*nightjar.*"} == 1
         for: 1m
         labels:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }} has no leader and cannot serve writes."
           runbook: docs/operating/runbook.md#recover-from-a-lost-quorum
+
+      - alert: NightjarReplicaNoLeader
+        expr: |-
+          etcd_server_has_leader{job=~".*nightjar.*"} == 0
+          and on (job, instance) nightjar_server_is_read_replica{job=~".*nightjar.*"} == 1
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: The read replica {{ $labels.instance }} has no leader, so its data is stale.
+          runbook: docs/operating/runbook.md#a-member-is-down-or-unreachable
 
       - alert: NightjarPeerUnreachable
         expr: rate(etcd_network_peer_sent_failures_total{job=~".*nightjar.*"}[2m]) > 0.01
