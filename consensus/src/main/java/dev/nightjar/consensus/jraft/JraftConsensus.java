@@ -181,7 +181,8 @@ public final class JraftConsensus implements Consensus {
                 executor::isClosed,
                 JraftTasks::runInline,
                 this::sendHeartbeats,
-                () -> membership().members().learners());
+                () -> membership().members().learners(),
+                () -> stateMachine.lastSnapshot().getIndex());
         receiver = new RequestReceiver(
                 config,
                 executor,

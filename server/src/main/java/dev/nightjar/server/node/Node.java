@@ -273,6 +273,7 @@ public final class Node implements AutoCloseable {
                 settings.snapshotCount(),
                 status().snapshotIndex(),
                 reconciler::isLogNeededByFollower,
+                files.reserve()::sampledUsableBytes,
                 stateMachine::snapshotCopyBytes,
                 consensus::snapshot));
         maintenance.start();

@@ -46,11 +46,14 @@ import org.slf4j.LoggerFactory;
  * <p>If JRaft processes a rejected append after it has started sending a snapshot, it abandons the snapshot and never
  * sends another. Such a rejection is reported as an RPC error instead, after which JRaft probes again.
  *
- * <p>A snapshot transfer keeps the snapshot's files on disk. One to a learner is therefore failed if it stalls, after
- * which JRaft releases the files and offers its latest snapshot.
+ * <p>A snapshot transfer keeps the snapshot's files on disk. One to a learner is therefore failed if it stalls, or
+ * if there is a newer snapshot and the disk is nearly full. JRaft then releases the files and offers its latest one.
  */
 public final class RequestSender {
     private static final Logger LOG = LoggerFactory.getLogger(RequestSender.class);
+
+    /** Below this much free space, outdated snapshots are not kept for learners. Lasts for many heartbeats. */
+    static final long MIN_FREE_BYTES = 256L << 20;
 
     private final Predicate<Message> filter;
     private final BooleanSupplier closed;
@@ -61,6 +64,8 @@ public final class RequestSender {
     private final CommitNotifier commitNotifier;
     private final HeartbeatMonitor heartbeats;
     private final Supplier<List<MemberId>> learners;
+    private final LongSupplier snapshotIndex;
+    private final LongSupplier usableBytes;
     private final FollowerProgress progress;
     private final Map<MemberId, Transfer> snapshotsInFlight = new ConcurrentHashMap<>();
     private volatile Transport transport;
@@ -71,6 +76,7 @@ public final class RequestSender {
      * @param inlineExecutor runs a callback on the calling thread
      * @param heartbeatRound sends a heartbeat to every follower
      * @param learners returns the learners of the current configuration
+     * @param snapshotIndex returns the index of the latest snapshot
      */
     public RequestSender(
             ConsensusConfig config,
@@ -79,12 +85,15 @@ public final class RequestSender {
             BooleanSupplier closed,
             Executor inlineExecutor,
             Runnable heartbeatRound,
-            Supplier<List<MemberId>> learners) {
-        this.learners = learners;
+            Supplier<List<MemberId>> learners,
+            LongSupplier snapshotIndex) {
         this.transport = transport;
         this.filter = filter;
         this.closed = closed;
         this.inlineExecutor = inlineExecutor;
+        this.learners = learners;
+        this.snapshotIndex = snapshotIndex;
+        usableBytes = () -> config.environment().fileSystem().usableBytes(config.snapshotDirectory());
         observer = config.environment().logObserver();
         nanoClock = config.environment().nanoClock();
         Duration electionTimeout = config.timing().election();
@@ -125,14 +134,14 @@ public final class RequestSender {
     }
 
     void invoke(MemberId target, Message request, InvokeCallback callback, long timeoutMillis) {
-        failStalledSnapshot(target);
+        checkTransfer(target);
         Call call = new Call(target, request, callback);
         CompletableFuture<ByteBuffer> response = filter.test(request)
                 ? PeerMessages.send(
                         transport, target, PeerMessages.channelOf(request), request, Duration.ofMillis(timeoutMillis))
                 : CompletableFuture.failedFuture(new RemotingException("this member is not eligible to lead"));
-        if (request instanceof InstallSnapshotRequest) {
-            snapshotsInFlight.put(target, new Transfer(call, response));
+        if (request instanceof InstallSnapshotRequest install) {
+            snapshotsInFlight.put(target, new Transfer(call, install.getMeta().getLastIncludedIndex(), response));
             PeerMessages.observeSnapshotResponse(response, observer.onSnapshotSend(target));
         } else if (request instanceof AppendEntriesRequest append && append.getEntriesCount() > 0) {
             commitNotifier.onSent(target, append); // after the send, so that no notification overtakes the entries
@@ -141,17 +150,21 @@ public final class RequestSender {
         call.sendingThread = null;
     }
 
-    /** Called for every request, which includes the heartbeats during a transfer. */
-    private void failStalledSnapshot(MemberId target) {
+    /** Fails a transfer to a learner that must release its snapshot. Called for every request, including heartbeats. */
+    private void checkTransfer(MemberId target) {
         Transfer transfer = snapshotsInFlight.get(target);
-        if (transfer != null
-                && progress.isTransferStalled(target, transfer.call.sentNanos)
-                && learners.get().contains(target)) {
+        if (transfer == null || !learners.get().contains(target)) {
+            return;
+        }
+        if (progress.isTransferStalled(target, transfer.call.sentNanos)) {
             transfer.response.completeExceptionally(new RemotingException("the snapshot transfer has stalled"));
+        } else if (transfer.snapshotIndex < snapshotIndex.getAsLong() && usableBytes.getAsLong() < MIN_FREE_BYTES) {
+            transfer.response.completeExceptionally(
+                    new RemotingException("the disk is too full to keep an outdated snapshot"));
         }
     }
 
-    private record Transfer(Call call, CompletableFuture<ByteBuffer> response) {}
+    private record Transfer(Call call, long snapshotIndex, CompletableFuture<ByteBuffer> response) {}
 
     private static @Nullable Message decodeOrNull(ByteBuffer bytes) {
         try {

@@ -15,7 +15,10 @@ import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesResponse;
 import com.alipay.sofa.jraft.rpc.RpcRequests.InstallSnapshotRequest;
 import com.google.protobuf.Message;
 import dev.nightjar.common.SerialExecutor;
+import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.common.fs.ForwardingFileSystem;
 import dev.nightjar.consensus.ConsensusConfig;
+import dev.nightjar.consensus.LogObserver;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.Transport;
 import java.nio.ByteBuffer;
@@ -42,14 +45,31 @@ final class RequestSenderTest {
     private final SerialExecutor executor = new SerialExecutor(queuedTasks::add, 10);
     private final List<MemberId> learners = new ArrayList<>();
     private long nowNanos;
+    private long snapshotIndex = 5;
+    private long freeBytes = Long.MAX_VALUE;
+    private final FileSystem disk = new ForwardingFileSystem(FileSystem.real()) {
+        @Override
+        public long usableBytes(Path directory) {
+            return freeBytes;
+        }
+    };
     private final RequestSender sender = new RequestSender(
-            ConsensusConfig.of(new MemberId(1), List.of(), Path.of("wal"), Path.of("snap"), () -> nowNanos),
+            new ConsensusConfig(
+                    new MemberId(1),
+                    List.of(),
+                    Path.of("wal"),
+                    Path.of("snap"),
+                    ConsensusConfig.Timing.DEFAULT,
+                    ConsensusConfig.Limits.DEFAULT,
+                    true,
+                    new ConsensusConfig.Environment(() -> nowNanos, LogObserver.NONE, disk)),
             new Network(),
             _ -> true,
             () -> false,
             Runnable::run,
             () -> {},
-            () -> learners);
+            () -> learners,
+            () -> snapshotIndex);
 
     private void send(Message request) {
         sender.invoke(FOLLOWER, request, new Callback(), 1000);
@@ -109,6 +129,25 @@ final class RequestSenderTest {
         heartbeatAfter(Duration.ofSeconds(2));
         assertThat(results).singleElement().asString().contains("the snapshot transfer has stalled");
         assertThat(sender.progress().isAdvancing(FOLLOWER)).isFalse();
+    }
+
+    @Test
+    void transfer_of_an_outdated_snapshot_to_a_learner_fails_when_the_disk_is_nearly_full() {
+        learners.add(FOLLOWER);
+        send(installSnapshot());
+
+        freeBytes = 0;
+        heartbeatAfter(Duration.ZERO);
+        assertThat(results).as("the latest snapshot").isEmpty();
+
+        snapshotIndex++;
+        freeBytes = RequestSender.MIN_FREE_BYTES;
+        heartbeatAfter(Duration.ZERO);
+        assertThat(results).as("enough space").isEmpty();
+
+        freeBytes--;
+        heartbeatAfter(Duration.ZERO);
+        assertThat(results).singleElement().asString().contains("the disk is too full");
     }
 
     @Test

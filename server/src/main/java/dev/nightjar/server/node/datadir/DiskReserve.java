@@ -106,6 +106,11 @@ public final class DiskReserve implements AutoCloseable {
         exhausted = sampledUsableBytes < (exhausted ? LOW_BYTES : STEP_BYTES);
     }
 
+    /** Returns the free space at the last {@link #measure}; with {@code --wal-dir}, that of the fuller disk. */
+    public long sampledUsableBytes() {
+        return sampledUsableBytes;
+    }
+
     /**
      * Returns the bytes of entries that may be in flight. They must be written even if the disk fills meanwhile, so
      * unless it is far from full they must fit into the reserve.

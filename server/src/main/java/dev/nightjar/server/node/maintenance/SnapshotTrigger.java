@@ -29,8 +29,15 @@ public final class SnapshotTrigger {
     /** Larger copies are spaced out, so that they write at most this many bytes for each byte that is applied. */
     static final int MAX_WRITE_AMPLIFICATION = 4;
 
+    /**
+     * The entries kept for a follower take at most this fraction of the free disk space. The log spans two snapshot
+     * intervals, so it grows by at most twice that.
+     */
+    static final int FREE_SPACE_DIVISOR = 8;
+
     private final long intervalEntries;
     private final BooleanSupplier isLogNeeded;
+    private final LongSupplier usableBytes;
     private final LongSupplier copyBytes;
     private final Supplier<CompletableFuture<Long>> snapshot;
     private volatile boolean running;
@@ -40,17 +47,20 @@ public final class SnapshotTrigger {
     /**
      * @param snapshotIndex the index of the latest snapshot, or 0 if there is none
      * @param isLogNeeded whether a follower still needs entries that a snapshot would truncate
+     * @param usableBytes the free disk space; must not block
      * @param copyBytes the number of bytes that a snapshot is expected to copy; 0 if it consists of hard links
      */
     public SnapshotTrigger(
             long intervalEntries,
             long snapshotIndex,
             BooleanSupplier isLogNeeded,
+            LongSupplier usableBytes,
             LongSupplier copyBytes,
             Supplier<CompletableFuture<Long>> snapshot) {
         this.intervalEntries = intervalEntries;
         this.lastIndex = snapshotIndex;
         this.isLogNeeded = isLogNeeded;
+        this.usableBytes = usableBytes;
         this.copyBytes = copyBytes;
         this.snapshot = snapshot;
     }
@@ -77,6 +87,6 @@ public final class SnapshotTrigger {
 
     private boolean shouldDefer() {
         return bytesSinceSnapshot * MAX_WRITE_AMPLIFICATION < copyBytes.getAsLong() - CHEAP_COPY_BYTES
-                || isLogNeeded.getAsBoolean();
+                || (bytesSinceSnapshot < usableBytes.getAsLong() / FREE_SPACE_DIVISOR && isLogNeeded.getAsBoolean());
     }
 }

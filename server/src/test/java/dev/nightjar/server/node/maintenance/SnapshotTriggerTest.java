@@ -14,12 +14,14 @@ import org.junit.jupiter.api.Test;
 final class SnapshotTriggerTest {
     private final List<CompletableFuture<Long>> snapshots = new ArrayList<>();
     private boolean logNeeded;
+    private long usableBytes = Long.MAX_VALUE;
     private long copyBytes;
-    private final SnapshotTrigger trigger = new SnapshotTrigger(100, 40, () -> logNeeded, () -> copyBytes, () -> {
-        CompletableFuture<Long> snapshot = new CompletableFuture<>();
-        snapshots.add(snapshot);
-        return snapshot;
-    });
+    private final SnapshotTrigger trigger =
+            new SnapshotTrigger(100, 40, () -> logNeeded, () -> usableBytes, () -> copyBytes, () -> {
+                CompletableFuture<Long> snapshot = new CompletableFuture<>();
+                snapshots.add(snapshot);
+                return snapshot;
+            });
 
     @Test
     void snapshot_is_taken_after_the_entry_interval() {
@@ -76,6 +78,18 @@ final class SnapshotTriggerTest {
         assertThat(snapshots).hasSize(1);
         trigger.onApplied(701, 1);
         assertThat(snapshots).as("the deferral is bounded").hasSize(2);
+    }
+
+    @Test
+    void log_kept_for_a_follower_is_limited_by_the_free_disk_space() {
+        logNeeded = true;
+        usableBytes = 1000 * SnapshotTrigger.FREE_SPACE_DIVISOR;
+
+        trigger.onApplied(140, 999);
+        assertThat(snapshots).isEmpty();
+
+        trigger.onApplied(141, 1);
+        assertThat(snapshots).hasSize(1);
     }
 
     @Test
