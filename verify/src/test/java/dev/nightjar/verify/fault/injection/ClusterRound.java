@@ -19,6 +19,7 @@ import dev.nightjar.verify.check.WatchChecks;
 import dev.nightjar.verify.check.WatchLog;
 import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.Await;
+import dev.nightjar.verify.driver.Replicas;
 import dev.nightjar.verify.driver.Seeds;
 import dev.nightjar.verify.driver.WatchCall;
 import java.time.Duration;
@@ -36,6 +37,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.IntSupplier;
 import java.util.random.RandomGenerator;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -128,10 +130,39 @@ final class ClusterRound {
     /** Injects the seed's faults under load, recovers, and fails on any violation. */
     void run() {
         List<Fault> faults = Fault.forRound(seed, cluster.supportedFaults());
+        run(faults.toString(), () -> inject(faults, this::pickVictim));
+    }
+
+    /** Like {@link #run()}, with a given fault and victim. */
+    void run(Fault fault, int victim) {
+        run(fault + " of member " + victim, () -> inject(List.of(fault), () -> victim));
+    }
+
+    /** Like {@link #run()}, but partitions a member from all others until it needs a Raft snapshot to catch up. */
+    void runCatchUp(int victim) {
+        run("catch-up of member " + victim, () -> {
+            double received = Replicas.snapshotsReceived(cluster.endpoint(victim));
+            Set<Integer> _ = Fault.ISOLATED.inject(cluster, victim, random);
+            Replicas.awaitLogTruncation(
+                    cluster.otherVoters(victim).stream().map(cluster::endpoint).toList());
+            heal();
+            assertThat(Replicas.snapshotsReceived(cluster.endpoint(victim)))
+                    .as("Raft snapshots received")
+                    .isGreaterThan(received);
+        });
+    }
+
+    /** Injects faults and heals them while the clients run. */
+    @FunctionalInterface
+    private interface Disturbance {
+        void run() throws InterruptedException;
+    }
+
+    private void run(String faults, Disturbance disturbance) {
         long startNanos = System.nanoTime();
         history.trim();
         try (LeaseWorkload leases = new LeaseWorkload(cluster, seed)) {
-            run(faults, leases);
+            run(disturbance, leases);
             long millis = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNanos);
             LOG.info("seed {}: {}, {} ms, revision {}, {}", seed, faults, millis, history.revision(), leases.summary());
         } catch (InterruptedException | ExecutionException | RuntimeException | AssertionError e) {
@@ -139,7 +170,7 @@ final class ClusterRound {
         }
     }
 
-    private void run(List<Fault> faults, LeaseWorkload leases) throws InterruptedException, ExecutionException {
+    private void run(Disturbance disturbance, LeaseWorkload leases) throws InterruptedException, ExecutionException {
         List<WatchClient> watchers = new ArrayList<>();
         List<Future<?>> watches = new ArrayList<>();
         try (threads) {
@@ -154,7 +185,8 @@ final class ClusterRound {
             }
             clients.add(threads.submit(this::runAuthClient));
             try {
-                inject(faults);
+                assertClientsProgress("before the faults");
+                disturbance.run();
                 stopped = true;
                 for (Future<?> client : clients) {
                     client.get();
@@ -173,14 +205,13 @@ final class ClusterRound {
         }
     }
 
-    private void inject(List<Fault> faults) throws InterruptedException {
-        assertClientsProgress("before the faults");
+    private void inject(List<Fault> faults, IntSupplier victims) throws InterruptedException {
         Set<Integer> unhealthy = new HashSet<>();
         for (Fault fault : faults) {
             if (cluster.running().isEmpty()) {
                 break;
             }
-            unhealthy.addAll(fault.inject(cluster, pickVictim(), random));
+            unhealthy.addAll(fault.inject(cluster, victims.getAsInt(), random));
             completedCalls.drainPermits();
             awaitResponses(random.nextInt(2 << random.nextInt(MAX_RESPONSES_DURING_FAULT_LOG2)));
             // New clients check that a paused or partitioned member does not serve stale reads.
@@ -192,6 +223,10 @@ final class ClusterRound {
                     .awaitProgressOfMajority(cluster.others(unhealthy.iterator().next()));
             awaitResponses(random.nextInt(MAX_RESPONSES));
         }
+        heal();
+    }
+
+    private void heal() throws InterruptedException {
         cluster.recover();
         new Recovery(cluster).awaitWrites();
         completedCalls.drainPermits();
@@ -209,9 +244,14 @@ final class ClusterRound {
         boolean _ = completedCalls.tryAcquire(responses, MAX_WAIT_MILLIS, TimeUnit.MILLISECONDS);
     }
 
-    /** Picks a running member, usually the leader. */
+    /** Picks a running member: a read replica half of the time if there is one, otherwise usually the leader. */
     private int pickVictim() {
         List<Integer> running = cluster.running();
+        List<Integer> replicas =
+                running.stream().filter(cluster.replicas()::contains).toList();
+        if (!replicas.isEmpty() && random.nextBoolean()) {
+            return replicas.get(random.nextInt(replicas.size()));
+        }
         int any = running.get(random.nextInt(running.size()));
         return random.nextInt(3) == 0 ? any : cluster.leader().orElse(any);
     }
@@ -278,13 +318,14 @@ final class ClusterRound {
 
     /**
      * Creates a client that watches the round's prefix and a single key, and resumes on any member when its stream
-     * ends.
+     * ends. The client of a read replica stays with that replica.
      */
     private WatchClient watcher(int member) {
         List<WatchCreateRequest> watches = List.of(
                 WatchCall.prefix(prefix).setPrevKv(true).setProgressNotify(true).build(),
                 WatchCall.key(prefix + "a").setProgressNotify(true).build());
-        List<String> endpoints = members.stream().map(cluster::endpoint).toList();
+        List<Integer> candidates = cluster.replicas().contains(member) ? List.of(member) : members;
+        List<String> endpoints = candidates.stream().map(cluster::endpoint).toList();
         WatchClient watcher = new WatchClient(endpoints, Seeds.generator(seed, 1000 + member), watches);
         return cluster.supportsProgressRequests() ? watcher.withProgressRequests() : watcher;
     }

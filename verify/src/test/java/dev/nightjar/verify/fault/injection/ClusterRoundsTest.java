@@ -9,12 +9,13 @@ import dev.nightjar.testkit.LocalCluster;
 import dev.nightjar.verify.check.History;
 import dev.nightjar.verify.driver.Seeds;
 import java.util.concurrent.TimeUnit;
+import java.util.function.LongFunction;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /**
- * Runs {@link ClusterRound}s on three members in this JVM. Set {@code -Dnightjar.rounds=200} for a longer run. A failed
- * round prints the seed that replays it.
+ * Runs {@link ClusterRound}s on three voters in this JVM, without and with read replicas. Set
+ * {@code -Dnightjar.rounds=200} for a longer run. A failed round prints the seed that replays it.
  */
 class ClusterRoundsTest {
     private static final int ROUNDS_PER_CLUSTER = 5;
@@ -28,7 +29,31 @@ class ClusterRoundsTest {
     void client_histories_are_consistent_under_random_faults() throws Exception {
         long end = firstSeed + ROUNDS;
         for (long seed = firstSeed; seed < end; seed = nextClusterSeed(seed)) {
-            runRounds(seed, Math.min(end, nextClusterSeed(seed)));
+            runRounds(seed, Math.min(end, nextClusterSeed(seed)), 0);
+        }
+    }
+
+    @Test
+    @Timeout(value = 120, unit = TimeUnit.MINUTES)
+    void client_histories_on_read_replicas_are_consistent_under_random_faults() throws Exception {
+        long end = firstSeed + Math.max(1, ROUNDS / 4);
+        for (long seed = firstSeed; seed < end; seed = nextClusterSeed(seed)) {
+            runRounds(seed, Math.min(end, nextClusterSeed(seed)), 2);
+        }
+    }
+
+    @Test
+    void client_histories_on_a_read_replica_are_consistent_when_it_or_the_leader_fails() throws Exception {
+        History history = new History();
+        try (LocalCluster members = LocalCluster.start(settings(true));
+                InProcessCluster cluster = new InProcessCluster(members)) {
+            int replica = cluster.addReplica();
+            LongFunction<ClusterRound> round =
+                    i -> new ClusterRound(ClusterRoundsTest.class, cluster, history, firstSeed + i);
+            round.apply(0).runCatchUp(replica);
+            round.apply(1).run(Fault.KILL, replica);
+            round.apply(2).run(Fault.PAUSE, replica);
+            round.apply(3).run(Fault.ISOLATED, members.leader());
         }
     }
 
@@ -41,16 +66,22 @@ class ClusterRoundsTest {
         return seed / ROUNDS_PER_CLUSTER % 2 == 0;
     }
 
-    private static void runRounds(long firstSeed, long endSeed) throws Exception {
-        ClusterSettings settings = ClusterSettings.of(3)
+    private static ClusterSettings settings(boolean shortLog) {
+        return ClusterSettings.of(3)
                 .with("election-timeout", "" + ClusterRound.ELECTION_TIMEOUT_MILLIS)
-                .with("snapshot-count", hasShortLog(firstSeed) ? "50" : "2000")
+                .with("snapshot-count", shortLog ? "50" : "2000")
                 .with("quota-backend-bytes", "" + Operator.QUOTA_BYTES)
                 .with("max-request-bytes", "" + Operator.MAX_REQUEST_BYTES)
                 .with("strict-reconfig-check", "false"); // the check needs seconds of stable connections
+    }
+
+    private static void runRounds(long firstSeed, long endSeed, int replicas) throws Exception {
         History history = new History();
-        try (LocalCluster members = LocalCluster.start(settings);
+        try (LocalCluster members = LocalCluster.start(settings(hasShortLog(firstSeed)));
                 InProcessCluster cluster = new InProcessCluster(members)) {
+            for (int i = 0; i < replicas; i++) {
+                int _ = cluster.addReplica();
+            }
             for (long seed = firstSeed; seed < endSeed; seed++) {
                 new ClusterRound(ClusterRoundsTest.class, cluster, history, seed).run();
             }

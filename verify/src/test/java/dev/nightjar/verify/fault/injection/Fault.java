@@ -14,9 +14,9 @@ import java.util.Set;
 import java.util.random.RandomGenerator;
 
 /**
- * A fault that a round injects into one member, usually the leader. Faults are injected in declaration order: first
- * those that leave all members healthy, then the {@link Operator} procedures, which start and end with a healthy
- * cluster, and finally the failures, which last until {@link TestedCluster#recover}.
+ * A fault that a round injects into one member, usually the leader or a read replica. Faults are injected in
+ * declaration order: first those that leave all members healthy, then the {@link Operator} procedures, which start and
+ * end with a healthy cluster, and finally the failures, which last until {@link TestedCluster#recover}.
  */
 enum Fault {
     /** Delays each direction independently, so that followers lag by different amounts. */
@@ -92,7 +92,8 @@ enum Fault {
 
     private static Injection procedure(Action<Operator> procedure) {
         return (cluster, victim, random) -> {
-            procedure.run(new Operator(cluster, random), victim);
+            int voter = cluster.replicas().contains(victim) ? cluster.voters().getFirst() : victim;
+            procedure.run(new Operator(cluster, random), voter);
             return Set.of();
         };
     }

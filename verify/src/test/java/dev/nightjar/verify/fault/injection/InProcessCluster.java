@@ -11,10 +11,12 @@ import dev.nightjar.testkit.LocalCluster;
 import dev.nightjar.testkit.LocalMember;
 import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.Await;
+import dev.nightjar.verify.driver.Replicas;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.OptionalInt;
@@ -35,6 +37,7 @@ final class InProcessCluster implements TestedCluster, AutoCloseable {
 
     private final LocalCluster cluster;
     private final ExecutorService startExecutor = Executors.newCachedThreadPool();
+    private final List<Integer> replicas = new ArrayList<>();
     private MemberPorts nextAddress = MemberPorts.free();
 
     InProcessCluster(LocalCluster cluster) {
@@ -47,6 +50,17 @@ final class InProcessCluster implements TestedCluster, AutoCloseable {
                 .filter(member -> !member.isRemoved())
                 .map(LocalMember::index)
                 .toList();
+    }
+
+    @Override
+    public List<Integer> replicas() {
+        return List.copyOf(replicas);
+    }
+
+    /** Adds a read replica, waits until it serves, and returns its number. */
+    int addReplica() throws StartupException {
+        replicas.add(Replicas.add(cluster).index());
+        return replicas.getLast();
     }
 
     @Override
@@ -64,7 +78,9 @@ final class InProcessCluster implements TestedCluster, AutoCloseable {
 
     @Override
     public OptionalInt leader() {
-        return running().size() < 2 ? OptionalInt.empty() : OptionalInt.of(cluster.leader());
+        return running().stream().filter(voters()::contains).count() < 2
+                ? OptionalInt.empty()
+                : OptionalInt.of(cluster.leader());
     }
 
     @Override

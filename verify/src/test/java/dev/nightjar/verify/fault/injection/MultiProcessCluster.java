@@ -53,6 +53,11 @@ final class MultiProcessCluster implements TestedCluster {
     }
 
     @Override
+    public List<Integer> replicas() {
+        return members().stream().filter(cluster::isReplica).toList();
+    }
+
+    @Override
     public List<Integer> running() {
         return IntStream.range(0, cluster.size())
                 .filter(i -> cluster.server(i).isAlive() && !paused.contains(i))

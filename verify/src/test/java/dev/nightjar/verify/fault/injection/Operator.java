@@ -43,11 +43,12 @@ import java.util.function.Function;
 import java.util.function.IntPredicate;
 import java.util.function.IntSupplier;
 import java.util.random.RandomGenerator;
+import java.util.stream.Stream;
 
 /**
- * Runs operational procedures on a healthy three-member cluster under client load, and leaves the cluster healthy. As
- * in a script, each step immediately follows the previous response, and checks that every member already reflects the
- * acknowledged change. Not thread-safe.
+ * Runs operational procedures on a healthy cluster with three voters under client load, and leaves the cluster healthy.
+ * As in a script, each step immediately follows the previous response, and checks that every member already reflects
+ * the acknowledged change. Not thread-safe.
  */
 record Operator(TestedCluster cluster, RandomGenerator random) {
     /** The value of {@code --quota-backend-bytes} that {@link #exceedQuota} needs. */
@@ -60,15 +61,15 @@ record Operator(TestedCluster cluster, RandomGenerator random) {
 
     /** Adds a member at a new address, then removes the victim, which must exit on its own. */
     void swap(int victim) {
-        List<Integer> voters = cluster.members();
+        List<Integer> voters = cluster.voters();
         join(voters, cluster.nextPeerUrl(), true, cluster::join);
-        remove(victim, cluster.others(victim));
+        remove(victim, cluster.otherVoters(victim));
         Await.poll("the exit of removed member " + victim, TIMEOUT, () -> cluster.isRemoved(victim));
     }
 
     /** Removes the victim, wipes it, and adds it again at the same address. */
     void replace(int victim) {
-        List<Integer> others = cluster.others(victim);
+        List<Integer> others = cluster.otherVoters(victim);
         remove(victim, others);
         cluster.wipe(victim);
         assertEveryMember(
@@ -80,7 +81,7 @@ record Operator(TestedCluster cluster, RandomGenerator random) {
      * Shrinks from three members to one, killing each as soon as its removal is acknowledged, then grows back to three.
      */
     void shrinkAndGrow(int victim) {
-        List<Integer> others = cluster.others(victim);
+        List<Integer> others = cluster.otherVoters(victim);
         int index = random.nextInt(2);
         int second = others.get(index);
         int last = others.get(1 - index);
@@ -98,7 +99,7 @@ record Operator(TestedCluster cluster, RandomGenerator random) {
      * the two would overwrite those writes. It must exit instead, at the latest when the third member returns.
      */
     void restartWiped(int victim) {
-        List<Integer> others = cluster.others(victim);
+        List<Integer> others = cluster.otherVoters(victim);
         int stale = others.getFirst();
         int upToDate = others.getLast();
         cluster.kill(stale);
@@ -107,7 +108,7 @@ record Operator(TestedCluster cluster, RandomGenerator random) {
         cluster.wipe(victim);
         Future<Boolean> staleServes = cluster.start(stale);
         Await.poll("the peer port of member " + stale, TIMEOUT, () -> servesPeers(stale));
-        Future<Boolean> wipedServes = cluster.rejoin(victim, others);
+        Future<Boolean> wipedServes = startWiped(victim, others);
         // Long enough for the two to elect a leader.
         boolean servesEarly =
                 pollStart(wipedServes, Duration.ofMillis(Calls.DEADLINE_MILLIS)).orElse(false);
@@ -137,7 +138,7 @@ record Operator(TestedCluster cluster, RandomGenerator random) {
     void flipBit(int victim) {
         ByteString key = ByteString.copyFromUtf8("flipped");
         ByteString value = ByteString.copyFromUtf8("a value that is unique: " + random.nextLong());
-        List<Integer> others = cluster.others(victim);
+        List<Integer> others = cluster.otherVoters(victim);
         retry(others.getFirst(), "a write", api -> api.put(key, value));
         Await.poll("the value in the victim's files", TIMEOUT, () -> hasPersisted(victim, key, value));
         StoreCorruptor.flipBit(cluster.dataDirectory(victim), value.toByteArray(), random);
@@ -203,11 +204,17 @@ record Operator(TestedCluster cluster, RandomGenerator random) {
 
     private void rejoin(int member, List<Integer> voters) {
         join(voters, cluster.peerUrl(member), random.nextBoolean(), () -> {
-            assertThat(awaitStart(cluster.rejoin(member, voters)))
+            assertThat(awaitStart(startWiped(member, voters)))
                     .as("member %d serves after it was added again", member)
                     .isTrue();
             return member;
         });
+    }
+
+    private Future<Boolean> startWiped(int member, List<Integer> voters) {
+        return cluster.rejoin(
+                member,
+                Stream.concat(voters.stream(), cluster.replicas().stream()).toList());
     }
 
     /** @param start starts the new member and returns its number */

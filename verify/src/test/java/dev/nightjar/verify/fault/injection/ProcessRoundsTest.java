@@ -19,12 +19,15 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /**
- * Runs {@link ClusterRound}s on three server processes. Set {@code -Dnightjar.rounds=50} for a longer run. A failed
- * round prints the seed that replays it.
+ * Runs {@link ClusterRound}s on server processes: three voters, and a read replica in the second half of the rounds.
+ * Set {@code -Dnightjar.rounds=50} for a longer run. A failed round prints the seed that replays it.
  */
 @OnEveryServer(ClusterSize.ONE)
 class ProcessRoundsTest {
     private static final int ROUNDS = Integer.getInteger("nightjar.rounds", 4);
+    /** Set it to 0 to replay a round that failed with the replica. */
+    private static final int ROUNDS_BEFORE_REPLICA = Integer.getInteger("nightjar.rounds.before.replica", ROUNDS / 2);
+
     private static final int MEMBERS = 3;
 
     private static final String[] FLAGS = {
@@ -55,6 +58,9 @@ class ProcessRoundsTest {
         try (Cluster processes = Cluster.startWithFaultInjection(kind, directory, MEMBERS, FLAGS)) {
             MultiProcessCluster cluster = new MultiProcessCluster(kind, processes);
             for (long seed = firstSeed; seed < firstSeed + ROUNDS; seed++) {
+                if (seed == firstSeed + ROUNDS_BEFORE_REPLICA && kind.isNightjar()) {
+                    int _ = processes.addReplica();
+                }
                 if (Seeds.generator(seed, -3).nextInt(3) == 0) {
                     compact(cluster);
                 }

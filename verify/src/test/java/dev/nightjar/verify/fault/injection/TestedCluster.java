@@ -19,6 +19,9 @@ interface TestedCluster {
     /** Returns all members except those that exited after being removed. */
     List<Integer> members();
 
+    /** Returns the members that are read replicas. */
+    List<Integer> replicas();
+
     /** Returns the members that are running. */
     List<Integer> running();
 
@@ -110,5 +113,15 @@ interface TestedCluster {
     /** Returns all members except the given one. */
     default List<Integer> others(int member) {
         return members().stream().filter(other -> other != member).toList();
+    }
+
+    /** Returns all members except the read replicas. */
+    default List<Integer> voters() {
+        return members().stream().filter(member -> !replicas().contains(member)).toList();
+    }
+
+    /** Returns all voters except the given member. */
+    default List<Integer> otherVoters(int member) {
+        return voters().stream().filter(other -> other != member).toList();
     }
 }
