@@ -4,7 +4,6 @@
  */
 package dev.nightjar.launcher;
 
-import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.server.StartupException;
 import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.ServerConfig;
@@ -31,6 +30,7 @@ final class DevClusterConfig {
     private final Path directory;
     private final List<Ports> replicaPorts;
     private final Map<String, String> flags;
+    private final String initialCluster;
     private final List<ServerConfig> voters;
 
     /**
@@ -45,7 +45,7 @@ final class DevClusterConfig {
         this.directory = directory;
         this.replicaPorts = List.copyOf(replicaPorts);
         this.flags = Map.copyOf(flags);
-        String initialCluster = IntStream.range(0, voterPorts.size())
+        this.initialCluster = IntStream.range(0, voterPorts.size())
                 .mapToObj(i -> "m" + i + "=" + peerUrl(voterPorts.get(i)))
                 .collect(Collectors.joining(","));
         List<ServerConfig> configs = new ArrayList<>();
@@ -75,25 +75,13 @@ final class DevClusterConfig {
         return peerUrl(replicaPorts.get(index));
     }
 
-    /**
-     * Returns the configuration of a read replica.
-     *
-     * @param registered all members of the running cluster, including this replica
-     */
-    ServerConfig replica(int index, List<Member> registered) throws ConfigException {
-        List<String> initialCluster = new ArrayList<>();
-        for (Member member : registered) {
-            // The names of the others only group their URLs, and a member has none until it has started.
-            String name = member.getPeerURLsList().contains(replicaPeerUrl(index))
-                    ? replicaName(index)
-                    : Long.toHexString(member.getID());
-            member.getPeerURLsList().forEach(url -> initialCluster.add(name + "=" + url));
-        }
+    ServerConfig replica(int index) throws ConfigException {
+        String name = replicaName(index);
         return member(
-                replicaName(index),
+                name,
                 replicaPorts.get(index),
                 Map.of(
-                        "initial-cluster", String.join(",", initialCluster),
+                        "initial-cluster", initialCluster + "," + name + "=" + replicaPeerUrl(index),
                         "initial-cluster-state", "existing",
                         "read-replica", "true"));
     }

@@ -69,7 +69,7 @@ final class DevReplicas {
             }
             List<ServerConfig> replicas = new ArrayList<>();
             for (int i = 0; i < config.replicaCount(); i++) {
-                replicas.add(config.replica(i, voter.members()));
+                replicas.add(config.replica(i));
             }
             return replicas;
         } catch (ConfigException | UnusableFilesException e) {

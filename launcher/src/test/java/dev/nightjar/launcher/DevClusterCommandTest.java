@@ -7,7 +7,6 @@ package dev.nightjar.launcher;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.server.StartupException;
 import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.LogLevel;
@@ -92,11 +91,7 @@ class DevClusterCommandTest {
         DevClusterConfig config = command.config();
         List<ServerConfig> configs = new ArrayList<>(config.voters());
         for (int i = 0; i < config.replicaCount(); i++) {
-            configs.add(config.replica(
-                    i,
-                    List.of(Member.newBuilder()
-                            .addPeerURLs(config.replicaPeerUrl(i))
-                            .build())));
+            configs.add(config.replica(i));
         }
         return configs;
     }

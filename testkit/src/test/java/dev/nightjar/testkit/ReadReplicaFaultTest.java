@@ -99,6 +99,9 @@ final class ReadReplicaFaultTest {
             throws StartupException {
         try (LocalCluster cluster = LocalCluster.start(1)) {
             LocalMember replica = addReplica(cluster);
+            // Unlike a new learner, a restarted one gets no election timer from JRaft.
+            replica.stop();
+            replica.start();
             try (var client = new OperatorClient(replica)) {
                 Throwable end = new AdminClient(replica).call(channel -> {
                     Iterator<WatchResponse> watch = watchRequiringLeader(channel);

@@ -82,7 +82,7 @@ final class JraftNode extends NodeImpl {
         return true;
     }
 
-    /** Starts a learner's election timer, which has no effect until the learner is promoted. */
+    /** Starts a learner's election timer. Until the learner is promoted, the timer only detects a lost leader. */
     void startElectionTimer() {
         ((RepeatedTimer) ELECTION_TIMER.get(this)).start();
     }

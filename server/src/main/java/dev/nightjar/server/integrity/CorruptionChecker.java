@@ -149,9 +149,8 @@ public final class CorruptionChecker {
             corrupt.forEach(this::raiseAlarm);
         } else if (comparison.isOutvoted(node.identity().memberId())) {
             node.stopped()
-                    .complete(
-                            new IllegalStateException(
-                                    "the data of this read replica differs from the voters'; remove it from the cluster, delete its data and add it again"));
+                    .complete(new IllegalStateException("the data of this read replica differs from the voters';"
+                            + " remove it from the cluster, delete its data and add it again"));
         }
         return true;
     }
