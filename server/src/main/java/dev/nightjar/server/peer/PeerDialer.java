@@ -42,6 +42,7 @@ record PeerDialer(
     ClientStream dial(
             MemberId target, PeerChannel channel, int attempt, EventLoop eventLoop, ClientStream.Listener listener)
             throws NoRouteToHostException {
+        Handshake handshake = handshake(); // first, because a member that is starting knows no addresses yet
         List<ServerUrl> urls = addressBook.urls(target);
         if (urls.isEmpty()) {
             throw new NoRouteToHostException("no address of member " + target + " is known");
@@ -63,8 +64,7 @@ record PeerDialer(
         return client.open(
                 eventLoop,
                 endpoint,
-                PeerProtocol.headers(
-                        self, target, addressBook.localUrls(), handshake().hello()),
+                PeerProtocol.headers(self, target, addressBook.localUrls(), handshake.hello()),
                 listener);
     }
 

@@ -140,6 +140,14 @@ class PeerConnectionsTest {
     }
 
     @Test
+    void member_that_is_still_starting_does_not_report_an_address_as_unknown() throws Exception {
+        peers.starting = true;
+        Peer one = peers.start(1);
+
+        assertThat(failureOf(send(one, TWO, number(1)))).hasMessageContaining(PeerProtocol.MEMBER_STARTING);
+    }
+
+    @Test
     void unresolvable_member_is_dialed_at_its_inbound_address() throws Exception {
         Peer _ = peers.start(2);
         int port = peers.urls(TWO).getFirst().port();

@@ -32,6 +32,7 @@ public final class TestPeers implements AddressBook, AutoCloseable {
     public final EventLoops loops = EventLoops.create(2);
     public final Map<MemberId, List<ServerUrl>> urls = new ConcurrentHashMap<>();
     final Set<MemberId> removed = ConcurrentHashMap.newKeySet();
+    volatile boolean starting;
     private final List<Peer> peers = new ArrayList<>();
     private final Duration deadPeerTimeout;
     private final PeerObserver observer;
@@ -123,7 +124,10 @@ public final class TestPeers implements AddressBook, AutoCloseable {
 
     /** Accepts every peer, like a version without a handshake. */
     @Override
-    public Handshake handshake() {
+    public @Nullable Handshake handshake() {
+        if (starting) {
+            return null;
+        }
         return new Handshake() {
             @Override
             public ByteBuffer hello() {
