@@ -37,7 +37,9 @@ class DocumentedCommandsTest {
         var unknown = new TreeMap<String, Path>();
         int calls = 0;
         try (Stream<Path> docs = Files.walk(Path.of("..", "docs"))) {
-            for (Path page : Stream.concat(Stream.of(Path.of("..", "README.md")), docs.filter(Files::isRegularFile))
+            for (Path page : Stream.concat(
+                            Stream.of(Path.of("..", "README.md")),
+                            docs.filter(file -> file.toString().endsWith(".md")))
                     .toList()) {
                 Matcher call = CALL.matcher(Files.readString(page));
                 while (call.find()) {
