@@ -175,7 +175,7 @@ final class ProgressNotifier {
         if (uncheckedStreams > 0) {
             StreamState stream = streams.get(--uncheckedStreams);
             State state = stream.progress;
-            boolean due = nowNanos - state.dueNanos >= 0;
+            boolean due = nowNanos - state.dueNanos >= 0 && stream.sink.wantsPeriodicProgress();
             if (due) {
                 state.dueNanos = nowNanos + state.periodNanos;
             }

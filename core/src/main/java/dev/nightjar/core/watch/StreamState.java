@@ -91,6 +91,11 @@ final class StreamState {
         if (watchers.size() >= limits.watchersPerStream()) {
             return "etcdserver: too many watchers on the stream";
         }
+        return checkLimits(keys, quota, memory);
+    }
+
+    /** Checks only the limits that streams share. */
+    static @Nullable String checkLimits(KeyRangeSet keys, WatcherQuota quota, WatcherMemory memory) {
         if (!quota.hasCapacityFor(keys)) {
             return "etcdserver: too many watchers on the connection";
         }

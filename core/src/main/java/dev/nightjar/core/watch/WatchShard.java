@@ -6,12 +6,14 @@ package dev.nightjar.core.watch;
 
 import dev.nightjar.core.mvcc.ChangeHistory;
 import dev.nightjar.core.watch.history.WatchHistory;
+import dev.nightjar.core.watch.model.KeyRangeSet;
 import dev.nightjar.core.watch.model.WatchLimits;
 import dev.nightjar.core.watch.stats.WatchStats;
 import java.lang.invoke.VarHandle;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The watch streams of one event loop. Confined to that event loop unless a method states otherwise.
@@ -84,6 +86,36 @@ public final class WatchShard {
      * @throws IllegalStateException if the shard is closed
      */
     public WatchStream openStream(WatchSink sink, WatcherQuota quota) {
+        return openStream(sink, quota, memory);
+    }
+
+    /**
+     * Counts a watcher against the limits until {@link #release}, for an owner that must be able to close it and create
+     * it again.
+     *
+     * @return null, or the error message for the client if a limit is exceeded
+     */
+    public @Nullable String tryReserve(KeyRangeSet keys, WatcherQuota quota) {
+        String error = StreamState.checkLimits(keys, quota, memory);
+        if (error == null) {
+            quota.acquire(keys);
+            memory.acquire(keys);
+        }
+        return error;
+    }
+
+    /** Reverts a successful {@link #tryReserve}. */
+    public void release(KeyRangeSet keys, WatcherQuota quota) {
+        quota.release(keys);
+        memory.release(keys);
+    }
+
+    /** Opens a stream for a watcher that has been {@linkplain #tryReserve reserved}, and is not counted again. */
+    public WatchStream openReservedStream(WatchSink sink) {
+        return openStream(sink, new WatcherQuota(KeyRangeSet.MAX_RANGES), new WatcherMemory(Long.MAX_VALUE, 0));
+    }
+
+    private WatchStream openStream(WatchSink sink, WatcherQuota quota, WatcherMemory memory) {
         if (scheduler.isStopped()) {
             throw new IllegalStateException("shard is closed");
         }

@@ -31,6 +31,14 @@ public interface WatchSink {
         return false;
     }
 
+    /**
+     * Returns whether {@code progress_notify} watchers are notified periodically. If not, they are notified only before
+     * a compaction.
+     */
+    default boolean wantsPeriodicProgress() {
+        return true;
+    }
+
     /** Returns the encoded size of the response header for a revision. */
     int headerBytes(long revision);
 

@@ -121,7 +121,7 @@ public final class WatchStream {
         return stream.laggingWatchers == 0;
     }
 
-    /** Signals that the sink has become writable again. */
+    /** Signals that the client accepts data again. Restarts the stall timer even if the sink stays unwritable. */
     public void onWritable() {
         writabilityListener.accept(stream);
     }

@@ -66,6 +66,17 @@ class StalledStreamsTest {
     }
 
     @Test
+    void stream_whose_client_reads_other_responses_is_not_reported() {
+        for (int i = 0; i < 10; i++) {
+            script.check("> wait 10000\n");
+            script.stream("s").onWritable();
+            script.run();
+
+            assertThat(script.counters().stalled).isZero();
+        }
+    }
+
+    @Test
     void stall_ends_when_the_client_reads_or_disconnects() {
         script.check("""
                 > t create a

@@ -37,7 +37,6 @@ final class ChangeFeed implements WatchSink {
     private final WatchShard shard;
     private final WatchStream stream;
     private final ChangeAssembler assembler;
-    private @Nullable String rejection;
     private boolean paused = true;
     private boolean retryScheduled;
     private boolean closed;
@@ -65,22 +64,25 @@ final class ChangeFeed implements WatchSink {
         assembler = new ChangeAssembler(
                 call, responses, options.keysOnly() ? EventFormat.KEYS_ONLY : EventFormat.WITH_VALUES);
         shard = node.watchShard(call.eventLoop());
-        stream = shard.openStream(this, WatchServer.quota(call, node));
+        stream = shard.openReservedStream(this);
     }
 
-    /** Creates the watcher for the changes after a revision. Returns null, or the limit that it exceeds. */
-    @Nullable
-    String watchAfter(long revision) {
+    /** Creates the watcher for the changes after a revision. The subscription restarts if they have been compacted. */
+    void watchAfter(long revision) {
         // Progress notifications become the bookmarks that precede a compaction. Fragments have no size limit per
         // revision.
         WatchOptions flags = new WatchOptions(true, false, false, options.prevKv(), true);
         stream.create(new WatchCreate(options.ranges(), revision + 1, WATCH_ID, flags));
-        return rejection;
     }
 
-    /** Starts to send changes, or continues once the call is writable again. */
+    /** Starts to send changes. */
     void resume() {
         paused = false;
+        onWritable();
+    }
+
+    /** Continues to send changes. While paused, this only tells the engine that the client has not stalled. */
+    void onWritable() {
         stream.onWritable();
     }
 
@@ -136,6 +138,12 @@ final class ChangeFeed implements WatchSink {
         return call.prefersParts();
     }
 
+    /** The client chooses the interval of its bookmarks. */
+    @Override
+    public boolean wantsPeriodicProgress() {
+        return false;
+    }
+
     @Override
     public int headerBytes(long revision) {
         return 0;
@@ -146,7 +154,7 @@ final class ChangeFeed implements WatchSink {
 
     @Override
     public void rejected(String reason, long revision) {
-        rejection = reason;
+        throw new IllegalStateException("the watcher of a valid subscription was rejected: " + reason);
     }
 
     @Override

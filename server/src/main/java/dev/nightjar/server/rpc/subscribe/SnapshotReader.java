@@ -23,6 +23,9 @@ final class SnapshotReader {
     /** The size limit of a chunk, unless a single entry is larger. */
     static final int CHUNK_BYTES = 256 << 10;
 
+    /** The size limit of a chunk while direct memory is short. Every stream may queue this much. */
+    static final int SMALL_CHUNK_BYTES = 16 << 10;
+
     private static final int INITIAL_BUFFER_BYTES = 1024;
 
     /** The tag of {@code SnapshotChunk.kvs}. */
@@ -35,6 +38,7 @@ final class SnapshotReader {
     /** Where the current range continues; null at its start. */
     private byte @Nullable [] nextKey;
 
+    private int nextEntryBytes;
     private int chunkKeys;
 
     SnapshotReader(SubscribeOptions options) {
@@ -46,12 +50,18 @@ final class SnapshotReader {
         return rangeIndex == ranges.size();
     }
 
+    /** Returns whether the previous chunk ended at an entry that does not fit into a small chunk. */
+    boolean isAtLargeEntry() {
+        return nextEntryBytes > SMALL_CHUNK_BYTES;
+    }
+
     /**
-     * Returns the next encoded {@code SnapshotChunk}, which is empty if the ranges are. The caller must release it.
+     * Returns the next encoded {@code SnapshotChunk}, which may be empty. The caller must release it.
      *
      * @param view at the same revision in every call
+     * @param small whether the chunk is limited to {@link #SMALL_CHUNK_BYTES}, even if no entry fits
      */
-    ByteBuf read(ReadView view, int maxKeys, CallConnection connection) {
+    ByteBuf read(ReadView view, int maxKeys, boolean small, CallConnection connection) {
         ByteBuf chunk = connection.buffer(INITIAL_BUFFER_BYTES);
         chunkKeys = 0;
         try {
@@ -59,7 +69,7 @@ final class SnapshotReader {
                 KeyRange range = ranges.get(rangeIndex);
                 RangeQuery query = RangeQuery.range(Objects.requireNonNullElse(nextKey, range.key()), range.rangeEnd());
                 nextKey = null;
-                view.forEach(query.atRevision(view.revision()), kv -> tryAppend(chunk, kv, maxKeys));
+                view.forEach(query.atRevision(view.revision()), kv -> tryAppend(chunk, kv, maxKeys, small));
                 if (nextKey != null) {
                     break;
                 }
@@ -71,10 +81,13 @@ final class SnapshotReader {
         }
     }
 
-    private boolean tryAppend(ByteBuf chunk, KvView kv, int maxKeys) {
+    private boolean tryAppend(ByteBuf chunk, KvView kv, int maxKeys, boolean small) {
         int bytes = ProtoEncoding.bytesFieldSize(keysOnly ? kv.encodedLengthWithoutValue() : kv.encodedLength());
-        if (chunkKeys == maxKeys || (chunkKeys > 0 && chunk.readableBytes() + bytes > CHUNK_BYTES)) {
+        int chunkBytes = chunk.readableBytes() + bytes;
+        boolean full = small ? chunkBytes > SMALL_CHUNK_BYTES : chunkKeys > 0 && chunkBytes > CHUNK_BYTES;
+        if (full || chunkKeys == maxKeys) {
             nextKey = kv.key();
+            nextEntryBytes = bytes;
             return false;
         }
         ProtoEncoding.writeBytesField(chunk, TAG_KVS, kv.toByteArray(keysOnly));

@@ -58,19 +58,24 @@ final class SnapshotSender {
             return;
         }
         busy = true;
-        if (!call.hasMemoryFor(SnapshotReader.CHUNK_BYTES)) {
+        if (reader.isAtLargeEntry() && isMemoryShort()) {
             retryLater();
         } else if (started) {
             queue.submit(this::tryStartRead);
         } else {
             started = true;
-            send(reader.read(view, MAX_INLINE_KEYS, call));
+            send(reader.read(view, MAX_INLINE_KEYS, isMemoryShort(), call));
         }
     }
 
     /** Stops sending. A chunk that is being read is discarded. */
     void close() {
         closed = true;
+    }
+
+    /** Stalled clients can hold the memory indefinitely, so a shortage shrinks the chunks instead of delaying them. */
+    private boolean isMemoryShort() {
+        return !call.hasMemoryFor(SnapshotReader.CHUNK_BYTES);
     }
 
     private void retryLater() {
@@ -87,7 +92,8 @@ final class SnapshotSender {
         }
         // A view per chunk outlives a concurrent close(), and keeps merged segments mapped only for that read.
         ReadView chunkView = view.from(view.revision());
-        if (CallTasks.tryOffload(call, readers, () -> read(chunkView))) {
+        boolean small = isMemoryShort();
+        if (CallTasks.tryOffload(call, readers, () -> read(chunkView, small))) {
             return true;
         }
         chunkView.close();
@@ -96,9 +102,9 @@ final class SnapshotSender {
     }
 
     /** Runs on a reader thread and returns the next step for the event loop. */
-    private Runnable read(ReadView chunkView) {
+    private Runnable read(ReadView chunkView, boolean small) {
         try (chunkView) {
-            ByteBuf chunk = reader.read(chunkView, Integer.MAX_VALUE, call);
+            ByteBuf chunk = reader.read(chunkView, Integer.MAX_VALUE, small, call);
             return () -> onRead(() -> send(chunk));
         } catch (RuntimeException | Error e) {
             return () -> onRead(() -> control.abort(e));

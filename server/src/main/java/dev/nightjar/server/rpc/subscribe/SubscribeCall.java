@@ -9,9 +9,12 @@ import dev.nightjar.api.v1.SubscribeRequest;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.ProtoParser.TooManyElementsException;
 import dev.nightjar.core.auth.AuthView;
+import dev.nightjar.core.watch.WatchShard;
+import dev.nightjar.core.watch.WatcherQuota;
 import dev.nightjar.core.watch.model.KeyRangeSet;
 import dev.nightjar.server.rpc.Authorization;
 import dev.nightjar.server.rpc.ServerStreamCall;
+import dev.nightjar.server.rpc.watch.WatchServer;
 import dev.nightjar.wire.RawCall;
 import io.grpc.Status;
 import io.grpc.StatusException;
@@ -25,6 +28,7 @@ final class SubscribeCall extends ServerStreamCall<SubscribeRequest> {
 
     private final SubscribeContext context;
     private @Nullable Subscriber subscriber;
+    private Runnable releaseWatcher = () -> {};
 
     SubscribeCall(RawCall call, Authorization authorization, SubscribeContext context) {
         super(call, authorization, SubscribeRequest.parser(), "a subscription");
@@ -51,14 +55,34 @@ final class SubscribeCall extends ServerStreamCall<SubscribeRequest> {
         AuthView view = context.node().registries().auth().view();
         ApiError denied =
                 authorization.check(permissions -> options.checkRead(permissions.view(), permissions.caller()));
-        if (denied == null) {
+        if (denied != null) {
+            if (!retryAfterBarrier()) {
+                fail(denied);
+            }
+        } else if (tryReserveWatcher(options.ranges())) {
             ReadPermission permission =
                     new ReadPermission(options, authorization.caller().user(), view);
             subscriber = new Subscriber(call, options, request.getResumeAfter(), permission, context, this::finish);
             subscriber.open(request.getClusterId());
-        } else if (!retryAfterBarrier()) {
-            fail(denied);
         }
+    }
+
+    /**
+     * Counts the subscription as a watcher until the call ends, so that no reset can fail at a limit. Ends the call if
+     * it returns false.
+     */
+    private boolean tryReserveWatcher(KeyRangeSet ranges) {
+        WatchShard shard = context.node().watchShard(call.eventLoop());
+        WatcherQuota quota = WatchServer.quota(call, context.node());
+        String exceededLimit = shard.tryReserve(ranges, quota);
+        if (exceededLimit != null) {
+            finish(Status.RESOURCE_EXHAUSTED.withDescription(exceededLimit));
+            return false;
+        }
+        releaseWatcher = () -> shard.release(ranges, quota);
+        // The keys now count as watcher memory. The request budget would evict the call as an unfinished request.
+        var _ = call.tryRetain(0);
+        return true;
     }
 
     @Override
@@ -70,6 +94,7 @@ final class SubscribeCall extends ServerStreamCall<SubscribeRequest> {
 
     @Override
     protected void onClose(boolean ok) {
+        releaseWatcher.run();
         if (subscriber != null) {
             subscriber.close();
         }

@@ -30,7 +30,7 @@ import org.slf4j.LoggerFactory;
  *   any        waiting    history is lost, or the client has stalled while it delays a compaction
  * </pre>
  *
- * <p>A waiting subscriber holds nothing in the store or the watch engine. A {@link SnapshotSender} sends the snapshot,
+ * <p>A waiting subscriber has neither a view nor a watcher. A {@link SnapshotSender} sends the snapshot,
  * a {@link ChangeFeed} sends the changes, and a {@link SnapshotPin} keeps compaction from coming between them.
  */
 final class Subscriber implements SubscriptionControl {
@@ -119,10 +119,11 @@ final class Subscriber implements SubscriptionControl {
         if (closed || awaitingBarrier || !call.isWritable()) {
             return;
         }
-        if (snapshot != null) {
-            snapshot.advance();
-        } else if (feed != null) {
-            feed.resume();
+        if (feed != null) {
+            feed.onWritable();
+            if (snapshot != null) {
+                snapshot.advance();
+            }
         } else if (checkPermission()) {
             start();
         }
@@ -152,12 +153,9 @@ final class Subscriber implements SubscriptionControl {
         }
     }
 
-    /** Returns false if the call has ended or restarted instead. */
+    /** Returns false if a concurrent compaction has caused a restart instead. */
     private boolean tryWatch(ChangeFeed changes, long revision) {
-        String exceededLimit = changes.watchAfter(revision);
-        if (exceededLimit != null) {
-            finish.accept(Status.RESOURCE_EXHAUSTED.withDescription(exceededLimit));
-        }
+        changes.watchAfter(revision);
         return feed != null;
     }
 

@@ -13,6 +13,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.nightjar.api.v1.Event;
 import dev.nightjar.api.v1.SubscribeResponse;
 import dev.nightjar.server.rpc.ChunkedResponse.MinReadRate;
+import io.grpc.Status;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Objects;
@@ -77,6 +78,27 @@ final class SlowSubscriberTest {
     }
 
     @Test
+    void a_reader_that_waits_for_its_reset_keeps_its_share_of_the_watcher_limit() throws Exception {
+        try (TestMember member = new TestMember(directory, STRICT, 1)) {
+            member.fill("a", 2000, 1000);
+            TestSubscription subscription = member.subscribe(prefixes("a"));
+            subscription.next();
+            long revision = member.deletePrefix("a");
+            member.compact(revision, true);
+
+            TestSubscription rejected = member.subscribe(prefixes("b"));
+
+            assertThat(rejected.responses.take(TestSubscription.TIMEOUT_NANOS)).isNull();
+            assertThat(rejected.end().getCode()).isEqualTo(Status.Code.RESOURCE_EXHAUSTED);
+            assertThat(describe(subscription.readTo(revision))).endsWith("reset COMPACTED", "synced @" + revision);
+
+            subscription.responses.cancel();
+            member.put("b", "1"); // the event loop handles the cancellation first
+            assertThat(member.subscribe(prefixes("b")).next().hasReset()).isTrue();
+        }
+    }
+
+    @Test
     void a_reader_that_stalls_after_its_snapshot_releases_its_pin() throws Exception {
         try (TestMember member = new TestMember(directory, STRICT)) {
             member.fill("a", 2000, 1000);
@@ -102,6 +124,28 @@ final class SlowSubscriberTest {
             subscription.responses.cancel();
 
             member.compact(member.put("a", "1"), true);
+        }
+    }
+
+    @Test
+    void only_large_entries_wait_while_stalled_readers_hold_the_memory() throws Exception {
+        try (TestMember member = new TestMember(directory, PATIENT)) {
+            member.fill("a", 100, 1000);
+            long revision = member.put("b", "v".repeat(100_000));
+            member.memoryShortage = true;
+
+            TestSubscription large = member.subscribe(prefixes("b"));
+            assertThat(large.next().hasReset()).isTrue();
+            List<SubscribeResponse> small = member.subscribe(prefixes("a")).readTo(revision);
+
+            assertThat(entries(small)).hasSize(100);
+            assertThat(small)
+                    .allMatch(
+                            response -> response.getSnapshot().getSerializedSize() <= SnapshotReader.SMALL_CHUNK_BYTES);
+            assertThat(large.responses.poll()).isNull();
+
+            member.memoryShortage = false;
+            assertThat(entries(large.readTo(revision))).hasSize(1);
         }
     }
 

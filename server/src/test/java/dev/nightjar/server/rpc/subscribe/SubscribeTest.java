@@ -253,6 +253,18 @@ final class SubscribeTest {
     }
 
     @Test
+    void the_progress_interval_of_watches_adds_no_bookmarks() throws Exception {
+        TestSubscription hourly = member.subscribe(prefixes("a")).synced();
+
+        member.put("other", "1");
+        // Waits for several progress intervals.
+        member.subscribe(prefixes("b").setBookmarkIntervalMs(500)).synced().next();
+        member.put("a", "1");
+
+        assertThat(describe(hourly.next())).isEqualTo("changes a=1 @3");
+    }
+
+    @Test
     void a_burst_of_subscribers_succeeds_up_to_the_watcher_limit() throws Exception {
         member.put("a", "1");
         List<TestSubscription> subscriptions = Stream.generate(() -> member.subscribe(prefixes("a")))

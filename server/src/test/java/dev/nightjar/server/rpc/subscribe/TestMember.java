@@ -33,6 +33,7 @@ import dev.nightjar.server.node.maintenance.MaintenanceObserver;
 import dev.nightjar.server.rpc.Authenticator;
 import dev.nightjar.server.rpc.CallInterceptor;
 import dev.nightjar.server.rpc.ChunkedResponse.MinReadRate;
+import dev.nightjar.server.rpc.ForwardingCall;
 import dev.nightjar.server.rpc.HeaderWriter;
 import dev.nightjar.server.rpc.NoopRequestObserver;
 import dev.nightjar.server.rpc.RequestObserver;
@@ -44,17 +45,20 @@ import dev.nightjar.server.rpc.watch.WatchServer;
 import dev.nightjar.server.security.token.PasswordHasher;
 import dev.nightjar.server.security.token.TokenProvider;
 import dev.nightjar.wire.EventLoops;
+import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.RawHandler;
 import dev.nightjar.wire.RequestBudget;
 import dev.nightjar.wire.WireObserver;
 import dev.nightjar.wire.inprocess.InProcessChannel;
 import dev.nightjar.wire.inprocess.InProcessResponses;
 import io.grpc.MethodDescriptor;
+import io.grpc.Status;
 import java.io.ByteArrayInputStream;
 import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.time.InstantSource;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -70,9 +74,15 @@ final class TestMember implements AutoCloseable {
     /** So small that a lagging subscriber reads its history from the store. */
     private static final long HISTORY_BYTES = 64 << 10;
 
+    /** The period of etcd's progress notifications, which must not affect subscriptions. */
+    private static final Duration PROGRESS_INTERVAL = Duration.ofMillis(100);
+
     private static final MemberId SELF = new MemberId(5);
 
     final Node node;
+    /** Whether calls report that direct memory is exhausted. */
+    volatile boolean memoryShortage;
+
     private final EventLoops loops = EventLoops.create(1);
     private final InProcessChannel channel;
 
@@ -80,6 +90,10 @@ final class TestMember implements AutoCloseable {
     private Map<String, String> credentials = Map.of();
 
     TestMember(Path directory, MinReadRate minReadRate) throws Exception {
+        this(directory, minReadRate, MAX_WATCHERS);
+    }
+
+    TestMember(Path directory, MinReadRate minReadRate, int maxWatchers) throws Exception {
         TokenProvider tokens = TokenProvider.create(
                 new ServerConfig.Auth("simple", Duration.ofMinutes(5), 4),
                 SecureRandom::new,
@@ -87,7 +101,8 @@ final class TestMember implements AutoCloseable {
                 InstantSource.system());
         Node.Observers observers = new Node.Observers(
                 LogObserver.NONE, WatchObserver.NONE, MaintenanceObserver.NONE, ApplyObserver.NONE, tokens);
-        node = Node.start(settings(directory), loops.all(), TestNodes.noNetwork(), MemberDisk.REAL, observers);
+        node = Node.start(
+                settings(directory, maxWatchers), loops.all(), TestNodes.noNetwork(), MemberDisk.REAL, observers);
         node.publish(List.of()).join();
         HeaderWriter headers = new HeaderWriter(CLUSTER_ID, SELF.value(), node::term);
         RequestObserver observer = new NoopRequestObserver();
@@ -103,14 +118,14 @@ final class TestMember implements AutoCloseable {
                 .add(new SubscriptionServer(node, observer, MAX_REQUEST_BYTES, minReadRate))
                 .handlers();
         channel = new InProcessChannel(
-                handlers,
+                withMemoryShortage(handlers),
                 loops,
                 new WireObserver() {},
                 RequestBudget.ofHeap(2 * MAX_REQUEST_BYTES),
                 2 * MAX_REQUEST_BYTES);
     }
 
-    private static NodeSettings settings(Path directory) {
+    private static NodeSettings settings(Path directory, int maxWatchers) {
         WatchLimits defaults = WatchLimits.DEFAULT;
         WatchLimits.Stream stream = defaults.stream();
         WatchLimits limits = new WatchLimits(
@@ -120,11 +135,11 @@ final class TestMember implements AutoCloseable {
                 defaults.revision(),
                 new WatchLimits.Stream(
                         stream.watchersPerStream(),
-                        MAX_WATCHERS,
+                        maxWatchers,
                         stream.responseBytes(),
                         stream.fragmentBytes(),
                         stream.compactedIds()),
-                defaults.progressInterval(),
+                PROGRESS_INTERVAL,
                 defaults.maxThrottleDelay());
         return new NodeSettings(
                 directory.resolve("data"),
@@ -140,6 +155,24 @@ final class TestMember implements AutoCloseable {
                 false,
                 TestNodes.DEFAULT_COMPACTION,
                 new NodeSettings.ReadReplicas(false, 0));
+    }
+
+    private Map<String, RawHandler> withMemoryShortage(Map<String, RawHandler> handlers) {
+        Map<String, RawHandler> wrapped = new HashMap<>(handlers);
+        wrapped.replaceAll((_, handler) -> (call, headers) -> handler.start(withMemoryShortage(call), headers));
+        return wrapped;
+    }
+
+    private RawCall withMemoryShortage(RawCall call) {
+        return new ForwardingCall(call) {
+            @Override
+            public boolean hasMemoryFor(long bytes) {
+                return !memoryShortage;
+            }
+
+            @Override
+            protected void onClose(Status status) {}
+        };
     }
 
     static ByteString bytes(String text) {
