@@ -31,6 +31,8 @@ final class JsonTarget implements FuzzTarget {
                         "GET /readyz?verbose&exclude=%61" + host + "\r\nHEAD /livez/serializable_read" + host + "\r\n",
                         "GET /metrics?name[]=go_goroutines" + host + "Accept-Encoding: gzip\r\n\r\n",
                         "GET http://localhost/debug/vars HTTP/1.0\r\nConnection: keep-alive\r\n\r\n",
+                        "GET /nightjar/v1/subscribe?prefix=%ff&key=a&range_end=%00&prev_kv&encoding=text&token=a.1"
+                                + host + "Last-Event-ID: 1\r\n\r\n",
                         "OPTIONS /v3/kv/put" + host + "Origin: http://a\r\n\r\n",
                         range
                                 + "Transfer-Encoding: chunked\r\n\r\n7;a=b\r\n{\"key\":\r\n7\r\n\"aw==\"}\r\n0\r\nA: b\r\n\r\n",

@@ -19,6 +19,8 @@ import dev.nightjar.api.etcdserverpb.KvProto;
 import dev.nightjar.api.etcdserverpb.LeaseProto;
 import dev.nightjar.api.etcdserverpb.MaintenanceProto;
 import dev.nightjar.api.etcdserverpb.WatchProto;
+import dev.nightjar.api.v1.AdminProto;
+import dev.nightjar.api.v1.SubscriptionProto;
 import dev.nightjar.api.v3electionpb.ElectionProto;
 import dev.nightjar.api.v3lockpb.LockProto;
 import dev.nightjar.verify.driver.ToolCache;
@@ -49,6 +51,8 @@ final class Samples {
                     ClusterProto.getDescriptor(),
                     LockProto.getDescriptor(),
                     ElectionProto.getDescriptor(),
+                    SubscriptionProto.getDescriptor(),
+                    AdminProto.getDescriptor(),
                     HealthProto.getDescriptor(),
                     ServerReflectionProto.getDescriptor())
             .flatMap(file -> file.getServices().stream())
@@ -61,7 +65,8 @@ final class Samples {
     private static final int MAX_DEPTH = 3;
 
     /** Setting these fields would make a request fail validation. */
-    private static final Set<String> UNSET_FIELDS = Set.of("ignore_value", "ignore_lease", "lease", "failure");
+    private static final Set<String> UNSET_FIELDS =
+            Set.of("ignore_value", "ignore_lease", "lease", "failure", "bookmark_interval_ms");
 
     private Samples() {}
 
@@ -115,7 +120,7 @@ final class Samples {
             case FLOAT -> 1f;
             case DOUBLE -> 1d;
             case BOOLEAN -> true;
-            case STRING -> field.getName().endsWith("URLs") ? "http://127.0.0.1:1" : "name";
+            case STRING -> field.getName().matches(".*(URLs|_urls)") ? "http://127.0.0.1:1" : "name";
             case BYTE_STRING -> ByteString.copyFromUtf8(field.getName());
             case ENUM -> field.getEnumType().getValues().getFirst();
             case MESSAGE -> valid(field.getMessageType(), depth + 1, alternative);
@@ -147,11 +152,12 @@ final class Samples {
                 Map.entry("Txn", deepTxn),
                 Map.entry("Txn", Template.repeat(7, Template.field(2, Template.field(4, compares)))),
                 Map.entry("Watch", Template.field(1, Template.field(5, Template.repeat(20, new byte[1])))),
+                Map.entry("Subscribe", Template.repeat(19, Template.field(1, empty))),
                 Map.entry("MemberAdd", Template.repeat(19, Template.field(1, empty))),
                 Map.entry("RoleAdd", Template.field(1, Template.repeat(16, Template.text("r")))));
     }
 
-    /** Returns etcd's methods of the JSON gateway by path, read from its OpenAPI document. */
+    /** Returns the POST methods of the JSON gateway by path, read from its OpenAPI document. */
     static Map<String, MethodDescriptor> gatewayPaths() {
         Map<String, MethodDescriptor> byName = METHODS.stream().collect(Collectors.toMap(Samples::path, m -> m));
         Map<String, MethodDescriptor> byPath = new LinkedHashMap<>();
@@ -160,8 +166,8 @@ final class Samples {
             JsonObject paths =
                     JsonParser.parseString(document).getAsJsonObject().getAsJsonObject("paths");
             for (String path : paths.keySet()) {
-                if (path.startsWith("/v3/")) {
-                    JsonObject post = paths.getAsJsonObject(path).getAsJsonObject("post");
+                JsonObject post = paths.getAsJsonObject(path).getAsJsonObject("post");
+                if (post != null) {
                     String name = post.get("summary").getAsString();
                     byPath.put(path, Objects.requireNonNull(byName.get("/" + name), name));
                 }
