@@ -25,6 +25,7 @@ const BROWSERS = ['chromium', 'chromium-browser', 'google-chrome'];
 
 /** The server's URL, without a trailing slash. */
 export const origin = `http://${process.argv[2]}`;
+const HOST = new URL(origin).hostname;
 
 const browser = await chromium.launch({
   executablePath: findBrowser(),
@@ -46,7 +47,7 @@ function findBrowser() {
 
 /**
  * Defines a test with a page of its own. It fails on an uncaught exception, an alert, a CSP violation, a logged error,
- * or a request to another origin. Confirmations are declined.
+ * or a request to another host. Confirmations are declined.
  *
  * @param {string} name
  * @param {(page: import('playwright-core').Page) => Promise<void>} body
@@ -64,7 +65,7 @@ export function browserTest(name, body) {
       }
       return dialog.dismiss();
     });
-    page.on('request', (request) => request.url().startsWith(origin) || problems.push(`request: ${request.url()}`));
+    page.on('request', (request) => new URL(request.url()).hostname === HOST || problems.push(request.url()));
     page.on('console', (message) => {
       // Chromium also logs each failed request, which the tests provoke.
       if (message.type() === 'error' && !message.text().startsWith('Failed to load resource')) {
@@ -78,6 +79,7 @@ export function browserTest(name, body) {
       console.log(problems, (await page.locator('body').innerText()).slice(0, 3000));
       throw error;
     } finally {
+      await page.unrouteAll({ behavior: 'ignoreErrors' });
       await context.close();
     }
   });

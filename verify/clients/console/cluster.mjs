@@ -6,7 +6,7 @@
 /** @file Tests of the Cluster view. The cluster has a voter, a replica with a hostile name and a stopped learner. */
 
 import assert from 'node:assert/strict';
-import { browserTest, call, enableAuth, logIn, put } from './browser.mjs';
+import { browserTest, call, enableAuth, logIn, put, server } from './browser.mjs';
 
 function row(page, ...texts) {
   return texts.reduce((rows, hasText) => rows.filter({ hasText }), page.getByRole('row'));
@@ -25,13 +25,6 @@ browserTest('members_are_shown_with_their_roles_and_states', async (page) => {
   await row(page, 'Read replica', '<script>alert(1)</script>\\xe2\\x80\\xae', 'Up').waitFor();
   await row(page, 'Learner', 'Not responding').waitFor();
   await page.getByText('2 of 3').waitFor();
-});
-
-browserTest('the_view_opens_while_the_member_cannot_reach_a_quorum', async (page) => {
-  await page.route('**/v3/auth/status', (route) =>
-    route.fulfill({ status: 503, json: { code: 14, message: 'etcdserver: request timed out' } }));
-  await page.goto('#/cluster');
-  await row(page, 'this member').waitFor();
 });
 
 browserTest('writes_appear_in_the_charts', async (page) => {
@@ -84,4 +77,20 @@ browserTest('a_user_without_the_root_role_sees_members_and_alarms_but_no_lag', a
   await page.getByRole('alert').filter({ hasText: 'NOSPACE alarm on' }).waitFor();
   await row(page, 'Leader', 'this member').waitFor();
   assert.equal(await row(page, 'Non-voting').count(), 2);
+});
+
+browserTest('a_replica_without_a_leader_warns_and_keeps_serving_the_views', async (page) => {
+  const { token } = await call('/v3/auth/authenticate', { name: 'root', password: 'root' });
+  const { members } = await call('/nightjar/v1/admin/cluster', {}, token);
+  const [replica] = members.find(({ role }) => role === 'READ_REPLICA').client_urls;
+  await page.goto(`${replica}/console/#/cluster`);
+  await logIn(page, 'root');
+  await row(page, 'Read replica', 'this member').waitFor();
+
+  await server('kill');
+  await page.getByRole('alert').filter({ hasText: 'This member has no leader' }).waitFor();
+  await page.reload();
+  await page.getByText('1 of 3').waitFor();
+  await page.getByRole('link', { name: 'Watchers' }).click();
+  await page.getByRole('heading', { name: 'No watchers' }).waitFor();
 });

@@ -25,6 +25,21 @@ async function save(page, name = 'Save') {
   await editor(page).waitFor({ state: 'detached' });
 }
 
+/** Delays the range requests that match a predicate until the returned function is called. */
+async function holdReads(page, predicate) {
+  let resume;
+  const resumed = new Promise((resolve) => {
+    resume = resolve;
+  });
+  await page.route('**/v3/kv/range', async (route) => {
+    if (predicate(route.request().postDataJSON())) {
+      await resumed;
+    }
+    await route.continue();
+  });
+  return resume;
+}
+
 browserTest('the_tree_and_the_value_follow_changes', async (page) => {
   await page.goto('');
   await page.getByText('No keys yet').waitFor();
@@ -75,7 +90,6 @@ browserTest('a_concurrent_change_is_not_overwritten_or_deleted_without_consent',
   await page.goto('#/keys?key=/cas');
   await button(page, 'Edit').click();
   await editor(page).fill('mine');
-  await Promise.all([page.waitForEvent('dialog'), page.getByRole('link', { name: 'Watch', exact: true }).click()]);
   const revision = await put('/cas', 'theirs');
   await page.getByText(`rev ${revision}`).waitFor();
   await button(page, 'Save').click();
@@ -96,6 +110,36 @@ browserTest('a_concurrent_change_is_not_overwritten_or_deleted_without_consent',
   await button(page, 'Save').click();
   await page.getByText('Not saved: the key already exists').waitFor();
   assert.equal((await stored('/cas')).value, base64('again'));
+});
+
+browserTest('unsaved_changes_are_not_discarded_without_consent', async (page) => {
+  const decline = (control) => Promise.all([page.waitForEvent('dialog'), control.click()]);
+  await put('/draft', 'stored');
+  await page.goto('#/keys?key=/draft');
+  await button(page, 'Edit').click();
+  await editor(page).fill('edited');
+  await decline(page.getByRole('link', { name: 'Watch', exact: true }));
+  await decline(button(page, 'New key'));
+  assert.equal(await editor(page).inputValue(), 'edited');
+  await button(page, 'Cancel').click();
+
+  await button(page, 'New key').click();
+  await editor(page).fill('new');
+  await decline(row(page, '/draft'));
+  assert.equal(await editor(page).inputValue(), 'new');
+});
+
+browserTest('a_second_edit_starts_from_the_saved_value', async (page) => {
+  await put('/twice', 'first');
+  await page.goto('#/keys?key=/twice');
+  await button(page, 'Edit').click();
+  await editor(page).fill('second');
+  const resumeReads = await holdReads(page, () => true);
+  await save(page);
+  assert.equal(await button(page, 'Edit').count(), 0);
+  resumeReads();
+  await button(page, 'Edit').click();
+  assert.equal(await editor(page).inputValue(), 'second');
 });
 
 browserTest('large_numbers_are_exact_and_an_edit_keeps_the_lease', async (page) => {
@@ -191,6 +235,17 @@ browserTest('many_keys_are_listed_page_by_page', async (page) => {
   await row(page, 'Found 10 keys').waitFor();
   await remove('/many/flat/11990');
   await row(page, 'Found 9 keys').waitFor();
+});
+
+browserTest('large_subfolders_appear_while_their_page_is_still_loading', async (page) => {
+  await putAll(Array.from({ length: 330 }, (_, i) => [`/wide/${i % 3}/${i}`, '']));
+  const resumeReads = await holdReads(page, ({ key }) => key === base64('/wide/10'));
+  await page.goto('');
+  await row(page, '/wide/ 330').click();
+  await row(page, '0/ 110').waitFor();
+  await row(page, 'Loading…').waitFor();
+  resumeReads();
+  await row(page, '2/ 110').waitFor();
 });
 
 browserTest('the_tree_recovers_from_a_burst_of_changes', async (page) => {

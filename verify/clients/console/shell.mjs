@@ -64,6 +64,8 @@ browserTest('views_recover_from_a_server_restart', async (page) => {
   await put('/restart', 'before');
   await page.goto('#/keys?key=/restart');
   await page.getByText('before').waitFor();
+  await page.getByRole('searchbox').fill('restart');
+  await page.getByText('Found 1 key').waitFor();
 
   await server('kill');
   await page.getByText('Disconnected').waitFor();
@@ -73,6 +75,8 @@ browserTest('views_recover_from_a_server_restart', async (page) => {
   await page.getByText('Disconnected').waitFor({ state: 'detached' });
   await page.getByText('after', { exact: true }).waitFor();
   await live(page);
+  await page.getByText('May be outdated. Search again').click();
+  await page.getByText('Found 1 key').waitFor();
   await watch.getByText('after', { exact: true }).waitFor();
   assert.deepEqual(await watch.locator('tbody span.bytes').allInnerTexts(), ['after', 'before']);
 });
@@ -118,6 +122,7 @@ browserTest('a_user_browses_what_the_roles_allow_and_keeps_an_edit_when_the_toke
   await page.goto('#/keys?key=/team/a/own');
   await page.getByRole('button', { name: 'Edit' }).click();
   await page.getByRole('textbox', { name: 'Value' }).fill('new');
+  await Promise.all([page.waitForEvent('dialog'), page.getByRole('button', { name: 'Log out' }).click()]);
   await call('/v3/auth/user/changepw', { name: 'ada', password: 'changed' }, token);
   await logIn(page, 'ada', 'changed');
   await page.getByRole('button', { name: 'Save' }).click();

@@ -38,6 +38,10 @@ export class ApiError extends Error {
   get needsLogin() {
     return this.code === Code.UNAUTHENTICATED || LOGIN_MESSAGES.includes(this.message);
   }
+
+  get isNoLeader() {
+    return this.message === 'etcdserver: no leader';
+  }
 }
 
 /**
@@ -53,9 +57,10 @@ export async function call(path, message, signal) {
   return response.json();
 }
 
-/** Like {@link call}, without a token. */
-export async function callAnonymously(path, message, timeoutMillis = TIMEOUT_MILLIS) {
-  const response = await send(path, { method: 'POST', body: JSON.stringify(message) }, timeoutMillis);
+/** Like {@link call}, without a token. With `requireLeader`, a member without a leader fails the call at once. */
+export async function callAnonymously(path, message, { requireLeader = false, timeoutMillis = TIMEOUT_MILLIS } = {}) {
+  const headers = requireLeader ? { 'Grpc-Metadata-Hasleader': 'true' } : {};
+  const response = await send(path, { method: 'POST', headers, body: JSON.stringify(message) }, timeoutMillis);
   return response.json();
 }
 

@@ -11,6 +11,7 @@ import './keys/keys-view.js';
 import './login.js';
 import './watch/watch-view.js';
 import { callAnonymously } from './api.js';
+import { confirmDiscard } from './keys/key-editor.js';
 import { keyed } from './lib/directives/keyed.js';
 import { html } from './lib/lit-html.js';
 import { currentRoute, href } from './router.js';
@@ -48,6 +49,7 @@ const HEARTBEAT_TIMEOUT_MILLIS = 5000;
 class ConsoleShell extends View {
   /** False until it is known whether the server requires a login. */
   #ready = false;
+  #hasLeader = true;
 
   start() {
     const { signal } = this;
@@ -57,12 +59,13 @@ class ConsoleShell extends View {
     this.poll(HEARTBEAT_MILLIS, () => this.#heartbeat());
   }
 
-  /** Detects a lost connection, and that authentication has been enabled or disabled. */
+  /** Detects a lost connection or leader, and that authentication has been enabled or disabled. */
   async #heartbeat() {
-    const enabled = await isAuthEnabled();
-    if (enabled && !session.token && !session.loginRequired) {
+    const { authEnabled, hasLeader } = await probeMember();
+    this.#hasLeader = hasLeader;
+    if (authEnabled && !session.token && !session.loginRequired) {
       session.expire();
-    } else if (!enabled && (session.user || session.loginRequired)) {
+    } else if (!authEnabled && (session.user || session.loginRequired)) {
       session.close({ loginRequired: false });
     }
     this.#ready = true;
@@ -96,9 +99,7 @@ class ConsoleShell extends View {
     const hasView = this.#ready && (session.user || !session.loginRequired);
     return html`
       ${this.#header()}
-      ${this.error ? html`
-        <p class="banner" role="alert">${icon('alert')} Disconnected. What you see may be outdated. Reconnecting…</p>`
-        : ''}
+      ${this.#warning()}
       ${session.loginRequired ? html`<login-form></login-form>` : ''}
       <main ?hidden=${session.loginRequired}>
         ${hasView ? keyed(session.user, this.#view.content) : loadingState()}
@@ -107,6 +108,13 @@ class ConsoleShell extends View {
         <h2>Keyboard shortcuts</h2>
         <dl>${SHORTCUTS.map(([keys, action]) => html`<dt>${action}</dt><dd><kbd>${keys}</kbd></dd>`)}</dl>
       </div>`;
+  }
+
+  #warning() {
+    if (this.error) {
+      return banner('Disconnected. What you see may be outdated. Reconnecting…');
+    }
+    return this.#hasLeader ? '' : banner('This member has no leader. What you see may be outdated, and changes fail.');
   }
 
   #header() {
@@ -122,7 +130,7 @@ class ConsoleShell extends View {
         <span class="host dot ${this.error ? 'danger' : 'ok'}">${location.host}</span>
         ${session.token ? html`
           <span class="user">${session.user}</span>
-          <button class="quiet" @click=${() => session.close({ loginRequired: true })}>Log out</button>` : ''}
+          <button class="quiet" @click=${logOut}>Log out</button>` : ''}
         <button class="quiet square" title="Keyboard shortcuts" aria-keyshortcuts="?" popovertarget="shortcuts">
           ${icon('keyboard')}
         </button>
@@ -133,17 +141,37 @@ class ConsoleShell extends View {
   }
 }
 
-/** AuthStatus needs a quorum, and learners reject it. Status is local, and fails if a login is required. */
-async function isAuthEnabled() {
-  const ask = (path) => callAnonymously(path, {}, HEARTBEAT_TIMEOUT_MILLIS);
+/**
+ * AuthStatus needs a quorum, and learners reject it. Status is local, and fails if a login is required.
+ *
+ * @returns {Promise<{authEnabled: boolean, hasLeader: boolean}>}
+ */
+async function probeMember() {
+  const ask = (path, requireLeader) =>
+    callAnonymously(path, {}, { requireLeader, timeoutMillis: HEARTBEAT_TIMEOUT_MILLIS });
+  let hasLeader = true;
   try {
-    return (await ask('/v3/auth/status').catch(() => ask('/v3/maintenance/status'))).enabled === true;
+    const { enabled = false } = await ask('/v3/auth/status', true).catch((error) => {
+      hasLeader = !error.isNoLeader;
+      return ask('/v3/maintenance/status', false);
+    });
+    return { authEnabled: enabled, hasLeader };
   } catch (error) {
     if (error.needsLogin) {
-      return true;
+      return { authEnabled: true, hasLeader };
     }
     throw error;
   }
+}
+
+function logOut() {
+  if (confirmDiscard()) {
+    session.close({ loginRequired: true });
+  }
+}
+
+function banner(text) {
+  return html`<p class="banner" role="alert">${icon('alert')} ${text}</p>`;
 }
 
 customElements.define('console-shell', ConsoleShell);

@@ -105,13 +105,13 @@ class ClusterView extends View {
     const members = this.#members.toSorted(compareMembers);
     const voters = members.filter(votes).length;
     const down = this.#isRoot ? members.filter(({ status }) => !status).length : 0;
-    const alarms = errors.filter(parseAlarm).length;
+    const alarms = errors.map(parseAlarm).filter(Boolean);
     const term = `term ${formatCount(raftTerm)}`;
     const stale = this.error ? 'stale' : '';
     return html`
       ${pollNotice(this.error)}
-      ${errors.map((text) => html`
-        <p class="notice danger" role="alert">${icon('alert')}<span>${this.#explain(text)}</span></p>`)}
+      ${alarms.map((alarm) => html`
+        <p class="notice danger" role="alert">${icon('alert')}<span>${this.#explain(alarm)}</span></p>`)}
       <dl class="stats ${stale}">
         ${stat('Leader', leader ? this.#nameOf(leader) : 'None', term, leader ? '' : 'danger')}
         ${down > 0
@@ -119,7 +119,7 @@ class ClusterView extends View {
           : stat('Members', members.length, plural(voters, 'voter'))}
         ${stat('Revision', formatCount(header.revision), 'on this member')}
         ${stat('Store size', formatSize(dbSize), quotaText(dbSize, dbSizeQuota), quotaTone(dbSize, dbSizeQuota))}
-        ${stat('Alarms', alarms || 'None', 'in the cluster', alarms ? 'danger' : '')}
+        ${stat('Alarms', alarms.length || 'None', 'in the cluster', alarms.length > 0 ? 'danger' : '')}
       </dl>
       <div class="card" role="region" aria-label="Members" tabindex="0">
         <table class=${stale}>
@@ -155,16 +155,9 @@ class ClusterView extends View {
     return name ? untrusted(name) : formatId(id);
   }
 
-  /** Explains an entry of the status' `errors`. */
-  #explain(text) {
-    const alarm = parseAlarm(text);
-    if (alarm) {
-      const source = alarm.member ? html` on ${this.#nameOf(alarm.member)}` : '';
-      return html`<b>${alarm.type} alarm${source}.</b> ${ALARM_ADVICE[alarm.type] ?? ''}`;
-    }
-    return text === 'etcdserver: no leader'
-      ? html`<b>This member has no leader.</b> Writes and linearizable reads fail until it reaches a quorum of voters.`
-      : text;
+  #explain({ type, member }) {
+    const source = member ? html` on ${this.#nameOf(member)}` : '';
+    return html`<b>${type} alarm${source}.</b> ${ALARM_ADVICE[type] ?? ''}`;
   }
 }
 
@@ -177,6 +170,7 @@ async function listMembers(leader, signal) {
   });
 }
 
+/** Parses an entry of the status' `errors`. The only other kind is a missing leader, which the shell reports. */
 function parseAlarm(text) {
   return /^(?:memberID:(?<member>\d+) )?alarm:(?<type>\w+)$/.exec(text)?.groups;
 }

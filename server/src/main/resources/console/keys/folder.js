@@ -25,6 +25,9 @@ export class Folder {
   /** The latest listing. It remains visible while another page loads. */
   #page;
 
+  /** The children to show until the first listing is complete. */
+  #firstChildren = [];
+
   /** @type {Map<string, Folder>} */
   #subfolders = new Map();
 
@@ -76,7 +79,8 @@ export class Folder {
       return [row('error', { label: this.#query.error.message })];
     }
     if (!this.#page) {
-      return [row('loading', { label: 'Loading…' })];
+      const found = this.#firstChildren.flatMap((child) => this.#childRows(child, level));
+      return [...found, row('loading', { label: 'Loading…' })];
     }
     const { children, next, remaining } = this.#page;
     const rows = children.flatMap((child) => this.#childRows(child, level));
@@ -115,10 +119,18 @@ export class Folder {
     this.#starts = starts;
     this.#pageClosed?.abort();
     this.#pageClosed = new AbortController();
+    const onProgress = (children) => this.#onProgress(children);
     this.#query = new LiveQuery(
-      (signal) => listPage(this.#context.scope(), this.#prefix, starts.at(-1), signal),
+      (signal) => listPage(this.#context.scope(), this.#prefix, starts.at(-1), onProgress, signal),
       () => this.#onListed(),
       AbortSignal.any([this.#signal, this.#pageClosed.signal]));
+  }
+
+  #onProgress(children) {
+    if (!this.#page) {
+      this.#firstChildren = children;
+      this.#context.onChange();
+    }
   }
 
   #onListed() {

@@ -48,9 +48,14 @@ class KeyDetail extends View {
     this.update();
   }
 
-  #end() {
+  #end({ detail: writtenKey }) {
     this.#change = undefined;
-    this.invalidate();
+    if (writtenKey) {
+      // Drops the old entry, so that the next change does not start from it.
+      this.start();
+    } else {
+      this.invalidate();
+    }
     this.update();
     this.emit('detail-idle');
   }

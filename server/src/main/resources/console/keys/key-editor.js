@@ -33,6 +33,11 @@ function toEditableText(bytes) {
   return text === null || INVISIBLE.test(text.replace(/[\n\t]/g, '')) ? null : text;
 }
 
+/** Returns whether the open editor, if any, may be removed. Asks the user if it has unsaved changes. */
+export function confirmDiscard() {
+  return !document.querySelector('key-editor')?.isDirty || confirm('Discard your unsaved changes?');
+}
+
 /** Dispatches `editor-closed`, with the key as its detail if it was written. */
 class KeyEditor extends View {
   /** The key to write. If undefined, the user enters it, starting from `suggestedKey`. */
@@ -61,8 +66,12 @@ class KeyEditor extends View {
     window.navigation?.addEventListener('navigate', (event) => this.#confirmLeaving(event), { signal });
   }
 
+  get isDirty() {
+    return this.#dirty;
+  }
+
   #confirmLeaving(event) {
-    if (this.#dirty && event.hashChange && event.cancelable && !confirm('Discard your unsaved changes?')) {
+    if (event.hashChange && event.cancelable && !confirmDiscard()) {
       event.preventDefault();
     }
   }

@@ -11,7 +11,6 @@
  */
 
 import './key-detail.js';
-import './key-editor.js';
 import './key-tree.js';
 import { fromBase64, unescapeBytes } from '../bytes.js';
 import { plural } from '../format.js';
@@ -24,6 +23,7 @@ import { subscribe } from '../subscription.js';
 import { View } from '../view.js';
 import { emptyState, errorState, icon, loadingState } from '../widgets.js';
 import { Folder } from './folder.js';
+import { confirmDiscard } from './key-editor.js';
 import { LiveQuery } from './live-query.js';
 import { Search } from './search.js';
 
@@ -79,6 +79,7 @@ class KeysView extends View {
     if (this.#root) {
       this.#root.invalidate();
       this.#total.invalidate();
+      this.#search?.markOutdated();
       this.querySelector('key-detail')?.invalidate();
       return;
     }
@@ -110,10 +111,19 @@ class KeysView extends View {
 
   #select(key) {
     const target = href('keys', { key });
+    if (location.hash === target && this.#creating && !confirmDiscard()) {
+      return;
+    }
     location.hash = target;
     // An editor with unsaved changes can cancel the navigation.
     if (location.hash === target) {
       this.#showRoute();
+    }
+  }
+
+  #onNewKey() {
+    if (this.#creating || confirmDiscard()) {
+      this.#setCreating(true);
     }
   }
 
@@ -158,7 +168,7 @@ class KeysView extends View {
             <input type="search" placeholder="Search keys" aria-label="Search keys" aria-keyshortcuts="/"
                    spellcheck="false" @input=${this.#onSearchInput} @keydown=${this.#onSearchKeyDown}>
           </label>
-          <button aria-keyshortcuts="n" @click=${() => this.#setCreating(true)}>${icon('plus')} New key</button>
+          <button aria-keyshortcuts="n" @click=${this.#onNewKey}>${icon('plus')} New key</button>
         </div>
         ${this.#tree()}
         <footer>

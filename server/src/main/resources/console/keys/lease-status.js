@@ -25,7 +25,7 @@ class LeaseStatus extends View {
   }
 
   render() {
-    return html`<code>${formatId(this.lease)}</code> ${this.#timeToLive()}`;
+    return html`<code>${formatId(this.lease).padStart(16, '0')}</code> ${this.#timeToLive()}`;
   }
 
   #timeToLive() {

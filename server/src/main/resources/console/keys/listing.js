@@ -7,7 +7,7 @@
  * @file Presents the flat key space as folders, which are the prefixes that end in a slash.
  *
  * Listing a folder counts and skips each large subfolder, so its cost depends on the number of children shown and not
- * on the number of keys below them.
+ * on the number of keys below them. Each large subfolder takes a round trip, because the next one is not known before.
  */
 
 import { prefixEnd } from '../bytes.js';
@@ -36,10 +36,11 @@ export function childOf(prefix, key) {
  * @param {import('../ranges.js').Range[]} scope the keys that may be read
  * @param {string} prefix the folder
  * @param {string} start the path of the page's first child
+ * @param {(children: Child[]) => void} onProgress receives the children found so far, if more requests follow
  * @returns {Promise<{children: Child[], next?: string, remaining?: number}>} `next` is the start of the next page, and
  *     `remaining` the number of keys from there on
  */
-export async function listPage(scope, prefix, start, signal) {
+export async function listPage(scope, prefix, start, onProgress, signal) {
   const from = (key) => intersect(scope, prefixRange(prefix, key));
   const children = [];
   const readBatch = (key) => listKeys(from(key), PAGE_SIZE + 1, signal);
@@ -65,5 +66,6 @@ export async function listPage(scope, prefix, start, signal) {
     } else {
       batch = await readBatch(`${last.path}\0`);
     }
+    onProgress([...children]);
   }
 }

@@ -32,6 +32,7 @@ export class Search {
   #cursor = '';
   #busy = true;
   #error;
+  #outdated = false;
 
   /** @see Folder for the context */
   constructor(text, context, signal) {
@@ -46,6 +47,12 @@ export class Search {
     if (deleted ? this.#matches.delete(key) : this.#add(key)) {
       this.#context.onChange();
     }
+  }
+
+  /** Records that changes may have been missed. A scan is too expensive to repeat without being asked. */
+  markOutdated() {
+    this.#outdated = true;
+    this.#context.onChange();
   }
 
   /** @returns {import('./key-tree.js').Row[]} the matches, and a last row with the state of the search */
@@ -66,6 +73,9 @@ export class Search {
     if (this.#error) {
       return { label: `${this.#error.message} Try again`, activate: () => this.#run() };
     }
+    if (this.#outdated) {
+      return { label: 'May be outdated. Search again', activate: () => this.#restart() };
+    }
     if (this.#isFull) {
       return { label: `Showing the first ${MAX_MATCHES} matches` };
     }
@@ -76,6 +86,14 @@ export class Search {
 
   #add(key) {
     return !this.#isFull && key.includes(this.#text) && this.#matches.add(key);
+  }
+
+  #restart() {
+    this.#matches.clear();
+    this.#scanned = 0;
+    this.#cursor = '';
+    this.#outdated = false;
+    this.#run();
   }
 
   async #run() {

@@ -41,9 +41,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Tests the watcher listing and the watch metrics against a running server. */
+/** Tests the Admin service and the watch metrics against a running server. */
 @Timeout(300)
-final class WatchersEndpointTest {
+final class AdminEndpointTest {
     @TempDir
     Path directory;
 
@@ -91,7 +91,11 @@ final class WatchersEndpointTest {
     }
 
     private static HttpResponse<String> list(NightjarServer server, String body) throws Exception {
-        URI target = URI.create(server.clientUrls().getFirst() + "/nightjar/v1/admin/watchers");
+        return post(server, "/nightjar/v1/admin/watchers", body);
+    }
+
+    private static HttpResponse<String> post(NightjarServer server, String path, String body) throws Exception {
+        URI target = URI.create(server.clientUrls().getFirst() + path);
         try (HttpClient client = HttpClient.newHttpClient()) {
             HttpRequest request = HttpRequest.newBuilder(target)
                     .version(HttpClient.Version.HTTP_1_1)
@@ -246,6 +250,17 @@ final class WatchersEndpointTest {
             } finally {
                 channel.shutdownNow();
             }
+        }
+    }
+
+    @Test
+    void replica_is_added_through_the_gateway() throws Exception {
+        try (NightjarServer server = start(Map.of())) {
+            String path = "/nightjar/v1/admin/replica/add";
+            assertThat(post(server, path, "{}").statusCode()).isEqualTo(400);
+            assertThat(post(server, path, "{\"peer_urls\":[\"http://127.0.0.1:1\"]}")
+                            .body())
+                    .contains("\"peer_urls\":[\"http://127.0.0.1:1\"],\"role\":\"READ_REPLICA\"},\"members\":[");
         }
     }
 }
