@@ -44,7 +44,8 @@ public interface LocalCache extends AutoCloseable {
 
     /**
      * Returns an unmodifiable view that follows the cache, as do its sub-maps and collection views. Each call and each
-     * iterator sees one revision; two calls may see different ones.
+     * iterator sees one revision; two calls may see different ones. Unlike with {@link java.util.TreeMap}, a sub-map
+     * of a sub-map may have bounds outside those of its parent: it holds the keys that are within both.
      */
     NavigableMap<Bytes, KeyValue> asMap();
 

@@ -156,6 +156,9 @@ public interface Store {
      * @param subscription the ranges, and whether to omit values; the cache chooses its own bookmark interval, and
      *     always provides previous entries
      * @throws IllegalArgumentException if the subscription has a revision to resume after
+     * @throws InvalidRequestException if a range is malformed
+     * @throws UnavailableException if the load makes no progress for the {@linkplain Nightjar.Builder#requestTimeout
+     *     request timeout}; the whole load may take longer
      */
     LocalCache cache(Subscription subscription);
 }

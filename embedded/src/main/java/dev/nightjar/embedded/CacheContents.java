@@ -18,6 +18,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
+import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -130,6 +131,24 @@ final class CacheContents {
             queue.close();
             listeners.remove(queue);
         };
+    }
+
+    /**
+     * Waits for the first snapshot, and returns false once a whole timeout has passed without progress.
+     *
+     * @param progress a count that starts at 0 and grows while the load advances
+     * @throws NightjarException as {@link #await} does
+     */
+    boolean awaitLoad(IntSupplier progress, long timeoutNanos) {
+        int before = 0;
+        while (!await(1, timeoutNanos)) {
+            int after = progress.getAsInt();
+            if (after == before) {
+                return false;
+            }
+            before = after;
+        }
+        return true;
     }
 
     /**

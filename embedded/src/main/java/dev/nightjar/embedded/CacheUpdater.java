@@ -41,6 +41,7 @@ final class CacheUpdater {
     private final CallbackThreads callbacks;
 
     private volatile Flow.@Nullable Subscription stream;
+    private volatile int maxLoadedEntries;
 
     // Accessed only by the current stream; the next one starts after its last signal.
     private TreePMap<Bytes, KeyValue> committed = TreePMap.empty();
@@ -61,6 +62,11 @@ final class CacheUpdater {
     /** Subscribes on a callback thread. */
     void start() {
         callbacks.execute(() -> subscribeAfter(0));
+    }
+
+    /** Returns the most entries that any load has staged. A load that keeps starting over does not raise it. */
+    int maxLoadedEntries() {
+        return maxLoadedEntries;
     }
 
     /** Cancels the stream. Terminate the contents first, so that no other one starts. */
@@ -143,6 +149,7 @@ final class CacheUpdater {
                 reloading = true;
             } else if (message instanceof SubscriptionMessage.SnapshotChunk chunk) {
                 chunk.entries().forEach(entry -> staged = staged.plus(entry.key(), entry));
+                maxLoadedEntries = Math.max(maxLoadedEntries, staged.size());
             } else if (message instanceof SubscriptionMessage.Changes changes) {
                 changes.events().forEach(this::stage);
             }

@@ -60,9 +60,10 @@ final class InProcessCache implements LocalCache {
         var cache = new InProcessCache(source, subscription, callbacks, requestTimeout);
         cache.updater.start();
         try {
-            if (!cache.contents.await(1, TimeUnit.NANOSECONDS.convert(requestTimeout))) {
+            if (!cache.contents.awaitLoad(
+                    cache.updater::maxLoadedEntries, TimeUnit.NANOSECONDS.convert(requestTimeout))) {
                 throw new UnavailableException(
-                        "the cache was not loaded within the request timeout of " + requestTimeout,
+                        "loading the cache made no progress within the request timeout of " + requestTimeout,
                         cache.contents.error());
             }
             return cache;

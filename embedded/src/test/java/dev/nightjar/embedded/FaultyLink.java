@@ -35,7 +35,11 @@ final class FaultyLink implements AutoCloseable {
     }
 
     LocalCache cache(Subscription subscription) {
-        return InProcessCache.load(this::publisher, subscription, callbacks, Duration.ofMinutes(1));
+        return cache(subscription, Duration.ofMinutes(1));
+    }
+
+    LocalCache cache(Subscription subscription, Duration requestTimeout) {
+        return InProcessCache.load(this::publisher, subscription, callbacks, requestTimeout);
     }
 
     private Flow.Publisher<SubscriptionMessage> publisher(Subscription subscription) {

@@ -35,6 +35,8 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.IntSupplier;
 import java.util.function.Predicate;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -79,6 +81,26 @@ class InProcessCacheTest {
 
         link.cut = message -> false;
         assertThat(cache.awaitRevision(revision).get("a/1")).isPresent();
+    }
+
+    @Test
+    void load_may_outlast_the_timeout_while_it_makes_progress() {
+        CacheContents contents = new CacheContents(Runnable::run);
+        AtomicInteger timeouts = new AtomicInteger();
+        IntSupplier progress = () -> {
+            if (timeouts.incrementAndGet() == 3) {
+                contents.publish(new Snapshot(1, new TreeMap<>()), null);
+            }
+            return timeouts.get();
+        };
+        assertThat(contents.awaitLoad(progress, 1)).isTrue();
+    }
+
+    @Test
+    void load_that_keeps_starting_over_times_out() {
+        store.put("a/1", "1");
+        link.cut = message -> message instanceof SubscriptionMessage.Synced;
+        assertThatThrownBy(() -> link.cache(RANGES, Duration.ofMillis(200))).hasMessageContaining("no progress");
     }
 
     @Test
