@@ -30,6 +30,7 @@
     <module>embedded</module>
     <module>junit</module>
     <module>ctl</module>
+    <module>bench</module>
     <module>verify</module>
   </modules>
 
