@@ -6,7 +6,7 @@
   <parent>
     <groupId>dev.nightjar</groupId>
     <artifactId>nightjar</artifactId>
-    <version>0.1.0-SNAPSHOT</version>
+    <version>0.1.0</version>
   </parent>
 
   <artifactId>nightjar-api</artifactId>

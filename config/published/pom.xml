@@ -1,35 +1,27 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <project xmlns="http://maven.apache.org/POM/4.0.0" xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
-         xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 http://maven.apache.org/xsd/maven-4.0.0.xsd"
-         child.project.url.inherit.append.path="false">
+         xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 http://maven.apache.org/xsd/maven-4.0.0.xsd">
   <modelVersion>4.0.0</modelVersion>
 
   <parent>
     <groupId>dev.nightjar</groupId>
     <artifactId>nightjar</artifactId>
-    <version>0.1.0-SNAPSHOT</version>
+    <version>0.1.0</version>
     <relativePath>../../pom.xml</relativePath>
   </parent>
 
   <artifactId>nightjar-published</artifactId>
   <packaging>pom</packaging>
   <name>Nightjar published parent</name>
-  <description>Shared build configuration of the two artifacts for Maven Central. See docs/internals/embedding.md.</description>
+  <description>Shared build configuration of the two published artifacts. See docs/internals/embedding.md.</description>
 
-  <url>${nightjar.url}</url>
   <developers>
     <developer>
       <name>The Nightjar Authors</name>
-      <url>${nightjar.url}</url>
     </developer>
   </developers>
-  <scm child.scm.url.inherit.append.path="false" child.scm.connection.inherit.append.path="false">
-    <url>${nightjar.url}</url>
-    <connection>scm:git:${nightjar.url}</connection>
-  </scm>
 
   <properties>
-    <nightjar.url>https://nightjar.dev</nightjar.url>
     <!-- Lets Java 17 and 21 load the API. The server itself requires Java 25. -->
     <maven.compiler.release>17</maven.compiler.release>
   </properties>

@@ -36,7 +36,7 @@
     <dependency>
       <groupId>dev.nightjar</groupId>
       <artifactId>nightjar-junit</artifactId>
-      <version>0.1.0-SNAPSHOT</version>
+      <version>0.1.0</version>
       <scope>test</scope>
     </dependency>
   </dependencies>

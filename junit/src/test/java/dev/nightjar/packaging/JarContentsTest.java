@@ -160,7 +160,7 @@ class JarContentsTest {
 
     @ParameterizedTest
     @CsvSource({"embedded, slf4j-api", "junit, nightjar-embedded"})
-    void published_pom_has_one_dependency_and_what_maven_central_requires(String module, String dependency)
+    void published_pom_has_one_dependency_and_describes_the_project(String module, String dependency)
             throws IOException {
         String pom = Files.readString(Path.of("..", module, "target", "published-pom.xml"));
 
@@ -170,7 +170,7 @@ class JarContentsTest {
                         .map(found -> found.group(1)))
                 .containsExactly("nightjar-" + module, dependency);
         assertThat(pom)
-                .contains("<name>", "<description>", "<url>", "<license>", "<developer>", "<connection>")
+                .contains("<name>", "<description>", "<license>", "<developer>")
                 .doesNotContain("<parent>", "<classifier>", "${");
     }
 }
