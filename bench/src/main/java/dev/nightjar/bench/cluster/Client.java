@@ -1,0 +1,136 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.bench.cluster;
+
+import com.google.protobuf.ByteString;
+import dev.nightjar.api.etcdserverpb.KVGrpc;
+import dev.nightjar.api.etcdserverpb.MaintenanceGrpc;
+import dev.nightjar.api.etcdserverpb.PutRequest;
+import dev.nightjar.api.etcdserverpb.PutResponse;
+import dev.nightjar.api.etcdserverpb.RangeRequest;
+import dev.nightjar.api.etcdserverpb.RangeResponse;
+import dev.nightjar.api.etcdserverpb.StatusRequest;
+import dev.nightjar.api.etcdserverpb.StatusResponse;
+import dev.nightjar.api.etcdserverpb.TxnRequest;
+import dev.nightjar.api.etcdserverpb.TxnResponse;
+import io.grpc.CallOptions;
+import io.grpc.ManagedChannel;
+import io.grpc.MethodDescriptor;
+import io.grpc.netty.NettyChannelBuilder;
+import io.grpc.stub.ClientCalls;
+import io.grpc.stub.MetadataUtils;
+import io.grpc.stub.StreamObserver;
+import io.netty.channel.EventLoopGroup;
+import io.netty.channel.MultiThreadIoEventLoopGroup;
+import io.netty.channel.nio.NioIoHandler;
+import io.netty.channel.socket.nio.NioSocketChannel;
+import io.netty.util.concurrent.DefaultThreadFactory;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.function.Consumer;
+
+/** One connection to one member. Callbacks run on a shared event loop and must not block. Thread-safe. */
+public final class Client implements AutoCloseable {
+    /** How long a server may take to respond before the scenario fails. */
+    public static final Duration TIMEOUT = Duration.ofMinutes(1);
+
+    // A quarter of the processors, because local servers share the machine with the load generator.
+    private static final EventLoopGroup EVENT_LOOPS = new MultiThreadIoEventLoopGroup(
+            Math.max(1, Runtime.getRuntime().availableProcessors() / 4),
+            new DefaultThreadFactory("bench-client", true),
+            NioIoHandler.newFactory());
+
+    private final ManagedChannel channel;
+
+    Client(Endpoint endpoint, Consumer<NettyChannelBuilder> options) {
+        NettyChannelBuilder builder = NettyChannelBuilder.forTarget(endpoint.authority(), endpoint.credentials())
+                .eventLoopGroup(EVENT_LOOPS)
+                .channelType(NioSocketChannel.class)
+                .directExecutor()
+                .disableRetry()
+                .maxInboundMessageSize(Integer.MAX_VALUE);
+        if (!endpoint.headers().keys().isEmpty()) {
+            builder.intercept(MetadataUtils.newAttachHeadersInterceptor(endpoint.headers()));
+        }
+        options.accept(builder);
+        channel = builder.build();
+    }
+
+    Client(Endpoint endpoint) {
+        this(endpoint, _ -> {});
+    }
+
+    /**
+     * Waits for a result, for at most {@link #TIMEOUT}.
+     *
+     * @throws RuntimeException the failure of the future, such as a {@link StatusRuntimeException}
+     */
+    public static <T> T await(CompletableFuture<T> future) throws InterruptedException {
+        try {
+            return future.get(TIMEOUT.toNanos(), TimeUnit.NANOSECONDS);
+        } catch (ExecutionException e) {
+            throw e.getCause() instanceof RuntimeException cause ? cause : new IllegalStateException(e.getCause());
+        } catch (TimeoutException e) {
+            throw new IllegalStateException("no response within " + TIMEOUT.toSeconds() + " s", e);
+        }
+    }
+
+    /** Returns the channel, for streaming calls. */
+    public ManagedChannel channel() {
+        return channel;
+    }
+
+    public CompletableFuture<PutResponse> put(ByteString key, ByteString value) {
+        return call(
+                KVGrpc.getPutMethod(),
+                PutRequest.newBuilder().setKey(key).setValue(value).build());
+    }
+
+    /** Reads one key linearizably. */
+    public CompletableFuture<RangeResponse> get(ByteString key) {
+        return range(RangeRequest.newBuilder().setKey(key).build());
+    }
+
+    public CompletableFuture<RangeResponse> range(RangeRequest request) {
+        return call(KVGrpc.getRangeMethod(), request);
+    }
+
+    public CompletableFuture<TxnResponse> txn(TxnRequest request) {
+        return call(KVGrpc.getTxnMethod(), request);
+    }
+
+    public CompletableFuture<StatusResponse> status() {
+        return call(MaintenanceGrpc.getStatusMethod(), StatusRequest.getDefaultInstance());
+    }
+
+    /** Starts a unary call. It has no deadline, because a timer for each call costs CPU time that the servers need. */
+    public <Q, R> CompletableFuture<R> call(MethodDescriptor<Q, R> method, Q request) {
+        CompletableFuture<R> response = new CompletableFuture<>();
+        ClientCalls.asyncUnaryCall(channel.newCall(method, CallOptions.DEFAULT), request, new StreamObserver<>() {
+            @Override
+            public void onNext(R message) {
+                response.complete(message);
+            }
+
+            @Override
+            public void onError(Throwable error) {
+                response.completeExceptionally(error);
+            }
+
+            @Override
+            public void onCompleted() {}
+        });
+        return response;
+    }
+
+    /** Closes the connection and cancels its calls. */
+    @Override
+    public void close() {
+        channel.shutdownNow();
+    }
+}

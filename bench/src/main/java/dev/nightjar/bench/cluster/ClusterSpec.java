@@ -1,0 +1,29 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.bench.cluster;
+
+import java.util.List;
+import java.util.function.IntUnaryOperator;
+
+/**
+ * The shape of a local cluster.
+ *
+ * @param flags server flags in addition to those for names, addresses and the quota
+ * @param advertisedPeerPort maps the loopback port on which a member listens for peers to the one that it advertises,
+ *     such as that of a proxy; called once for each member, in order, before any member starts
+ */
+public record ClusterSpec(int members, List<String> flags, IntUnaryOperator advertisedPeerPort) {
+    public static ClusterSpec of(int members) {
+        return new ClusterSpec(members, List.of(), IntUnaryOperator.identity());
+    }
+
+    public ClusterSpec withFlags(String... flags) {
+        return new ClusterSpec(members, List.of(flags), advertisedPeerPort);
+    }
+
+    public ClusterSpec withAdvertisedPeerPort(IntUnaryOperator mapping) {
+        return new ClusterSpec(members, flags, mapping);
+    }
+}

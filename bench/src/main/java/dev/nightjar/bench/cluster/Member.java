@@ -1,0 +1,136 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.bench.cluster;
+
+import com.google.protobuf.ByteString;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.Socket;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.locks.LockSupport;
+import org.jspecify.annotations.Nullable;
+
+/** A local server process, which can be killed and started again on the same data and ports. Thread-safe. */
+public final class Member {
+    private static final Duration START_TIMEOUT = Duration.ofMinutes(5);
+    private static final Duration POLL_INTERVAL = Duration.ofMillis(5);
+    private static final int LOG_TAIL_LINES = 10;
+
+    private final List<String> command;
+    private final int clientPort;
+    private final Path log;
+
+    private @Nullable Process process;
+    private long startNanos;
+    private Duration earlierCpuTime = Duration.ZERO;
+
+    Member(List<String> command, int clientPort, Path log) {
+        this.command = List.copyOf(command);
+        this.clientPort = clientPort;
+        this.log = log;
+    }
+
+    /** Starts the process without waiting for it. */
+    public synchronized void start() throws IOException {
+        if (isRunning()) {
+            throw new IllegalStateException("the member is already running");
+        }
+        ProcessBuilder builder = new ProcessBuilder(command)
+                .redirectErrorStream(true)
+                .redirectOutput(ProcessBuilder.Redirect.appendTo(log.toFile()));
+        builder.environment().keySet().removeIf(name -> name.startsWith("ETCD_"));
+        startNanos = System.nanoTime();
+        process = builder.start();
+    }
+
+    /**
+     * Waits until the member serves a linearizable read.
+     *
+     * @return the time since {@link #start}
+     * @throws IOException if the process ends or does not become ready; the message ends with its log
+     */
+    public Duration awaitReady() throws IOException, InterruptedException {
+        while (!acceptsConnections() || !servesReads()) {
+            if (!isRunning() || uptime().compareTo(START_TIMEOUT) > 0) {
+                throw new IOException(command.getFirst() + (isRunning() ? " did not become ready" : " has exited")
+                        + "; its log ends with:\n" + logTail());
+            }
+            LockSupport.parkNanos(POLL_INTERVAL.toNanos());
+            if (Thread.interrupted()) {
+                throw new InterruptedException();
+            }
+        }
+        return uptime();
+    }
+
+    /** Ends the process with SIGKILL, and waits for that. Does nothing if it is not running. */
+    public synchronized void kill() {
+        if (process != null) {
+            earlierCpuTime = cpuTime();
+            List<ProcessHandle> children = process.descendants().toList();
+            process.destroyForcibly();
+            children.forEach(ProcessHandle::destroyForcibly);
+            process.onExit().join();
+            process = null;
+        }
+    }
+
+    public synchronized boolean isRunning() {
+        return process != null && process.isAlive();
+    }
+
+    /** Returns the user and system time of all processes that this member has had. */
+    public synchronized Duration cpuTime() {
+        return process == null
+                ? earlierCpuTime
+                : earlierCpuTime.plus(process.info().totalCpuDuration().orElse(Duration.ZERO));
+    }
+
+    /** Returns the current resident memory, or empty if the member is not running or the system is not Linux. */
+    public synchronized Optional<Memory> memory() {
+        return process == null ? Optional.empty() : Memory.of(process.pid());
+    }
+
+    Endpoint endpoint() {
+        return Endpoint.loopback(clientPort);
+    }
+
+    private synchronized Duration uptime() {
+        return Duration.ofNanos(System.nanoTime() - startNanos);
+    }
+
+    /** Cheaper than a call, so that polling takes little CPU time from a starting server. */
+    private boolean acceptsConnections() {
+        try (var _ = new Socket(InetAddress.getLoopbackAddress(), clientPort)) {
+            return true;
+        } catch (IOException e) {
+            return false;
+        }
+    }
+
+    private boolean servesReads() throws InterruptedException {
+        try (Client client = new Client(endpoint())) {
+            client.get(ByteString.copyFromUtf8("ready")).get(1, TimeUnit.SECONDS);
+            return true;
+        } catch (ExecutionException | TimeoutException e) {
+            return false;
+        }
+    }
+
+    private String logTail() throws IOException {
+        List<String> lines = new String(Files.readAllBytes(log), StandardCharsets.UTF_8)
+                .lines()
+                .toList();
+        return String.join("\n", lines.subList(Math.max(0, lines.size() - LOG_TAIL_LINES), lines.size()));
+    }
+}

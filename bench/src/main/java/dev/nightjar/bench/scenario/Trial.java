@@ -1,0 +1,67 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.bench.scenario;
+
+import dev.nightjar.bench.cluster.Cluster;
+import dev.nightjar.bench.cluster.ClusterSpec;
+import dev.nightjar.bench.cluster.Target;
+import dev.nightjar.bench.result.Row;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+
+/** One run of one scenario on one target. Closing it closes the clusters that are still open. Not thread-safe. */
+public final class Trial implements AutoCloseable {
+    private final Target target;
+    private final Scale scale;
+    private final Sink sink;
+    private final List<Cluster> clusters = new ArrayList<>();
+
+    /** Receives the rows of a trial. */
+    @FunctionalInterface
+    public interface Sink {
+        void accept(Row.Builder row) throws IOException;
+    }
+
+    public Trial(Target target, Scale scale, Sink sink) {
+        this.target = target;
+        this.scale = scale;
+        this.sink = sink;
+    }
+
+    public Scale scale() {
+        return scale;
+    }
+
+    /** Returns whether clusters are newly started processes, as opposed to remote endpoints. */
+    public boolean isLocal() {
+        return target.isLocal();
+    }
+
+    /**
+     * Starts an empty cluster and waits until all members are ready, or returns the remote cluster, whatever its size.
+     */
+    public Cluster open(int members) throws IOException, InterruptedException {
+        return open(ClusterSpec.of(members));
+    }
+
+    public Cluster open(ClusterSpec spec) throws IOException, InterruptedException {
+        Cluster cluster = target.open(spec);
+        clusters.add(cluster);
+        return cluster;
+    }
+
+    /** Saves a row. Call it when the checks that concern the row have passed. */
+    public void report(Row.Builder row) throws IOException {
+        sink.accept(row);
+    }
+
+    @Override
+    public void close() throws IOException {
+        for (Cluster cluster : clusters) {
+            cluster.close();
+        }
+    }
+}
