@@ -137,8 +137,8 @@ class DiskFaultTest {
         await("the end of the lease", () -> !follower().exists("leased"));
 
         assertThat(cluster.leader()).isNotEqualTo(first);
+        awaitHealthy(follower());
         assertThat(follower().alarms()).isEmpty();
-        assertThat(follower().http("/health")).startsWith("200");
         assertThat(firstLeader().http("/health")).startsWith("503").contains("disk is full");
         assertThat(firstLeader().http("/readyz")).startsWith("503");
         assertThat(firstLeader().http("/livez")).startsWith("200");
@@ -150,11 +150,30 @@ class DiskFaultTest {
         assertThat(follower().alarms()).isNotEmpty();
 
         forEachDisk(LocalDisk::repair);
-        await("a write", () -> {
+        // Both full members may have proposed an alarm, and the second one can commit after the first is disarmed.
+        await("a write and health", () -> {
             follower().disarm();
-            return firstLeader().put("again", 1).isOk();
+            return firstLeader().put("again", 1).isOk()
+                    && firstLeader().http("/health").startsWith("200");
         });
-        awaitHealthy(firstLeader());
+    }
+
+    @Test
+    void alarm_does_not_return_when_a_write_arrives_right_after_space_was_freed() throws Exception {
+        start(ClusterSettings.of(1));
+        OperatorClient client = firstLeader();
+        forEachDisk(LocalDisk::fill);
+        await("the alarm", () -> NO_SPACE.equals(client.put("some", 256 << 10).getDescription()));
+
+        forEachDisk(LocalDisk::repair);
+        client.disarm();
+
+        await("a write", () -> {
+            Status status = client.put("again", 1);
+            assertThat(status.getDescription()).isNotEqualTo(NO_SPACE);
+            return status.isOk();
+        });
+        assertThat(client.alarms()).isEmpty();
     }
 
     @Test

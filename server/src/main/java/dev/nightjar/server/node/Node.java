@@ -247,7 +247,7 @@ public final class Node implements AutoCloseable {
         // Reads and writes.
         readBarrier = new ReadBarrier(consensus, tasks, stopped::isDone, timeouts.request());
         quota = new StoreQuota(
-                files, registries, readBarrier, this::submit, watchdog::isClusterOutOfSpace, quotaBytes());
+                files, registries, readBarrier, this::submit, watchdog::isClusterOutOfSpace, tasks, quotaBytes());
         proposer = new Proposer(pending, consensus, lessor::timestamp, network, tasks, ticker, timeouts, quota);
         leaseExpirer = new LeaseExpirer(lessor, System::nanoTime, proposer::submitAsLeader, ticker);
         renewals = new RenewalRouter(lessor, consensus, proposer, queries, tasks, election);

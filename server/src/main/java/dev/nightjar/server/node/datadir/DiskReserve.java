@@ -100,6 +100,16 @@ public final class DiskReserve implements AutoCloseable {
         return inUse || exhausted;
     }
 
+    /**
+     * Returns whether the disk {@linkplain #isFull is full} and no space has been freed since it was last sampled.
+     * Queries the file system.
+     */
+    public boolean isStillFull() {
+        long missingBytes = Math.max(0, BASE_BYTES - reservedBytes);
+        return isFull()
+                && (usableBytes.getAsLong() < missingBytes + MARGIN_BYTES || logUsableBytes.getAsLong() < LOW_BYTES);
+    }
+
     /** Samples the free space for {@link #isFull} and {@link #maxBytesInFlight}. Maintenance thread only. */
     public void measure() {
         sampledUsableBytes = Math.min(usableBytes.getAsLong(), logUsableBytes.getAsLong());

@@ -17,8 +17,10 @@ import dev.nightjar.server.node.proposal.Proposer;
 import dev.nightjar.server.node.proposal.ReadBarrier;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -55,6 +57,7 @@ public final class StoreQuota implements Proposer.SpaceGuard {
     private final ReadBarrier readBarrier;
     private final Consumer<PendingWrite> proposer;
     private final Supplier<CompletableFuture<Boolean>> isClusterOutOfSpace;
+    private final Executor tasks;
     private final long quotaBytes;
     private final long heapQuotaBytes;
     private final long indexQuotaBytes = Long.getLong(MAX_INDEX_BYTES_PROPERTY, Long.MAX_VALUE);
@@ -72,19 +75,30 @@ public final class StoreQuota implements Proposer.SpaceGuard {
     /** The latest attempt to raise the alarm, shared by all callers while it is in flight. Guarded by this. */
     private CompletableFuture<ApiError> alarmProposal = CompletableFuture.completedFuture(ApiError.NO_SPACE);
 
-    /** @param isClusterOutOfSpace completes with whether the voters that have free space are fewer than a majority */
+    /**
+     * A reason to raise the alarm.
+     *
+     * @param persists measures again whether the reason holds; may block
+     */
+    private record Shortage(String reason, Supplier<Boolean> persists) {}
+
+    /** @param isClusterOutOfSpace completes with whether the voters that have free space are fewer than a majority
+     * @param tasks runs checks that may block
+     */
     public StoreQuota(
             NodeFiles files,
             Registries registries,
             ReadBarrier readBarrier,
             Consumer<PendingWrite> proposer,
             Supplier<CompletableFuture<Boolean>> isClusterOutOfSpace,
+            Executor tasks,
             long quotaBytes) {
         this.files = files;
         this.registries = registries;
         this.readBarrier = readBarrier;
         this.proposer = proposer;
         this.isClusterOutOfSpace = isClusterOutOfSpace;
+        this.tasks = tasks;
         this.quotaBytes = quotaBytes;
         long maxHeapBytes = Runtime.getRuntime().maxMemory();
         this.heapQuotaBytes = Math.max(maxHeapBytes - BASE_HEAP_BYTES, maxHeapBytes / 2) / 2;
@@ -102,9 +116,9 @@ public final class StoreQuota implements Proposer.SpaceGuard {
         if (costBytes == 0) {
             return false;
         }
-        if (files.store().sizeBytes() + costBytes >= quotaBytes && !isReplica()) {
+        if (exceedsQuota(costBytes) && !isReplica()) {
             rejectedBytes = Math.min(costBytes, quotaBytes / 2);
-            ensureAlarm("exceeded backend quota", eventLoop, callback);
+            ensureAlarm(quotaShortage(costBytes), eventLoop, callback);
             return true;
         }
         if (files.reserve().isInUse() && isClusterPossiblyOutOfSpace()) {
@@ -132,7 +146,7 @@ public final class StoreQuota implements Proposer.SpaceGuard {
     public void onRejected(Executor eventLoop, Consumer<ApiError> callback) {
         Consumer<Boolean> respond = outOfSpace -> {
             if (outOfSpace) {
-                ensureAlarm("the disk is full", eventLoop, callback);
+                ensureAlarm(diskShortage(), eventLoop, callback);
             } else {
                 callback.accept(ApiError.TOO_MANY_REQUESTS); // a retry will be accepted
             }
@@ -153,11 +167,9 @@ public final class StoreQuota implements Proposer.SpaceGuard {
         }
         if (additions != lastAdditions) {
             if (isClusterOutOfSpace.get().getNow(false)) {
-                ensureAlarm("the disk is full", ticker, _ -> {});
-            } else if (files.store().sizeBytes() >= quotaBytes
-                    && registries.members().hasReplicas()
-                    && isVoter()) {
-                ensureAlarm("exceeded backend quota", ticker, _ -> {});
+                ensureAlarm(diskShortage(), ticker, _ -> {});
+            } else if (exceedsQuota(0) && registries.members().hasReplicas() && isVoter()) {
+                ensureAlarm(quotaShortage(0), ticker, _ -> {});
             }
         }
         lastAdditions = additions;
@@ -176,7 +188,7 @@ public final class StoreQuota implements Proposer.SpaceGuard {
             onMemoryExceeded("leases and long keys take half of the heap", ticker);
         } else if (indexBytes > indexQuotaBytes && indexBytes > lastIndexBytes) {
             onMemoryExceeded("the key index has reached its memory limit", ticker);
-        } else if ((heapBytes <= heapQuotaBytes && indexBytes <= indexQuotaBytes) || isAlarmRaised()) {
+        } else if (!exceedsMemory() || isAlarmRaised()) {
             replicaOutOfMemory = false;
         }
         lastHeapBytes = heapBytes;
@@ -190,7 +202,7 @@ public final class StoreQuota implements Proposer.SpaceGuard {
                 return; // further growth triggers another attempt
             }
             if (!isReplica()) {
-                var _ = proposeAlarm(reason, ticker);
+                var _ = proposeAlarm(new Shortage(reason, this::exceedsMemory), ticker);
             } else if (!replicaOutOfMemory) {
                 replicaOutOfMemory = true;
                 LOG.atError()
@@ -248,8 +260,24 @@ public final class StoreQuota implements Proposer.SpaceGuard {
         return files.store().heapBytes() + registries.lessor().heapBytes();
     }
 
+    private boolean exceedsQuota(long costBytes) {
+        return files.store().sizeBytes() + costBytes >= quotaBytes;
+    }
+
+    private boolean exceedsMemory() {
+        return heapBytes() > heapQuotaBytes || files.store().indexBytes() > indexQuotaBytes;
+    }
+
+    private Shortage quotaShortage(long costBytes) {
+        return new Shortage("exceeded backend quota", () -> exceedsQuota(costBytes));
+    }
+
+    private Shortage diskShortage() {
+        return new Shortage("the disk is full", files.reserve()::isStillFull);
+    }
+
     /** Calls back with {@link ApiError#NO_SPACE} once the alarm is committed, or with the error that prevented it. */
-    private void ensureAlarm(String reason, Executor eventLoop, Consumer<ApiError> callback) {
+    private void ensureAlarm(Shortage shortage, Executor eventLoop, Consumer<ApiError> callback) {
         // Without the barrier this member could still see an alarm whose disarming has been acknowledged.
         readBarrier.await(eventLoop, error -> {
             if (error != null) {
@@ -257,12 +285,15 @@ public final class StoreQuota implements Proposer.SpaceGuard {
             } else if (isAlarmRaised()) {
                 callback.accept(ApiError.NO_SPACE);
             } else {
-                var _ = proposeAlarm(reason, eventLoop).thenAcceptAsync(callback, eventLoop);
+                var _ = proposeAlarm(shortage, eventLoop).thenAcceptAsync(callback, eventLoop);
             }
         });
     }
 
-    private CompletableFuture<ApiError> proposeAlarm(String reason, Executor eventLoop) {
+    /**
+     * Confirms the shortage first, because an operator may have freed space and disarmed the alarm since it was seen.
+     */
+    private CompletableFuture<ApiError> proposeAlarm(Shortage shortage, Executor eventLoop) {
         CompletableFuture<ApiError> attempt = new CompletableFuture<>();
         synchronized (this) {
             if (!alarmProposal.isDone()) {
@@ -270,18 +301,30 @@ public final class StoreQuota implements Proposer.SpaceGuard {
             }
             alarmProposal = attempt;
         }
-        LOG.atWarn()
-                .addKeyValue("current-db-size-bytes", files.store().sizeBytes())
-                .addKeyValue("quota-size-bytes", quotaBytes)
-                .log(reason + "; raising alarm");
+        BiConsumer<@Nullable Boolean, @Nullable Throwable> decide = (persists, failure) -> {
+            if (Boolean.FALSE.equals(persists)) {
+                attempt.complete(ApiError.TOO_MANY_REQUESTS); // a retry will be accepted
+                return;
+            }
+            LOG.atWarn()
+                    .setCause(failure)
+                    .addKeyValue("current-db-size-bytes", files.store().sizeBytes())
+                    .addKeyValue("quota-size-bytes", quotaBytes)
+                    .log(shortage.reason() + "; raising alarm");
+            submitAlarm(eventLoop, attempt::complete);
+        };
+        var _ = CompletableFuture.supplyAsync(shortage.persists(), tasks).whenCompleteAsync(decide, eventLoop);
+        return attempt;
+    }
+
+    private void submitAlarm(Executor eventLoop, Consumer<ApiError> callback) {
         AlarmRequest request = AlarmRequest.newBuilder()
                 .setAction(AlarmRequest.AlarmAction.ACTIVATE)
                 .setMemberID(files.identity().memberId().value())
                 .setAlarm(AlarmType.NOSPACE)
                 .build();
-        Consumer<Result> callback =
-                result -> attempt.complete(result instanceof Result.Failed failed ? failed.error() : ApiError.NO_SPACE);
-        proposer.accept(PendingWrite.of(CommandType.ALARM, request.toByteArray(), eventLoop, callback));
-        return attempt;
+        Consumer<Result> onResult =
+                result -> callback.accept(result instanceof Result.Failed failed ? failed.error() : ApiError.NO_SPACE);
+        proposer.accept(PendingWrite.of(CommandType.ALARM, request.toByteArray(), eventLoop, onResult));
     }
 }
