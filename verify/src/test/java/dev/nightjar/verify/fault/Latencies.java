@@ -17,10 +17,6 @@ public final class Latencies {
         nanos.add(System.nanoTime() - startNanos);
     }
 
-    public void addAll(Latencies other) {
-        nanos.addAll(other.nanos);
-    }
-
     /** Returns the latency at a percentile (0 to 100) in milliseconds. */
     public double percentileMillis(int percentile) {
         int index = Math.max(0, (nanos.size() * percentile + 99) / 100 - 1);

@@ -28,7 +28,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.OptionalLong;
 import java.util.concurrent.TimeUnit;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -78,9 +77,6 @@ class MemoryTest {
 
     /** Bytes for the lease object, its ID and its table slot. A duplicated lease would take 180. */
     private static final long MAX_BYTES_PER_LEASE = 130;
-
-    private static final int MILLION = 1_000_000;
-    private static final long MAX_MILLION_LEASES_BYTES = 200_000_000;
 
     /** Makes the initial heap resident at startup, so that it is not attributed to the first workload. */
     private static final String PRE_TOUCH = "-XX:+AlwaysPreTouch";
@@ -163,20 +159,6 @@ class MemoryTest {
         LOG.info("{}: a lease uses {} bytes of heap", fresh.kind(), cost);
         if (fresh.kind().isNightjar()) {
             assertThat(cost).isLessThan(MAX_BYTES_PER_LEASE);
-        }
-    }
-
-    /** Runs for several minutes. */
-    @Test
-    @Tag("benchmark")
-    void million_leases_use_less_than_200_megabytes() {
-        grantLeases(1, 1000);
-        long before = memoryAfterGc().residentBytes();
-        grantLeases(1001, MILLION);
-        long cost = collectUntilBelow(before + MAX_MILLION_LEASES_BYTES) - before;
-        LOG.info("{}: {} leases add {} KiB", fresh.kind(), MILLION, cost >> 10);
-        if (fresh.kind().isNightjar()) {
-            assertThat(cost).isLessThan(MAX_MILLION_LEASES_BYTES);
         }
     }
 

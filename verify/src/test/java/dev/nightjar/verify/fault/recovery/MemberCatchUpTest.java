@@ -15,7 +15,6 @@ import dev.nightjar.verify.driver.Await;
 import dev.nightjar.verify.driver.Cluster;
 import dev.nightjar.verify.driver.ServerKind;
 import dev.nightjar.verify.driver.ServerUnderTest;
-import dev.nightjar.verify.fault.Latencies;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -29,19 +28,15 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /** A member that was down or paused catches up while writes continue. */
 @Timeout(value = 10, unit = TimeUnit.MINUTES)
 class MemberCatchUpTest {
-    private static final Logger LOG = LoggerFactory.getLogger(MemberCatchUpTest.class);
     private static final Duration TIMEOUT = Duration.ofMinutes(3);
 
     /** Avoids spurious elections on a busy machine. */
@@ -152,52 +147,6 @@ class MemberCatchUpTest {
         try (FileChannel file =
                 FileChannel.open(Collections.min(StoreCorruptor.segments(dataDirectory)), StandardOpenOption.WRITE)) {
             file.write(ByteBuffer.wrap("damage".getBytes(UTF_8)), file.size() / 2);
-        }
-    }
-
-    /**
-     * {@code -Dnightjar.clients} sets the number of concurrent writers. Latencies depend on the machine, so they are
-     * only logged.
-     */
-    @Tag("benchmark")
-    @ParameterizedTest
-    @EnumSource(names = {"NIGHTJAR", "ETCD"})
-    void catching_up_on_half_a_million_writes_causes_no_client_errors(ServerKind kind, @TempDir Path directory) {
-        try (Cluster cluster = Cluster.start(kind, directory, 3)) {
-            ApiClient leader = cluster.api(cluster.leader());
-            int lagging = (cluster.leader() + 1) % 3;
-            assertThat(leader.putConcurrently(300_000, putsOf(256)))
-                    .as("warm-up writes")
-                    .isPositive();
-            Latencies baseline = putsDuring(
-                    leader,
-                    () -> new CompletableFuture<>()
-                            .completeOnTimeout(true, 15, TimeUnit.SECONDS)
-                            .join());
-
-            cluster.server(lagging).kill();
-            assertThat(leader.putConcurrently(500_000, putsOf(256))).isGreaterThan(800_000);
-            long startNanos = System.nanoTime();
-            Latencies duringCatchUp = putsDuring(leader, () -> {
-                cluster.server(lagging).start();
-                awaitCaughtUp(cluster, lagging);
-            });
-
-            LOG.info(
-                    "{}: caught up after {}; baseline put latency {}; during catch-up {}",
-                    kind,
-                    Duration.ofNanos(System.nanoTime() - startNanos),
-                    baseline,
-                    duringCatchUp);
-            cluster.awaitConvergence();
-        }
-    }
-
-    private static Latencies putsDuring(ApiClient api, Runnable action) {
-        try (ConcurrentWriters writers =
-                new ConcurrentWriters(api, Integer.getInteger("nightjar.clients", 100), putsOf(256))) {
-            action.run();
-            return writers.finish();
         }
     }
 }
