@@ -15,6 +15,8 @@
 
   <properties>
     <hdrhistogram.version>2.2.2</hdrhistogram.version>
+    <!-- JMH is licensed under the GPL with the Classpath Exception. No published module may depend on it. -->
+    <jmh.version>1.37</jmh.version>
   </properties>
 
   <dependencies>
@@ -25,6 +27,14 @@
     <dependency>
       <groupId>dev.nightjar</groupId>
       <artifactId>nightjar-cli</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>dev.nightjar</groupId>
+      <artifactId>nightjar-consensus</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>dev.nightjar</groupId>
+      <artifactId>nightjar-core</artifactId>
     </dependency>
     <dependency>
       <groupId>io.grpc</groupId>
@@ -43,5 +53,38 @@
       <artifactId>HdrHistogram</artifactId>
       <version>${hdrhistogram.version}</version>
     </dependency>
+    <dependency>
+      <groupId>org.openjdk.jmh</groupId>
+      <artifactId>jmh-core</artifactId>
+      <version>${jmh.version}</version>
+    </dependency>
   </dependencies>
+
+  <build>
+    <plugins>
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-compiler-plugin</artifactId>
+        <configuration>
+          <annotationProcessorPaths combine.children="append">
+            <path>
+              <groupId>org.openjdk.jmh</groupId>
+              <artifactId>jmh-generator-annprocess</artifactId>
+              <version>${jmh.version}</version>
+            </path>
+          </annotationProcessorPaths>
+        </configuration>
+      </plugin>
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-surefire-plugin</artifactId>
+        <configuration>
+          <systemPropertyVariables>
+            <!-- JMH's machine-wide lock would fail the tests while another build or benchmark runs. -->
+            <jmh.ignoreLock>true</jmh.ignoreLock>
+          </systemPropertyVariables>
+        </configuration>
+      </plugin>
+    </plugins>
+  </build>
 </project>
