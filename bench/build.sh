@@ -1,0 +1,31 @@
+# Sourced by the scripts in this directory. Sets $root (the checkout), $java and $jar, and builds the jar if it is
+# missing or older than its sources.
+
+root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd -P)
+. "$root/config/find-jdk"
+if ! find_jdk; then
+  explain_missing_jdk
+  exit 1
+fi
+java=$jdk/bin/java
+jar=$root/bench/target/dist/nightjar-bench.jar
+
+jar_is_current() {
+  [ -e "$jar" ] && [ -z "$(find "$root/pom.xml" "$root"/{api,common,consensus,core,cli,bench}/{pom.xml,src/main} \
+    -newer "$jar" -print -quit)" ]
+}
+
+build_jar() {
+  local log=$root/bench/target/build.log
+  mkdir -p "${log%/*}"
+  printf 'bench: building; this takes a few minutes (log: %s)\n' "$log" >&2
+  if ! (cd "$root" && JAVA_HOME=$jdk ./mvnw -B -Pdist -Dmaven.test.skip=true -Dspotless.skip=true \
+    -Dcheckstyle.skip=true -pl bench -am package) >"$log" 2>&1 </dev/null; then
+    rm -f "$jar"
+    printf 'bench: the build failed:\n' >&2
+    grep -m 20 '^\[ERROR\] ' "$log" >&2 || tail -n 20 "$log" >&2
+    exit 1
+  fi
+}
+
+jar_is_current || build_jar
