@@ -2,6 +2,7 @@
 # the key index. The JVM's own options cannot do that: they give the heap a percentage, and ignore the fixed costs.
 
 min_memory_mib=176 # leaves a heap that can hold concurrent requests of the default maximum size
+initial_heap_mib=32 # G1 fills whatever heap it has with garbage, and adds more when collections become frequent
 
 # Lowers $limit_mib to the number of bytes in a cgroup file, unless the file is missing or says "max".
 apply_limit() { # apply_limit FILE
@@ -48,7 +49,7 @@ size_memory() {
   # For the JVM's classes, compiled code, compilers and threads, and enough page cache to make progress.
   reserved_mib=$((limit_mib < 384 ? limit_mib * 3 / 8 : 144))
   heap_mib=$(((limit_mib - reserved_mib) / 2))
-  min_heap_mib=$((heap_mib < 128 ? heap_mib : 128)) # fits recent history without continuous GC marking
+  min_heap_mib=$((limit_mib < 384 ? heap_mib : initial_heap_mib)) # the serial collector grows only by full collections
   memory_options="$memory_options -Xms${min_heap_mib}m -Xmx${heap_mib}m -XX:MaxDirectMemorySize=$((heap_mib / 2))m"
   memory_options="$memory_options -Dnightjar.maxIndexBytes=$((heap_mib / 2 * 1048576))"
 }
@@ -67,6 +68,6 @@ choose_memory_options() {
     find_memory_limit ''
     size_memory
   elif ! is_heap_size_given; then
-    memory_options=-Xms128m
+    memory_options=-Xms${initial_heap_mib}m
   fi
 }

@@ -62,7 +62,8 @@ public final class AlarmRegistry {
 
     /** Returns whether any member has raised an alarm of this type. */
     public boolean isRaised(AlarmType type) {
-        return alarms.stream().anyMatch(alarm -> alarm.getAlarm() == type);
+        // Called for every request, where a stream would be a measurable part of the garbage.
+        return !alarms.isEmpty() && alarms.stream().anyMatch(alarm -> alarm.getAlarm() == type);
     }
 
     private List<AlarmMember> select(AlarmType type) {

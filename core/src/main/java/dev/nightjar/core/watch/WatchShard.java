@@ -46,6 +46,9 @@ public final class WatchShard {
     /** The highest revision announced for compaction. Written by the apply thread. */
     private final AtomicLong compactionRevision = new AtomicLong(-1);
 
+    /** The revision after the last complete dispatch round, or 0 while watchers lag. Read by the apply thread. */
+    private volatile long neededRevision;
+
     WatchShard(
             WatchEnvironment environment,
             WatchHistory history,
@@ -183,6 +186,14 @@ public final class WatchShard {
         }
     }
 
+    /**
+     * Returns the oldest revision that the shard's watchers may still read. It is only a hint for the in-memory
+     * history: evicted revisions are read from the store. Thread-safe.
+     */
+    long neededRevision() {
+        return watchers.isActive() ? neededRevision : Long.MAX_VALUE;
+    }
+
     /** Thread-safe. */
     CompletableFuture<WatchStats.ShardStats> collectStats(long publishedRevision, int limit) {
         return stats.collect(publishedRevision, limit);
@@ -204,8 +215,17 @@ public final class WatchShard {
         more |= chunkedSender.sendChunks();
         more |= progress.sendProgress(compaction);
         more |= streams.reapClosed(watchers::release);
+        updateNeededRevision();
         releaseRetainedHistory();
         return more;
+    }
+
+    private void updateNeededRevision() {
+        if (watchers.hasLagging()) {
+            neededRevision = 0;
+        } else if (notifier.isIdle()) {
+            neededRevision = synced.cursor() + 1;
+        }
     }
 
     private void releaseRetainedHistory() {

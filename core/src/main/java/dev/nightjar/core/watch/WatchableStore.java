@@ -61,8 +61,16 @@ public final class WatchableStore {
         return shard;
     }
 
-    /** Appends consecutive whole revisions before they are published. Apply thread only. */
+    /**
+     * Appends consecutive whole revisions before they are published, and trims those that all shards have passed. Apply
+     * thread only.
+     */
     public void append(List<Change> changes) {
+        long neededRevision = Long.MAX_VALUE;
+        for (WatchShard shard : shards) {
+            neededRevision = Math.min(neededRevision, shard.neededRevision());
+        }
+        recent.trim(neededRevision);
         recent.append(changes);
     }
 

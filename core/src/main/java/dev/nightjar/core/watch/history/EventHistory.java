@@ -15,6 +15,9 @@ import org.jspecify.annotations.Nullable;
  * A ring buffer of the most recent changes, shared by all watchers and bounded in bytes. The apply thread is the only
  * writer; any thread may read without locking.
  *
+ * <p>The ring fills to its limit only while watchers lag. Otherwise it is {@linkplain #trim trimmed}, because young
+ * collections copy every change in it, and G1 grows the heap when collections take longer.
+ *
  * <p>Positions only increase. Position {@code p} is stored in slot {@code p % slots}, and {@code [tail, head)} is
  * occupied. Revisions are appended and evicted whole, so the ring holds {@code oldest..newest} without gaps:
  *
@@ -36,6 +39,12 @@ public class EventHistory {
 
     /** A revision with more changes bypasses the ring and is read from the store, off the event loop. */
     private static final int MAX_REVISION_CHANGES = 5000;
+
+    /**
+     * {@link #trim} evicts only beyond this size, so that a new watcher that starts slightly in the past is served from
+     * memory.
+     */
+    public static final long TRIMMED_BYTES = 256 << 10;
 
     static final int INITIAL_SLOTS = 1024;
 
@@ -87,6 +96,13 @@ public class EventHistory {
             appendRevision(changes.subList(from, to), revision, size);
             from = to;
         }
+    }
+
+    /**
+     * Evicts revisions below {@code neededRevision} while the ring exceeds {@link #TRIMMED_BYTES}. Apply thread only.
+     */
+    public void trim(long neededRevision) {
+        evictUntil(TRIMMED_BYTES, maxSlots, neededRevision);
     }
 
     /** Returns the oldest revision in the ring, or the next one to be appended if it is empty. */
@@ -155,7 +171,7 @@ public class EventHistory {
             reset(revision);
             return;
         }
-        evictUntil(limitBytes - size, maxSlots - changes.size());
+        evictUntil(limitBytes - size, maxSlots - changes.size(), Long.MAX_VALUE);
         AtomicReferenceArray<Change> ring = slotsFor(changes.size());
         long position = head;
         for (Change change : changes) {
@@ -188,18 +204,18 @@ public class EventHistory {
 
     /** Empties the ring; the next revision to append is {@code revision + 1}. */
     private void reset(long revision) {
-        evictUntil(0, 0);
+        evictUntil(0, 0, Long.MAX_VALUE);
         oldest = revision + 1;
         newest = revision;
     }
 
-    /** Evicts whole revisions until both limits are met. */
-    private void evictUntil(long bytesLeft, int changesLeft) {
+    /** Evicts whole revisions until both limits are met or {@code keptRevision} is the oldest. */
+    private void evictUntil(long bytesLeft, int changesLeft, long keptRevision) {
         AtomicReferenceArray<Change> ring = slots;
         long end = head;
         long first = tail;
         long position = first;
-        while (position < end && (bytes > bytesLeft || end - position > changesLeft)) {
+        while (position < end && oldest < keptRevision && (bytes > bytesLeft || end - position > changesLeft)) {
             long revision = ring.getPlain(slot(position, ring)).revision();
             while (position < end && ring.getPlain(slot(position, ring)).revision() == revision) {
                 bytes -= chargedBytes(ring.getPlain(slot(position++, ring)));
