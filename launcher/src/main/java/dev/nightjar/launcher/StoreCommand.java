@@ -134,9 +134,21 @@ final class StoreCommand extends Subcommand {
                 Stat.of("bytes in use", "bytesInUse", storeStats.bytesInUse()),
                 liveShare(storeStats),
                 Stat.of("rows", "rows", storeStats.rows()),
-                Stat.of("image revision", "imageRevision", storeStats.indexSnapshotRevision(), hasIndexSnapshot),
-                Stat.of("image age", "imageAge", revision - storeStats.indexSnapshotRevision(), hasIndexSnapshot),
-                Stat.of("image bytes", "imageBytes", storeStats.indexSnapshotBytes(), hasIndexSnapshot),
+                Stat.of(
+                        "index snapshot revision",
+                        "indexSnapshotRevision",
+                        storeStats.indexSnapshotRevision(),
+                        hasIndexSnapshot),
+                Stat.of(
+                        "index snapshot age",
+                        "indexSnapshotAge",
+                        revision - storeStats.indexSnapshotRevision(),
+                        hasIndexSnapshot),
+                Stat.of(
+                        "index snapshot bytes",
+                        "indexSnapshotBytes",
+                        storeStats.indexSnapshotBytes(),
+                        hasIndexSnapshot),
                 Stat.of("log bytes", "logBytes", dataDirectory.walBytes()),
                 Stat.of(
                         "snapshots",

@@ -177,15 +177,15 @@ class StoreCommandTest {
         assertThat(text(out).lines()).last().isEqualTo("ok");
 
         assertThat(run(Map.of(), "store", "stat", "--data-dir=" + data)).isZero();
-        assertThat(text(out).lines()).first().isEqualTo("keys                0");
-        assertThat(text(out).lines()).contains("compacted revision  -", "snapshots           0");
+        assertThat(text(out).lines()).first().isEqualTo("keys                     0");
+        assertThat(text(out).lines()).contains("compacted revision       -", "snapshots                0");
 
         assertThat(run(Map.of(), "store", "stat", "-w", "json", "--data-dir=" + data))
                 .isZero();
         assertThat(text(out))
                 .contains("\"logBytes\":")
                 .startsWith("{\"keys\":0,\"revision\":1,\"compactedRevision\":null,\"appliedIndex\":")
-                .containsPattern("\"liveShare\":[01]\\.\\d{4},\"rows\":\\d+,\"imageRevision\":null")
+                .containsPattern("\"liveShare\":[01]\\.\\d{4},\"rows\":\\d+,\"indexSnapshotRevision\":null")
                 .endsWith(",\"snapshots\":0}\n");
     }
 
