@@ -448,6 +448,18 @@
             <thirdPartyFilename>libraries.txt</thirdPartyFilename>
           </configuration>
         </plugin>
+        <plugin>
+          <!-- Invoked by dist/release. Writes bom.json, from which dist/Sbom.java selects what is shipped. -->
+          <groupId>org.cyclonedx</groupId>
+          <artifactId>cyclonedx-maven-plugin</artifactId>
+          <version>2.9.3</version>
+          <configuration>
+            <schemaVersion>1.6</schemaVersion>
+            <outputFormat>json</outputFormat>
+            <includeProvidedScope>false</includeProvidedScope>
+            <skipAttach>true</skipAttach>
+          </configuration>
+        </plugin>
       </plugins>
     </pluginManagement>
     <plugins>
