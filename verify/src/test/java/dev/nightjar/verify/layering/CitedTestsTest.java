@@ -14,29 +14,33 @@ import java.util.List;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
-/** Checks that docs/operating/guarantees.md cites only tests that exist. */
-class GuaranteesDocTest {
+/** Checks that the documentation cites only tests that exist. */
+class CitedTestsTest {
     private static final Path ROOT = Path.of("..");
-    private static final Pattern CITATION = Pattern.compile("`(\\w+Test)#(\\w+)`");
+    private static final Pattern CITATION = Pattern.compile("`(\\w+Test)(?:#(\\w+))?`");
 
-    @Test
-    void every_cited_test_exists() throws IOException {
+    @ParameterizedTest
+    @ValueSource(strings = {"docs/operating/guarantees.md", "docs/reference/compatibility.md"})
+    void every_cited_test_exists(String page) throws IOException {
         List<Path> sources = new ArrayList<>();
-        for (String module : List.of("consensus", "core", "server", "testkit", "verify")) {
+        for (String module : List.of("consensus", "core", "launcher", "server", "testkit", "verify")) {
             try (Stream<Path> files = Files.walk(ROOT.resolve(module).resolve("src/test/java"))) {
                 files.forEach(sources::add);
             }
         }
-        String document = Files.readString(ROOT.resolve("docs/operating/guarantees.md"));
+        String document = Files.readString(ROOT.resolve(page));
         List<MatchResult> citations = CITATION.matcher(document).results().toList();
 
         assertThat(citations).isNotEmpty();
         for (MatchResult citation : citations) {
+            String declaration =
+                    citation.group(2) == null ? "class " + citation.group(1) : "void " + citation.group(2) + "(";
             assertThat(sources.stream().filter(file -> file.endsWith(citation.group(1) + ".java")))
                     .as(citation.group())
-                    .anySatisfy(file -> assertThat(file).content().contains("void " + citation.group(2) + "("));
+                    .anySatisfy(file -> assertThat(file).content().contains(declaration));
         }
     }
 }
