@@ -15,6 +15,8 @@
 
   <properties>
     <hdrhistogram.version>2.2.2</hdrhistogram.version>
+    <lets-plot.version>4.1.0</lets-plot.version>
+    <kotlin-logging.version>2.0.5</kotlin-logging.version>
     <!-- JMH is licensed under the GPL with the Classpath Exception. No published module may depend on it. -->
     <jmh.version>1.37</jmh.version>
   </properties>
@@ -54,9 +56,27 @@
       <version>${hdrhistogram.version}</version>
     </dependency>
     <dependency>
+      <groupId>org.jetbrains.lets-plot</groupId>
+      <artifactId>lets-plot-common</artifactId>
+      <version>${lets-plot.version}</version>
+    </dependency>
+    <dependency>
+      <!-- Lets-Plot declares only the multiplatform artifact, which has no classes. -->
+      <groupId>io.github.microutils</groupId>
+      <artifactId>kotlin-logging-jvm</artifactId>
+      <version>${kotlin-logging.version}</version>
+      <scope>runtime</scope>
+    </dependency>
+    <dependency>
       <groupId>org.openjdk.jmh</groupId>
       <artifactId>jmh-core</artifactId>
       <version>${jmh.version}</version>
+    </dependency>
+    <dependency>
+      <!-- The server that the tests start as a process. -->
+      <groupId>dev.nightjar</groupId>
+      <artifactId>nightjar-launcher</artifactId>
+      <scope>test</scope>
     </dependency>
   </dependencies>
 

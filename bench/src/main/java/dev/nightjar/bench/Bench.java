@@ -4,63 +4,234 @@
  */
 package dev.nightjar.bench;
 
-import dev.nightjar.bench.cluster.LocalTarget;
 import dev.nightjar.bench.cluster.Target;
+import dev.nightjar.bench.kv.GeneratorWarmUp;
+import dev.nightjar.bench.report.Report;
 import dev.nightjar.bench.result.ResultWriter;
+import dev.nightjar.bench.result.Results;
 import dev.nightjar.bench.scenario.Scale;
+import dev.nightjar.bench.scenario.Scenario;
+import dev.nightjar.cli.HelpLayout;
+import dev.nightjar.cli.UsageErrors;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.LocalDate;
+import java.time.LocalDateTime;
+import java.time.ZoneId;
+import java.time.ZoneOffset;
+import java.time.format.DateTimeFormatter;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.ExitCode;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 
 /** The entry point of {@code bench/run}. */
-@Command(name = "bench/run")
+@Command(
+        name = "bench/run",
+        description =
+                "Runs Nightjar and etcd in turn on the same work, checks every response, and writes raw results, a report and"
+                        + " charts. Without arguments, it runs all scenarios, which takes about ten minutes.",
+        footer = "See bench/README.md for the scenarios and the method.")
 public final class Bench implements Callable<Integer> {
+    private static final int INTERRUPTED = 130;
+
+    private final Path sourceTree;
+    private final List<Scenario> scenarios;
+    private final CommandLine line;
+
     @Parameters(paramLabel = "[SCENARIO...]")
     private List<String> names = new ArrayList<>();
 
-    @Option(names = "--nightjar")
-    private @Nullable Path nightjar;
+    @Mixin
+    private LocalOptions local = new LocalOptions();
 
-    @Option(names = "--etcd")
-    private @Nullable Path etcd;
+    @Mixin
+    private RemoteOptions remote = new RemoteOptions();
 
-    @Option(names = "--out")
-    private Path output = Path.of("target/results");
+    @Option(
+            names = "--out",
+            paramLabel = "DIR",
+            description = "New or empty output directory. Default: bench/results/TIME.")
+    private @Nullable Path output;
 
-    @Option(names = "--quick")
+    @Option(
+            names = "--report",
+            paramLabel = "DIR",
+            description = "Write the report and charts of an earlier run again.")
+    private @Nullable Path earlierRun;
+
+    @Option(names = "--quick", description = "Tiny sizes and times, to see that everything works.")
     private boolean quick;
 
-    @Option(names = "--full")
+    @Option(names = "--full", description = "Add the largest sizes, such as ten million keys.")
     private boolean full;
 
+    @Option(names = "--list", description = "List the scenarios.")
+    private boolean list;
+
+    @Option(
+            names = {"-h", "--help"},
+            usageHelp = true,
+            description = "Print this help.")
+    @SuppressWarnings("UnusedVariable") // Handled by picocli.
+    private boolean help;
+
+    Bench(Path sourceTree, List<Scenario> scenarios) {
+        this.sourceTree = sourceTree;
+        this.scenarios = scenarios;
+        line = new CommandLine(this);
+    }
+
     public static void main(String[] args) {
-        System.exit(new CommandLine(new Bench()).execute(args));
+        Thread main = Thread.currentThread();
+        CompletableFuture<Void> finished = new CompletableFuture<>();
+        // On a signal, the JVM must stay until the main thread has cleaned up and written the report.
+        Runtime.getRuntime().addShutdownHook(new Thread(() -> {
+            main.interrupt();
+            finished.join();
+        }));
+        int status;
+        try {
+            Bench bench = new Bench(Path.of(System.getProperty("nightjar.home", "")), Scenarios.all());
+            status = bench.execute(
+                    new PrintWriter(System.out, true, StandardCharsets.UTF_8),
+                    new PrintWriter(System.err, true, StandardCharsets.UTF_8),
+                    args);
+        } finally {
+            finished.complete(null);
+        }
+        System.exit(status);
+    }
+
+    /** Returns the exit status: 1 if a scenario or the run failed, and 2 for wrong arguments. */
+    int execute(PrintWriter out, PrintWriter err, String... args) {
+        HelpLayout.install(line);
+        return line.setOut(out)
+                .setErr(err)
+                .setParameterExceptionHandler((e, _) -> {
+                    err.println(new UsageErrors(Map.of()).report(e).strip());
+                    return ExitCode.USAGE;
+                })
+                .setExecutionExceptionHandler((e, _, _) -> {
+                    err.println(e instanceof InterruptedException ? "Interrupted." : "Error: " + Runner.describe(e));
+                    return e instanceof InterruptedException ? INTERRUPTED : ExitCode.SOFTWARE;
+                })
+                .execute(args);
     }
 
     @Override
     public Integer call() throws IOException, InterruptedException {
-        List<Target> targets = new ArrayList<>();
-        if (nightjar != null) {
-            targets.add(new LocalTarget("Nightjar", nightjar, output));
+        if (list) {
+            for (Scenario scenario : scenarios) {
+                line.getOut()
+                        .printf(
+                                "%-18s %s%s%n",
+                                scenario.name(), scenario.description(), scenario.localOnly() ? " (local only)" : "");
+            }
+        } else if (earlierRun != null) {
+            report(earlierRun);
+        } else {
+            int failures = measure();
+            if (failures > 0) {
+                line.getErr().println("Error: " + failures + " of the steps failed; see the lines marked FAILED.");
+                return ExitCode.SOFTWARE;
+            }
         }
-        if (etcd != null) {
-            targets.add(new LocalTarget("etcd", etcd, output));
+        return ExitCode.OK;
+    }
+
+    private int measure() throws IOException, InterruptedException {
+        Scale scale = scale();
+        List<Scenario> selected = select();
+        Path directory = outputDirectory();
+        Map<String, String> environment = new LinkedHashMap<>();
+        environment.put("Date", LocalDate.now(ZoneOffset.UTC).toString());
+        environment.put("Scale", scale.name().toLowerCase(Locale.ROOT));
+        environment.putAll(Machine.describe());
+
+        List<Target> targets = remote.targets(line);
+        if (targets.isEmpty()) {
+            targets = local.targets(sourceTree, directory, line.getOut());
+            environment.put(
+                    "File system",
+                    Files.getFileStore(Files.createDirectories(local.dataRoot(directory)))
+                            .type());
+        } else if (local.anyGiven()) {
+            throw new ParameterException(line, "--nightjar, --etcd and --data-dir cannot be combined with --endpoints");
+        } else if (selected.stream().allMatch(Scenario::localOnly)) {
+            throw new ParameterException(
+                    line, "these scenarios need servers of their own, so they cannot run with --endpoints");
         }
-        Scale scale = quick ? Scale.QUICK : full ? Scale.FULL : Scale.DEFAULT;
-        PrintWriter out = new PrintWriter(System.out, true, StandardCharsets.UTF_8);
-        return new Runner(targets, scale, new ResultWriter(output, Map.of(), Map.of()), out)
-                .run(Scenarios.all().stream()
-                        .filter(scenario -> names.isEmpty() || names.contains(scenario.name()))
-                        .toList());
+        Map<String, String> versions = new LinkedHashMap<>();
+        for (Target target : targets) {
+            versions.put(target.label(), target.version());
+        }
+        if (scale != Scale.QUICK) {
+            selected.addFirst(new GeneratorWarmUp());
+        }
+
+        ResultWriter results = new ResultWriter(directory, environment, versions);
+        try {
+            return new Runner(targets, scale, results, line.getOut()).run(selected);
+        } catch (InterruptedException e) {
+            results.note("The run was interrupted.");
+            throw e;
+        } finally {
+            report(directory);
+        }
+    }
+
+    private Scale scale() {
+        if (quick && full) {
+            throw new ParameterException(line, "--quick cannot be combined with --full");
+        }
+        return quick ? Scale.QUICK : full ? Scale.FULL : Scale.DEFAULT;
+    }
+
+    private List<Scenario> select() {
+        List<String> known = scenarios.stream().map(Scenario::name).toList();
+        for (String name : names) {
+            if (!known.contains(name)) {
+                throw new ParameterException(
+                        line, "unknown scenario \"" + name + "\"; choose from " + String.join(", ", known));
+            }
+        }
+        return scenarios.stream()
+                .filter(scenario -> names.isEmpty() || names.contains(scenario.name()))
+                .collect(Collectors.toCollection(ArrayList::new));
+    }
+
+    private Path outputDirectory() throws IOException {
+        String time = DateTimeFormatter.ofPattern("yyyyMMdd-HHmmss").format(LocalDateTime.now(ZoneId.systemDefault()));
+        Path directory = output == null ? sourceTree.resolve("bench/results").resolve(time) : output;
+        if (Files.exists(directory)) {
+            try (Stream<Path> files = Files.list(directory)) {
+                if (files.findAny().isPresent()) {
+                    throw new ParameterException(
+                            line, directory + " is not empty; choose another directory with --out");
+                }
+            }
+        }
+        return directory;
+    }
+
+    private void report(Path directory) throws IOException {
+        line.getOut().println("Report: " + Report.write(Results.read(directory), directory));
     }
 }

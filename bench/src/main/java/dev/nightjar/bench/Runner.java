@@ -5,6 +5,7 @@
 package dev.nightjar.bench;
 
 import dev.nightjar.bench.cluster.Target;
+import dev.nightjar.bench.report.Report;
 import dev.nightjar.bench.result.ResultWriter;
 import dev.nightjar.bench.result.Row;
 import dev.nightjar.bench.scenario.Scale;
@@ -113,6 +114,6 @@ final class Runner {
     }
 
     private void print(Row row) {
-        out.println("    " + row.title() + ": " + row.values());
+        out.println("    " + Report.summary(row));
     }
 }

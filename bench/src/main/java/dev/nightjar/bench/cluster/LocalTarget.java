@@ -42,7 +42,7 @@ public record LocalTarget(String label, Path program, Path dataRoot) implements 
                     .reduce((_, last) -> last)
                     .orElseThrow(
                             () -> new IOException(program + " --version does not print a version of etcd or Nightjar"))
-                    .replace(" Version:", "");
+                    .split(": ", 2)[1];
         }
     }
 

@@ -44,7 +44,10 @@ public final class GeneratorWarmUp implements Scenario {
         Connections connections = Connections.open(cluster, CLIENTS);
         Dataset data = new Dataset(cluster.key("data/"), ThroughputScenario.VALUE_BYTES);
         data.fill(connections.of(0), 0, KEYS);
+        Leases leases = new Leases(connections, CLIENTS, CLIENTS);
+        Load.closedLoop(CLIENTS, leases::grant).run(leases.count());
         List<Load> loads = List.of(
+                Load.closedLoop(CLIENTS, leases::keepAlive),
                 Load.closedLoop(CLIENTS, new Puts(connections, data, KEYS)),
                 Load.closedLoop(CLIENTS, new Reads(connections, data, KEYS, 1)),
                 Load.closedLoop(CLIENTS, new Reads(connections, data, KEYS, 10)),
@@ -56,5 +59,6 @@ public final class GeneratorWarmUp implements Scenario {
                 Meter.measure(cluster, () -> load.runFor(slice));
             }
         }
+        Load.closedLoop(CLIENTS, leases::revoke).run(leases.count());
     }
 }

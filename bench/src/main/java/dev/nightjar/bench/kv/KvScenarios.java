@@ -26,6 +26,9 @@ public final class KvScenarios {
                 new ThroughputScenario("cluster-put-100", Kind.PUT, 100, 3, both),
                 new ThroughputScenario("get", Kind.GET, 100, 1, warm),
                 new ThroughputScenario("range", Kind.RANGE, 10, 1, warm),
-                new ThroughputScenario("txn", Kind.TXN, 100, 1, warm));
+                new ThroughputScenario("txn", Kind.TXN, 100, 1, warm),
+                new LeaseScenario(),
+                new MemoryScenario(),
+                new GrowthScenario());
     }
 }

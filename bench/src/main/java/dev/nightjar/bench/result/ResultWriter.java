@@ -9,7 +9,6 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import org.HdrHistogram.Histogram;
@@ -35,10 +34,7 @@ public final class ResultWriter {
         results.write(directory);
         Optional<Histogram> histogram = builder.histogram();
         if (histogram.isPresent()) {
-            String name = (row.title() + " " + target)
-                    .toLowerCase(Locale.ROOT)
-                    .replace(",", "")
-                    .replaceAll("[^a-z0-9]+", "-");
+            String name = Row.slug(row.title() + " " + target);
             ByteArrayOutputStream bytes = new ByteArrayOutputStream();
             HistogramLogWriter log = new HistogramLogWriter(bytes);
             log.outputLogFormatVersion();

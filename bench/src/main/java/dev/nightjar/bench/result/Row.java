@@ -49,6 +49,15 @@ public record Row(
         return new Builder(name);
     }
 
+    /** Returns a text as part of a file name. */
+    public static String slug(String text) {
+        return text.toLowerCase(Locale.ROOT)
+                .replace(",", "")
+                .replaceAll("[^a-z0-9]+", " ")
+                .strip()
+                .replace(' ', '-');
+    }
+
     /** Returns the name with size and phase. */
     public String title() {
         return name
@@ -79,7 +88,7 @@ public record Row(
             return this;
         }
 
-        /** Makes the row a point of a scaling curve. Curves with the same unit share a chart. */
+        /** Makes the row a point of a scaling curve.  */
         public Builder size(long count, String unit) {
             size = new Size(count, unit);
             return this;

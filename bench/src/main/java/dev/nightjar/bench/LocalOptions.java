@@ -1,0 +1,108 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.bench;
+
+import dev.nightjar.bench.cluster.LocalTarget;
+import dev.nightjar.bench.cluster.Target;
+import java.io.File;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Objects;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Option;
+
+/** The options for local servers, which default to the programs that the source tree builds. */
+final class LocalOptions {
+    @Option(names = "--nightjar", paramLabel = "PROGRAM", description = "Nightjar to start. Default: ./nightjar.")
+    private @Nullable Path nightjar;
+
+    @Option(
+            names = "--etcd",
+            paramLabel = "PROGRAM",
+            description = "etcd to start. Default: the version that the tests use, built with Go.")
+    private @Nullable Path etcd;
+
+    @Option(
+            names = "--data-dir",
+            paramLabel = "DIR",
+            description = "Directory on the disk to measure. Default: the output directory.")
+    private @Nullable Path dataRoot;
+
+    boolean anyGiven() {
+        return nightjar != null || etcd != null || dataRoot != null;
+    }
+
+    Path dataRoot(Path output) {
+        return Objects.requireNonNullElse(dataRoot, output).toAbsolutePath();
+    }
+
+    /** Returns Nightjar and etcd, after building those that were not given. */
+    List<Target> targets(Path sourceTree, Path output, PrintWriter out) throws IOException, InterruptedException {
+        for (Path program : Arrays.asList(nightjar, etcd)) {
+            if (program != null && !isProgram(program)) {
+                throw new IOException(program + " is not an executable file");
+            }
+        }
+        Path etcdProgram = etcd == null ? buildEtcd(sourceTree, out) : etcd;
+        Path nightjarProgram = nightjar == null ? buildNightjar(sourceTree) : nightjar;
+        return List.of(
+                new LocalTarget("Nightjar", nightjarProgram.toAbsolutePath(), dataRoot(output)),
+                new LocalTarget("etcd", etcdProgram.toAbsolutePath(), dataRoot(output)));
+    }
+
+    private static Path buildNightjar(Path sourceTree) throws IOException, InterruptedException {
+        Path script = sourceTree.resolve("nightjar").toAbsolutePath();
+        execute(sourceTree, script.toString(), "--help"); // builds the jar and the AOT cache if they are stale
+        return script;
+    }
+
+    private static Path buildEtcd(Path sourceTree, PrintWriter out) throws IOException, InterruptedException {
+        // Go's archive installs to a directory that is not on the default PATH.
+        String searchPath = System.getenv("PATH") + File.pathSeparator + "/usr/local/go/bin";
+        Path go = Stream.of(searchPath.split(File.pathSeparator))
+                .map(directory -> Path.of(directory, "go").toAbsolutePath())
+                .filter(LocalOptions::isProgram)
+                .findFirst()
+                .orElseThrow(
+                        () -> new IOException(
+                                "building etcd needs Go 1.21 or later. Install it (https://go.dev/dl), or give a binary with --etcd"));
+        Path binary = sourceTree.resolve("bench/target/tools/etcd").toAbsolutePath();
+        out.println("Building etcd; the first time takes a few minutes.");
+        execute(
+                sourceTree.resolve("verify/clients/peers"),
+                go.toString(),
+                "build",
+                "-trimpath",
+                "-o",
+                binary.toString(),
+                "go.etcd.io/etcd/server/v3");
+        return binary;
+    }
+
+    private static boolean isProgram(Path path) {
+        return Files.isRegularFile(path) && Files.isExecutable(path);
+    }
+
+    private static void execute(Path directory, String... command) throws IOException, InterruptedException {
+        Process process = new ProcessBuilder(command)
+                .directory(directory.toFile())
+                .redirectOutput(ProcessBuilder.Redirect.DISCARD)
+                .redirectError(ProcessBuilder.Redirect.INHERIT)
+                .start();
+        try {
+            if (process.waitFor() != 0) {
+                throw new IOException(String.join(" ", command) + " failed");
+            }
+        } finally {
+            process.descendants().forEach(ProcessHandle::destroy);
+            process.destroy();
+        }
+    }
+}

@@ -1,0 +1,57 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.bench.report;
+
+import dev.nightjar.bench.result.Metric;
+import dev.nightjar.bench.result.Results;
+import dev.nightjar.bench.result.Row;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Collectors;
+
+/**
+ * The rows of all targets that have the same title.
+ *
+ * @param targets the labels of all targets of the run, some of which may have no row
+ */
+record Comparison(List<String> targets, List<Row> rows) {
+    /** Groups rows by title. The rows of one name are adjacent, and otherwise keep their order. */
+    static List<Comparison> of(Results results) {
+        List<String> targets = List.copyOf(results.targets().keySet());
+        List<String> names = results.rows().stream().map(Row::name).distinct().toList();
+        return results.rows().stream()
+                .sorted(Comparator.comparingInt(row -> names.indexOf(row.name())))
+                .collect(Collectors.groupingBy(Row::title, LinkedHashMap::new, Collectors.toList()))
+                .values()
+                .stream()
+                .map(rows -> new Comparison(targets, rows))
+                .toList();
+    }
+
+    /** Returns one of the rows, for the properties that they share. */
+    Row any() {
+        return rows.getFirst();
+    }
+
+    boolean has(Metric metric) {
+        return rows.stream().anyMatch(row -> row.values().containsKey(metric));
+    }
+
+    Optional<Double> value(String target, Metric metric) {
+        return rows.stream()
+                .filter(row -> row.target().equals(target))
+                .findFirst()
+                .map(row -> row.values().get(metric));
+    }
+
+    /** Returns the first target's value divided by the second's, if both are positive. */
+    Optional<Double> ratio(Metric metric) {
+        double first = value(targets.getFirst(), metric).orElse(0.0);
+        double second = value(targets.getLast(), metric).orElse(0.0);
+        return targets.size() == 2 && first > 0 && second > 0 ? Optional.of(first / second) : Optional.empty();
+    }
+}

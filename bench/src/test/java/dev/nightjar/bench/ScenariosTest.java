@@ -1,0 +1,161 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.bench;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.google.protobuf.ByteString;
+import dev.nightjar.api.etcdserverpb.LeaseGrpc;
+import dev.nightjar.api.etcdserverpb.LeaseLeasesRequest;
+import dev.nightjar.api.etcdserverpb.RangeRequest;
+import dev.nightjar.api.mvccpb.KeyValue;
+import dev.nightjar.bench.cluster.Client;
+import dev.nightjar.bench.cluster.Cluster;
+import dev.nightjar.bench.cluster.ClusterSpec;
+import dev.nightjar.bench.cluster.LocalTarget;
+import dev.nightjar.bench.cluster.Target;
+import dev.nightjar.bench.load.Load;
+import dev.nightjar.bench.result.Metric;
+import dev.nightjar.bench.result.ResultWriter;
+import dev.nightjar.bench.result.Results;
+import dev.nightjar.bench.result.Row;
+import dev.nightjar.bench.scenario.Scale;
+import dev.nightjar.bench.scenario.Scenario;
+import dev.nightjar.bench.scenario.Trial;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.io.StringWriter;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Runs scenarios at the quick scale on processes of the server of this build. */
+@Tag("full")
+class ScenariosTest {
+    @TempDir
+    Path directory;
+
+    private Path data;
+    private Target nightjar;
+
+    @BeforeEach
+    void writeStartScript() throws IOException {
+        Path script = Files.writeString(directory.resolve("nightjar"), """
+                #!/bin/sh
+                exec '%s/bin/java' @../dist/tree/lib/common.options -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Xmx512m \\
+                  -cp '%s' dev.nightjar.launcher.Main "$@"
+                """.formatted(
+                        System.getProperty("java.home"), System.getProperty("java.class.path")));
+        Files.setPosixFilePermissions(script, PosixFilePermissions.fromString("rwx------"));
+        data = Files.createDirectory(directory.resolve("data"));
+        nightjar = new LocalTarget("Nightjar", script, data);
+    }
+
+    @Test
+    void remote_run_leaves_other_keys_and_their_history_and_nothing_else() throws IOException, InterruptedException {
+        try (Cluster cluster = nightjar.open(ClusterSpec.of(1))) {
+            Client client = cluster.connect(0);
+            ByteString key = ByteString.copyFromUtf8("/nightjar-bench/other");
+            long revision = Client.await(client.put(key, key)).getHeader().getRevision();
+
+            Invocation run = Invocation.of(
+                    "--quick", "--endpoints=" + client.channel().authority(), "--out=" + directory.resolve("out"));
+
+            assertThat(run.status()).as(run.output()).isZero();
+            assertThat(Results.read(directory.resolve("out")).rows())
+                    .extracting(Row::title)
+                    .contains("Put, 1 client (warm)");
+            ByteString all = ByteString.copyFrom(new byte[1]);
+            for (long at : List.of(revision, 0L)) {
+                RangeRequest everything = RangeRequest.newBuilder()
+                        .setKey(all)
+                        .setRangeEnd(all)
+                        .setRevision(at)
+                        .build();
+                assertThat(Client.await(client.range(everything)).getKvsList())
+                        .extracting(KeyValue::getKey)
+                        .containsExactly(key);
+            }
+            assertThat(Client.await(client.call(
+                                    LeaseGrpc.getLeaseLeasesMethod(), LeaseLeasesRequest.getDefaultInstance()))
+                            .getLeasesList())
+                    .isEmpty();
+        }
+    }
+
+    @Test
+    void local_run_reports_rows_and_leaves_no_processes_or_data() throws IOException, InterruptedException {
+        List<Scenario> scenarios = Scenarios.all().stream()
+                .filter(scenario -> Set.of("memory", "growth").contains(scenario.name()))
+                .toList();
+        StringWriter output = new StringWriter();
+
+        int failures = runner(output).run(scenarios);
+
+        assertThat(failures).as(output.toString()).isZero();
+        assertThat(Results.read(directory).rows())
+                .filteredOn(row -> row.title().equals("Put by store size, 1,000 keys"))
+                .singleElement()
+                .satisfies(row -> assertThat(row.values()).containsKeys(Metric.P99_MILLIS, Metric.SERVER_CPU_MICROS));
+        assertNothingIsLeft();
+    }
+
+    @Test
+    void interrupted_run_keeps_its_rows_and_leaves_no_processes_or_data() throws IOException {
+        Scenario interrupted = new Scenario() {
+            @Override
+            public String name() {
+                return "interrupted";
+            }
+
+            @Override
+            public String description() {
+                return name();
+            }
+
+            @Override
+            public Duration estimate(Scale scale) {
+                return Duration.ZERO;
+            }
+
+            @Override
+            public void run(Trial trial) throws IOException, InterruptedException {
+                Cluster cluster = trial.open(1);
+                Client client = cluster.connect(0);
+                trial.report(Row.named("Before").figure(1, "s"));
+                Thread.currentThread().interrupt();
+                Load.closedLoop(1, (_, _) -> client.get(cluster.key("a"))).runFor(Duration.ofDays(1));
+            }
+        };
+
+        assertThatThrownBy(() -> runner(new StringWriter()).run(List.of(interrupted)))
+                .isInstanceOf(InterruptedException.class);
+
+        assertThat(Results.read(directory).rows()).extracting(Row::title).containsExactly("Before");
+        assertNothingIsLeft();
+    }
+
+    private Runner runner(StringWriter output) throws IOException {
+        return new Runner(
+                List.of(nightjar),
+                Scale.QUICK,
+                new ResultWriter(directory, Map.of(), Map.of()),
+                new PrintWriter(output));
+    }
+
+    private void assertNothingIsLeft() {
+        assertThat(data).isEmptyDirectory();
+        assertThat(ProcessHandle.current().children()).isEmpty();
+    }
+}
