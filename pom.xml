@@ -78,9 +78,9 @@
     <palantir.version>2.103.0</palantir.version>
     <checkstyle.version>13.5.0</checkstyle.version>
 
-    <!-- Excluded by default: benchmarks, and comparisons with an installed etcdctl. Run them with
+    <!-- Excluded by default: comparisons with an installed etcdctl. Run them with
          -Dnightjar.excludedTags=none -Dtest=… -->
-    <nightjar.excludedTags>benchmark,etcdctl</nightjar.excludedTags>
+    <nightjar.excludedTags>etcdctl</nightjar.excludedTags>
 
     <errorprone.args>-XepDisableWarningsInGeneratedCode -XepExcludedPaths:.*/generated-sources/.* -Xep:ArrayRecordComponent:OFF -Xep:MissingSummary:OFF -Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=true -XepOpt:NullAway:CustomInitializerAnnotations=org.openjdk.jmh.annotations.Setup -XepOpt:NullAway:ExcludedFieldAnnotations=org.openjdk.jmh.annotations.Param</errorprone.args>
     <nightjar.test.args>--enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow</nightjar.test.args>
@@ -553,7 +553,7 @@
       <!-- The quick tier of ./check: skips tests tagged "full", and most of the verify module. -->
       <id>quick</id>
       <properties>
-        <nightjar.excludedTags>benchmark,etcdctl,full</nightjar.excludedTags>
+        <nightjar.excludedTags>etcdctl,full</nightjar.excludedTags>
       </properties>
     </profile>
   </profiles>
