@@ -10,6 +10,8 @@ import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.node.datadir.Identity;
 import dev.nightjar.server.node.datadir.UnusableFilesException;
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -20,6 +22,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorCompletionService;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -59,17 +62,23 @@ final class DevCluster implements AutoCloseable {
 
     /**
      * During the training run for the AOT cache, starts a cluster and restarts its leader, so that the cache covers
-     * bootstrap, election and recovery. Does nothing otherwise.
+     * bootstrap, election and recovery. The cluster then serves the training workload until the process exits; its
+     * client addresses are written to the file {@code endpoints}. Does nothing outside the training run.
      */
-    static void runTrainingIfRequested() throws StartupException {
+    static void startForTrainingIfRequested() throws StartupException {
         String directory = System.getProperty(TRAINING_DIRECTORY_PROPERTY);
-        if (directory != null) {
-            try (DevCluster cluster = start(new DevClusterConfig(
-                    Path.of(directory), DevClusterConfig.freePorts(TRAINING_MEMBERS), List.of(), Map.of()))) {
-                cluster.restartLeader();
-            } catch (ConfigException e) {
-                throw new StartupException(e.getMessage(), e);
-            }
+        if (directory == null) {
+            return;
+        }
+        List<DevClusterConfig.Ports> ports = DevClusterConfig.freePorts(TRAINING_MEMBERS);
+        try {
+            start(new DevClusterConfig(Path.of(directory), ports, List.of(), Map.of()))
+                    .restartLeader();
+            Files.writeString(
+                    Path.of(directory, "endpoints"),
+                    ports.stream().map(member -> "127.0.0.1:" + member.client()).collect(Collectors.joining(",")));
+        } catch (ConfigException | IOException e) {
+            throw new StartupException(String.valueOf(e.getMessage()), e);
         }
     }
 

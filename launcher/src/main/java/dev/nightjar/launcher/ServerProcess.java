@@ -71,7 +71,7 @@ final class ServerProcess {
 
         @Override
         public RunningServer start(ServerConfig config) throws StartupException {
-            DevCluster.runTrainingIfRequested();
+            DevCluster.startForTrainingIfRequested();
             NightjarServer server = NightjarServer.start(config);
             return new RunningServer(
                     server.memberId(),

@@ -9,86 +9,132 @@ import dev.nightjar.api.etcdserverpb.Compare;
 import dev.nightjar.api.etcdserverpb.DeleteRangeRequest;
 import dev.nightjar.api.etcdserverpb.KVGrpc;
 import dev.nightjar.api.etcdserverpb.KVGrpc.KVBlockingStub;
+import dev.nightjar.api.etcdserverpb.LeaseGrantRequest;
+import dev.nightjar.api.etcdserverpb.LeaseGrpc;
+import dev.nightjar.api.etcdserverpb.LeaseKeepAliveRequest;
+import dev.nightjar.api.etcdserverpb.LeaseRevokeRequest;
 import dev.nightjar.api.etcdserverpb.PutRequest;
 import dev.nightjar.api.etcdserverpb.RangeRequest;
 import dev.nightjar.api.etcdserverpb.RequestOp;
 import dev.nightjar.api.etcdserverpb.TxnRequest;
+import io.grpc.CallOptions;
+import io.grpc.Channel;
 import io.grpc.ManagedChannel;
+import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
 import io.grpc.netty.NettyChannelBuilder;
+import io.grpc.stub.ClientCalls;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicInteger;
 
 /**
- * Exercises a server's hot paths: concurrent puts, ranges and transactions, and watch fan-out. Each phase is bounded by
- * both an operation count and a time limit.
+ * Exercises the hot paths of a single server and of a cluster: puts, ranges, transactions and leases from one client
+ * and from many, and watch fan-out. Each phase is bounded by both an operation count and a time limit.
  */
-public final class TrainingWorkload {
+public final class TrainingWorkload implements AutoCloseable {
     private static final int CLIENTS = 32;
     private static final int CHANNELS = 4;
-    private static final int OPERATIONS = 200; // per client and phase; enough to load all classes
+    /** Per phase. With the options of the training run, a method is recorded as hot after 128 calls. */
+    private static final int CONCURRENT_OPERATIONS = 2000;
+
+    private static final int SEQUENTIAL_OPERATIONS = 300;
     private static final int KEYS = 10_000;
     private static final int WATCHERS = 400;
     private static final int WATCHED_PUTS = 300;
+    private static final long LEASE_SECONDS = 60;
     private static final long PHASE_SECONDS = 4;
     private static final ByteString WATCHED = ByteString.copyFromUtf8("training/watched");
     private static final ByteString VALUE = ByteString.copyFrom("v".repeat(256), StandardCharsets.US_ASCII);
 
     private final List<ManagedChannel> channels = new ArrayList<>();
 
-    private TrainingWorkload(String address) {
+    private TrainingWorkload(List<String> addresses) {
         for (int i = 0; i < CHANNELS; i++) {
-            channels.add(NettyChannelBuilder.forTarget(address).usePlaintext().build());
+            channels.add(NettyChannelBuilder.forTarget(addresses.get(i % addresses.size()))
+                    .usePlaintext()
+                    .build());
         }
     }
 
     /**
      * Runs the workload.
      *
-     * @param arguments the server's {@code host:port}, optionally followed by {@code fill} to run only the writes
+     * @param arguments the {@code host:port} of a single server, and those of a cluster's members, separated by commas.
+     *     Without a cluster, only writes data for the server's next startup to recover.
      * @throws Exception if a call fails or the watchers time out
      */
     public static void main(String[] arguments) throws Exception {
-        TrainingWorkload workload = new TrainingWorkload(arguments[0]);
-        try {
-            workload.runPhase(TrainingWorkload::put);
-            workload.runPhase(TrainingWorkload::put); // creates history for the next startup to recover
+        try (TrainingWorkload single = new TrainingWorkload(List.of(arguments[0]))) {
+            single.runConcurrently(TrainingWorkload::put);
+            single.runConcurrently(TrainingWorkload::put); // overwrites the keys, which creates history
             if (arguments.length == 1) {
-                workload.runPhase(TrainingWorkload::get);
-                workload.runPhase(TrainingWorkload::compareAndPut);
-                workload.runPhase(TrainingWorkload::list);
-                workload.runFanOut();
-                new ApiWarmup(workload.channels.getFirst(), arguments[0]).run();
+                return;
             }
-        } finally {
-            workload.channels.forEach(ManagedChannel::shutdownNow);
+            single.runConcurrently(TrainingWorkload::get);
+            single.runConcurrently(TrainingWorkload::compareAndPut);
+            single.runConcurrently(TrainingWorkload::list);
+            single.runConcurrently(TrainingWorkload::useLease);
+            single.runFanOut();
+            new ApiWarmup(single.channels.getFirst(), arguments[0]).run();
+        }
+        try (TrainingWorkload cluster = new TrainingWorkload(List.of(arguments[1].split(",", -1)))) {
+            for (Step step : List.<Step>of(TrainingWorkload::put, TrainingWorkload::get, TrainingWorkload::useLease)) {
+                cluster.runPhase(1, SEQUENTIAL_OPERATIONS, toleratingElections(step));
+                cluster.runConcurrently(toleratingElections(step));
+            }
         }
     }
 
-    private interface Step {
-        void run(KVBlockingStub server, int number);
+    @Override
+    public void close() {
+        channels.forEach(ManagedChannel::shutdownNow);
     }
 
-    private void runPhase(Step operation) throws Exception {
-        long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(PHASE_SECONDS);
-        try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
-            List<Future<?>> running = new ArrayList<>();
-            for (int client = 0; client < CLIENTS; client++) {
-                int first = client * OPERATIONS;
-                KVBlockingStub server = KVGrpc.newBlockingStub(channels.get(client % CHANNELS));
-                running.add(threads.submit(() -> {
-                    for (int i = 0; i < OPERATIONS && System.nanoTime() < end; i++) {
-                        operation.run(server, first + i);
-                    }
-                }));
+    private interface Step {
+        void run(Channel server, int number);
+    }
+
+    /** On an overloaded build machine, the cluster may lose its leader and requests may time out. */
+    private static Step toleratingElections(Step step) {
+        return (server, number) -> {
+            try {
+                step.run(server, number);
+            } catch (StatusRuntimeException e) {
+                if (e.getStatus().getCode() != Status.Code.UNAVAILABLE) {
+                    throw e;
+                }
             }
-            for (Future<?> client : running) {
-                client.get();
+        };
+    }
+
+    private void runConcurrently(Step step) throws InterruptedException, ExecutionException {
+        runPhase(CLIENTS, CONCURRENT_OPERATIONS, step);
+    }
+
+    private void runPhase(int clients, int operations, Step step) throws InterruptedException, ExecutionException {
+        long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(PHASE_SECONDS);
+        AtomicInteger next = new AtomicInteger();
+        Callable<Boolean> client = () -> {
+            for (int i = next.getAndIncrement();
+                    i < operations && System.nanoTime() < end;
+                    i = next.getAndIncrement()) {
+                step.run(channels.get(i % CHANNELS), i);
+            }
+            return true;
+        };
+        try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
+            for (Future<Boolean> finished : threads.invokeAll(Collections.nCopies(clients, client))) {
+                var _ = finished.get();
             }
         }
     }
@@ -98,46 +144,72 @@ public final class TrainingWorkload {
         return ByteString.copyFromUtf8("training/key/" + (number * 7919L) % KEYS);
     }
 
-    private static void put(KVBlockingStub server, int number) {
-        server.put(PutRequest.newBuilder().setKey(key(number)).setValue(VALUE).build());
+    private static void put(Channel server, int number) {
+        KVGrpc.newBlockingStub(server)
+                .put(PutRequest.newBuilder().setKey(key(number)).setValue(VALUE).build());
     }
 
-    private static void get(KVBlockingStub server, int number) {
-        server.range(RangeRequest.newBuilder()
-                .setKey(key(number))
-                .setSerializable(number % 2 == 0)
-                .build());
+    private static void get(Channel server, int number) {
+        KVGrpc.newBlockingStub(server)
+                .range(RangeRequest.newBuilder()
+                        .setKey(key(number))
+                        .setSerializable(number % 5 == 0)
+                        .build());
     }
 
-    private static void compareAndPut(KVBlockingStub server, int number) {
+    private static void compareAndPut(Channel server, int number) {
         ByteString key = key(number);
-        server.txn(TxnRequest.newBuilder()
-                .addCompare(Compare.newBuilder()
-                        .setKey(key)
-                        .setTarget(Compare.CompareTarget.VERSION)
-                        .setResult(Compare.CompareResult.GREATER)
-                        .setVersion(0))
-                .addSuccess(RequestOp.newBuilder()
-                        .setRequestPut(PutRequest.newBuilder().setKey(key).setValue(VALUE)))
-                .addFailure(RequestOp.newBuilder()
-                        .setRequestRange(RangeRequest.newBuilder().setKey(key)))
-                .build());
+        KVGrpc.newBlockingStub(server)
+                .txn(TxnRequest.newBuilder()
+                        .addCompare(Compare.newBuilder()
+                                .setKey(key)
+                                .setTarget(Compare.CompareTarget.VERSION)
+                                .setResult(
+                                        number % 3 == 0 ? Compare.CompareResult.EQUAL : Compare.CompareResult.GREATER)
+                                .setVersion(0))
+                        .addSuccess(RequestOp.newBuilder()
+                                .setRequestPut(
+                                        PutRequest.newBuilder().setKey(key).setValue(VALUE)))
+                        .addFailure(RequestOp.newBuilder()
+                                .setRequestRange(RangeRequest.newBuilder().setKey(key)))
+                        .build());
     }
 
-    private static void list(KVBlockingStub server, int number) {
-        if (number % 20 == 0) {
+    private static void list(Channel server, int number) {
+        if (number % 10 == 0) {
             list(server, "training/key/", "training/key0", 100);
-        } else if (number % 20 == 10) {
+        } else if (number % 10 == 5) {
             list(server, "training/key/1", "training/key/19", 0); // a few hundred keys
         }
     }
 
-    private static void list(KVBlockingStub server, String from, String end, int limit) {
-        server.range(RangeRequest.newBuilder()
-                .setKey(ByteString.copyFromUtf8(from))
-                .setRangeEnd(ByteString.copyFromUtf8(end))
-                .setLimit(limit)
-                .build());
+    private static void list(Channel server, String from, String end, int limit) {
+        KVGrpc.newBlockingStub(server)
+                .range(RangeRequest.newBuilder()
+                        .setKey(ByteString.copyFromUtf8(from))
+                        .setRangeEnd(ByteString.copyFromUtf8(end))
+                        .setLimit(limit)
+                        .build());
+    }
+
+    /** Grants a lease. Every fifth also gets a key, and is renewed and revoked. */
+    private static void useLease(Channel server, int number) {
+        var leases = LeaseGrpc.newBlockingStub(server);
+        long lease = leases.leaseGrant(
+                        LeaseGrantRequest.newBuilder().setTTL(LEASE_SECONDS).build())
+                .getID();
+        if (number % 5 != 0) {
+            return;
+        }
+        KVGrpc.newBlockingStub(server)
+                .put(PutRequest.newBuilder().setKey(key(number)).setLease(lease).build());
+        ClientCalls.blockingServerStreamingCall(
+                        server,
+                        LeaseGrpc.getLeaseKeepAliveMethod(),
+                        CallOptions.DEFAULT,
+                        LeaseKeepAliveRequest.newBuilder().setID(lease).build())
+                .forEachRemaining(renewed -> {});
+        leases.leaseRevoke(LeaseRevokeRequest.newBuilder().setID(lease).build());
     }
 
     /** Writes one key and waits until all of its watchers have received every event. */
