@@ -10,6 +10,7 @@ import dev.nightjar.bench.result.ResultWriter;
 import dev.nightjar.bench.result.Row;
 import dev.nightjar.bench.scenario.Scale;
 import dev.nightjar.bench.scenario.Scenario;
+import dev.nightjar.bench.scenario.TimeLimitException;
 import dev.nightjar.bench.scenario.Trial;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -79,6 +80,9 @@ final class Runner {
     private boolean run(Scenario scenario, Target target) throws IOException, InterruptedException {
         try (Trial trial = new Trial(target, scale, row -> print(results.add(target.label(), row)))) {
             scenario.run(trial);
+            return true;
+        } catch (TimeLimitException e) {
+            note("Did not finish in time: " + scenario.name() + " on " + target.label() + ": " + e.getMessage() + ".");
             return true;
         } catch (IOException | RuntimeException e) {
             if (Thread.interrupted()) {

@@ -5,7 +5,14 @@
 package dev.nightjar.bench;
 
 import dev.nightjar.bench.kv.KvScenarios;
+import dev.nightjar.bench.recovery.FailoverScenario;
+import dev.nightjar.bench.recovery.RestartScenario;
 import dev.nightjar.bench.scenario.Scenario;
+import dev.nightjar.bench.topology.DistanceScenario;
+import dev.nightjar.bench.watch.FanOutScenario;
+import dev.nightjar.bench.watch.KubernetesScenario;
+import dev.nightjar.bench.watch.SlowWatcherScenario;
+import dev.nightjar.bench.watch.WatcherScalingScenario;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -17,6 +24,14 @@ final class Scenarios {
     static List<Scenario> all() {
         List<Scenario> all = new ArrayList<>();
         all.addAll(KvScenarios.all());
+        all.addAll(List.of(
+                new FanOutScenario(),
+                new WatcherScalingScenario(),
+                new SlowWatcherScenario(),
+                new KubernetesScenario(),
+                new RestartScenario(),
+                new FailoverScenario(),
+                new DistanceScenario()));
         return all;
     }
 }

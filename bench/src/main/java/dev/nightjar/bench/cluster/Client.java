@@ -39,11 +39,7 @@ public final class Client implements AutoCloseable {
     /** How long a server may take to respond before the scenario fails. */
     public static final Duration TIMEOUT = Duration.ofMinutes(1);
 
-    // A quarter of the processors, because local servers share the machine with the load generator.
-    private static final EventLoopGroup EVENT_LOOPS = new MultiThreadIoEventLoopGroup(
-            Math.max(1, Runtime.getRuntime().availableProcessors() / 4),
-            new DefaultThreadFactory("bench-client", true),
-            NioIoHandler.newFactory());
+    private static final EventLoopGroup EVENT_LOOPS = newEventLoops("bench-client");
 
     private final ManagedChannel channel;
 
@@ -63,6 +59,14 @@ public final class Client implements AutoCloseable {
 
     Client(Endpoint endpoint) {
         this(endpoint, _ -> {});
+    }
+
+    /** Returns daemon threads for a quarter of the processors, because local servers share the machine with them. */
+    public static EventLoopGroup newEventLoops(String name) {
+        return new MultiThreadIoEventLoopGroup(
+                Math.max(1, Runtime.getRuntime().availableProcessors() / 4),
+                new DefaultThreadFactory(name, true),
+                NioIoHandler.newFactory());
     }
 
     /**

@@ -31,7 +31,7 @@ public record Dataset(ByteString prefix, int valueBytes) {
     private static final int FILL_CLIENTS = 8;
 
     /** Returns a number below {@code bound}. Any {@code bound} consecutive sequence numbers yield each number once. */
-    static long scatter(long sequence, long bound) {
+    public static long scatter(long sequence, long bound) {
         return sequence % bound * 2_147_483_647L % bound; // a prime above any bound
     }
 
@@ -82,7 +82,7 @@ public record Dataset(ByteString prefix, int valueBytes) {
     }
 
     /** Reads {@code count} consecutive keys linearizably, and checks them. */
-    CompletableFuture<RangeResponse> read(Client client, long first, int count) {
+    public CompletableFuture<RangeResponse> read(Client client, long first, int count) {
         RangeRequest.Builder request = RangeRequest.newBuilder().setKey(key(first));
         if (count > 1) {
             request.setRangeEnd(key(first + count));

@@ -2,47 +2,46 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.verify.cluster;
+package dev.nightjar.bench.topology;
 
-import dev.nightjar.verify.driver.Ports;
+import com.google.protobuf.ByteString;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
 import java.time.Duration;
-import java.util.Arrays;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.BlockingQueue;
-import java.util.concurrent.locks.LockSupport;
+import java.util.concurrent.TimeUnit;
 
-/** A TCP relay on loopback that delays both directions. A connection ends when either side closes it. */
-public final class DelayingRelay implements AutoCloseable {
+/**
+ * A TCP proxy on loopback that delays both directions without limiting their bandwidth. A connection ends when either
+ * side closes it. Thread-safe.
+ */
+final class DelayProxy implements AutoCloseable {
     private static final int CHUNK_BYTES = 256 << 10;
+    private static final int MAX_QUEUED_CHUNKS = 1024;
 
     private final ServerSocket listener;
     private final int serverPort;
-    private final long delayNanos;
-    private final long bytesPerSecond;
+    private final Duration oneWay;
 
     /** An empty chunk marks the end of the stream. */
-    @SuppressWarnings("ArrayRecordComponent") // never compared
-    private record Chunk(byte[] bytes, long dueNanos) {}
+    private record Chunk(ByteString bytes, long dueNanos) {}
 
-    /** @param bytesPerSecond the bandwidth of each connection and direction */
-    public DelayingRelay(int serverPort, Duration oneWay, long bytesPerSecond) {
+    DelayProxy(int serverPort, Duration oneWay) {
         this.serverPort = serverPort;
-        this.delayNanos = oneWay.toNanos();
-        this.bytesPerSecond = bytesPerSecond;
+        this.oneWay = oneWay;
         try {
-            listener = new ServerSocket(Ports.free(), 50, InetAddress.getLoopbackAddress());
+            listener = new ServerSocket(0, 0, InetAddress.getLoopbackAddress());
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
-        Thread.ofPlatform().daemon().start(this::accept);
+        start(this::accept);
     }
 
-    public int port() {
+    int port() {
         return listener.getLocalPort();
     }
 
@@ -51,7 +50,7 @@ public final class DelayingRelay implements AutoCloseable {
             try {
                 connect(listener.accept());
             } catch (IOException e) {
-                // The relay is closed, or the server is not listening; the client sees its connection closed.
+                // The proxy is closed, or the server is not listening yet; the client sees its connection closed.
             }
         }
     }
@@ -69,20 +68,21 @@ public final class DelayingRelay implements AutoCloseable {
 
     private void relay(Socket from, Socket to) throws IOException {
         to.setTcpNoDelay(true);
-        BlockingQueue<Chunk> chunks = new ArrayBlockingQueue<>(4096);
-        Thread.ofPlatform().daemon().start(() -> read(from, chunks));
-        Thread.ofPlatform().daemon().start(() -> write(chunks, to));
+        BlockingQueue<Chunk> chunks = new ArrayBlockingQueue<>(MAX_QUEUED_CHUNKS);
+        Thread reader = start(() -> read(from, chunks));
+        start(() -> {
+            write(chunks, to);
+            reader.interrupt(); // it may be waiting for space in the queue
+        });
     }
 
     private void read(Socket from, BlockingQueue<Chunk> chunks) {
         byte[] buffer = new byte[CHUNK_BYTES];
-        long linkFreeNanos = System.nanoTime();
         try {
             int count;
             do {
                 count = readOrEnd(from, buffer);
-                linkFreeNanos = Math.max(linkFreeNanos, System.nanoTime()) + count * 1_000_000_000L / bytesPerSecond;
-                chunks.put(new Chunk(Arrays.copyOf(buffer, count), linkFreeNanos + delayNanos));
+                chunks.put(new Chunk(ByteString.copyFrom(buffer, 0, count), System.nanoTime() + oneWay.toNanos()));
             } while (count > 0);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -99,11 +99,9 @@ public final class DelayingRelay implements AutoCloseable {
 
     private static void write(BlockingQueue<Chunk> chunks, Socket to) {
         try (to) {
-            for (Chunk chunk = chunks.take(); chunk.bytes.length > 0; chunk = chunks.take()) {
-                while (chunk.dueNanos - System.nanoTime() > 0) {
-                    LockSupport.parkNanos(chunk.dueNanos - System.nanoTime());
-                }
-                to.getOutputStream().write(chunk.bytes);
+            for (Chunk chunk = chunks.take(); !chunk.bytes().isEmpty(); chunk = chunks.take()) {
+                TimeUnit.NANOSECONDS.sleep(chunk.dueNanos() - System.nanoTime());
+                chunk.bytes().writeTo(to.getOutputStream());
             }
         } catch (IOException e) {
             // The receiver is gone; the other direction closes the sender's socket.
@@ -112,12 +110,13 @@ public final class DelayingRelay implements AutoCloseable {
         }
     }
 
+    private static Thread start(Runnable task) {
+        return Thread.ofPlatform().name("bench-proxy").daemon().start(task);
+    }
+
+    /** Stops accepting connections. */
     @Override
-    public void close() {
-        try {
-            listener.close();
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
-        }
+    public void close() throws IOException {
+        listener.close();
     }
 }

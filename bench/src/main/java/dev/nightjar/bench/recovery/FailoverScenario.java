@@ -1,0 +1,146 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.bench.recovery;
+
+import dev.nightjar.api.etcdserverpb.Compare;
+import dev.nightjar.api.etcdserverpb.TxnRequest;
+import dev.nightjar.api.mvccpb.KeyValue;
+import dev.nightjar.bench.cluster.Client;
+import dev.nightjar.bench.cluster.Cluster;
+import dev.nightjar.bench.cluster.Member;
+import dev.nightjar.bench.kv.Dataset;
+import dev.nightjar.bench.load.Load;
+import dev.nightjar.bench.result.Metric;
+import dev.nightjar.bench.result.Row;
+import dev.nightjar.bench.scenario.Scale;
+import dev.nightjar.bench.scenario.Scenario;
+import dev.nightjar.bench.scenario.Trial;
+import dev.nightjar.bench.watch.Watchers;
+import dev.nightjar.bench.watch.WriteTracker;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Kills the leader of three members while a follower receives paced writes and serves a watcher. Election timeouts are
+ * random, so this is repeated.
+ */
+public final class FailoverScenario implements Scenario {
+    private static final int MEMBERS = 3;
+    private static final int VALUE_BYTES = 256;
+    private static final int PUTS_PER_SECOND = 100;
+
+    /** A write that was forwarded to the killed leader gets no response for seconds, so it is sent again. */
+    private static final Duration ATTEMPT_TIMEOUT = Duration.ofSeconds(1);
+
+    private static final Executor AFTER_BACKOFF = CompletableFuture.delayedExecutor(100, TimeUnit.MILLISECONDS);
+
+    @Override
+    public String name() {
+        return "failover";
+    }
+
+    @Override
+    public String description() {
+        return "Time without writes after the leader of three members is killed";
+    }
+
+    @Override
+    public Duration estimate(Scale scale) {
+        return Duration.ofSeconds(2 + 4L * rounds(scale));
+    }
+
+    @Override
+    public boolean localOnly() {
+        return true;
+    }
+
+    private static int rounds(Scale scale) {
+        return scale.pick(1, 3, 11);
+    }
+
+    @Override
+    public void run(Trial trial) throws IOException, InterruptedException {
+        Cluster cluster = trial.open(MEMBERS);
+        List<Duration> outages = new ArrayList<>();
+        for (int round = 0; round < rounds(trial.scale()); round++) {
+            WriteTracker writes = WriteTracker.byPrefix(new Dataset(cluster.key(round + "/"), VALUE_BYTES));
+            int leader = cluster.leader();
+            outages.add(failOver(cluster, leader, writes, trial.scale().window().dividedBy(3)));
+            cluster.members().get(leader).start();
+            for (int member = 0; member < MEMBERS; member++) {
+                cluster.members().get(member).awaitReady();
+                try (Client client = cluster.connect(member)) {
+                    writes.checkStored(client);
+                }
+            }
+        }
+        Collections.sort(outages);
+        trial.report(Row.named("Failover, median time without writes")
+                .figure(outages.get(outages.size() / 2))
+                .headline(Metric.FIGURE));
+        trial.report(Row.named("Failover, longest time without writes").figure(outages.getLast()));
+    }
+
+    /** Returns the time from the kill to the first acknowledgement of a write that was sent after it. */
+    private static Duration failOver(Cluster cluster, int leader, WriteTracker writes, Duration beforeKill)
+            throws InterruptedException {
+        Member victim = cluster.members().get(leader);
+        int follower = (leader + 1) % MEMBERS;
+        CompletableFuture<Long> recoveredNanos = new CompletableFuture<>();
+        try (Client client = cluster.connect(follower);
+                Watchers watcher = new Watchers(cluster, follower, 1, writes)) {
+            watcher.add(1);
+            Load load = Load.paced(PUTS_PER_SECOND, (_, number) -> {
+                boolean afterKill = !victim.isRunning();
+                KeyValue write = writes.newValue(number);
+                return create(client, write).thenAccept(revision -> {
+                    writes.acknowledged(number, write, revision);
+                    if (afterKill) {
+                        recoveredNanos.complete(System.nanoTime());
+                    }
+                });
+            });
+            try (Load.Run run = load.start()) {
+                TimeUnit.NANOSECONDS.sleep(beforeKill.toNanos());
+                long killedNanos = System.nanoTime();
+                victim.kill();
+                Duration outage = Duration.ofNanos(Client.await(recoveredNanos) - killedNanos);
+                run.stop();
+                watcher.awaitEvents();
+                return outage;
+            }
+        }
+    }
+
+    /**
+     * Creates a key and returns its revision, retrying until the client is closed. Only one attempt can take effect, so
+     * no write is left with an unknown outcome.
+     */
+    private static CompletableFuture<Long> create(Client client, KeyValue write) {
+        TxnRequest.Builder txn = TxnRequest.newBuilder();
+        txn.addCompareBuilder()
+                .setKey(write.getKey())
+                .setTarget(Compare.CompareTarget.CREATE)
+                .setCreateRevision(0);
+        txn.addSuccessBuilder().getRequestPutBuilder().setKey(write.getKey()).setValue(write.getValue());
+        txn.addFailureBuilder().getRequestRangeBuilder().setKey(write.getKey());
+        return client.txn(txn.build())
+                .orTimeout(ATTEMPT_TIMEOUT.toNanos(), TimeUnit.NANOSECONDS)
+                .thenApply(response -> response.getSucceeded()
+                        ? response.getHeader().getRevision()
+                        : response.getResponses(0).getResponseRange().getKvs(0).getModRevision())
+                .exceptionallyComposeAsync(
+                        failure -> client.channel().isShutdown()
+                                ? CompletableFuture.failedFuture(failure)
+                                : create(client, write),
+                        AFTER_BACKOFF);
+    }
+}
