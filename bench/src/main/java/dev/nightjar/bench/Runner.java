@@ -66,6 +66,8 @@ final class Runner {
         for (Scenario scenario : scenarios) {
             if (scenario.localOnly() && !targets.stream().allMatch(Target::isLocal)) {
                 leftOut.add(scenario.name());
+            } else if (scenario.nightjarOnly()) {
+                steps.add(new Step(scenario, targets.getFirst())); // Nightjar is the first of the local targets
             } else {
                 order.forEach(target -> steps.add(new Step(scenario, target)));
                 order = order.reversed(); // so that no target is always first

@@ -9,6 +9,7 @@ import dev.nightjar.bench.recovery.FailoverScenario;
 import dev.nightjar.bench.recovery.RestartScenario;
 import dev.nightjar.bench.scenario.Scenario;
 import dev.nightjar.bench.topology.DistanceScenario;
+import dev.nightjar.bench.topology.ReplicaScenario;
 import dev.nightjar.bench.watch.FanOutScenario;
 import dev.nightjar.bench.watch.KubernetesScenario;
 import dev.nightjar.bench.watch.SlowWatcherScenario;
@@ -31,7 +32,8 @@ final class Scenarios {
                 new KubernetesScenario(),
                 new RestartScenario(),
                 new FailoverScenario(),
-                new DistanceScenario()));
+                new DistanceScenario(),
+                new ReplicaScenario()));
         return all;
     }
 }

@@ -9,21 +9,25 @@ import java.util.function.IntUnaryOperator;
 
 /**
  * The shape of a local cluster.
- *
+ * @param replicas Nightjar's read replicas, which join after the voters have started and follow them in all lists
  * @param flags server flags in addition to those for names, addresses and the quota
  * @param advertisedPeerPort maps the loopback port on which a member listens for peers to the one that it advertises,
  *     such as that of a proxy; called once for each member, in order, before any member starts
  */
-public record ClusterSpec(int members, List<String> flags, IntUnaryOperator advertisedPeerPort) {
+public record ClusterSpec(int members, int replicas, List<String> flags, IntUnaryOperator advertisedPeerPort) {
     public static ClusterSpec of(int members) {
-        return new ClusterSpec(members, List.of(), IntUnaryOperator.identity());
+        return new ClusterSpec(members, 0, List.of(), IntUnaryOperator.identity());
+    }
+
+    public ClusterSpec withReplicas(int count) {
+        return new ClusterSpec(members, count, flags, advertisedPeerPort);
     }
 
     public ClusterSpec withFlags(String... flags) {
-        return new ClusterSpec(members, List.of(flags), advertisedPeerPort);
+        return new ClusterSpec(members, replicas, List.of(flags), advertisedPeerPort);
     }
 
     public ClusterSpec withAdvertisedPeerPort(IntUnaryOperator mapping) {
-        return new ClusterSpec(members, flags, mapping);
+        return new ClusterSpec(members, replicas, flags, mapping);
     }
 }

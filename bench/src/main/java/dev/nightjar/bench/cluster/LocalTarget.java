@@ -4,6 +4,8 @@
  */
 package dev.nightjar.bench.cluster;
 
+import dev.nightjar.api.v1.AddReplicaRequest;
+import dev.nightjar.api.v1.AdminGrpc;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -12,7 +14,6 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
-import java.util.StringJoiner;
 import java.util.UUID;
 import java.util.stream.Stream;
 
@@ -52,11 +53,16 @@ public record LocalTarget(String label, Path program, Path dataRoot) implements 
         Cluster cluster = new LocalCluster(configure(spec, directory), directory);
         Files.createDirectories(directory);
         try {
-            for (Member member : cluster.members()) {
-                member.start();
-            }
-            for (Member member : cluster.members()) {
-                member.awaitReady();
+            start(cluster.members().subList(0, spec.members()));
+            for (Member replica : cluster.members().subList(spec.members(), cluster.size())) {
+                try (Client client = cluster.connect(0)) {
+                    Client.await(client.call(
+                            AdminGrpc.getAddReplicaMethod(),
+                            AddReplicaRequest.newBuilder()
+                                    .addPeerUrls(replica.peerUrl())
+                                    .build()));
+                }
+                start(List.of(replica));
             }
             return cluster;
         } catch (IOException | InterruptedException | RuntimeException e) {
@@ -65,17 +71,27 @@ public record LocalTarget(String label, Path program, Path dataRoot) implements 
         }
     }
 
+    private static void start(List<Member> members) throws IOException, InterruptedException {
+        for (Member member : members) {
+            member.start();
+        }
+        for (Member member : members) {
+            member.awaitReady();
+        }
+    }
+
     private List<Member> configure(ClusterSpec spec, Path directory) throws IOException {
-        int[] peerPorts = new int[spec.members()];
-        String[] advertised = new String[spec.members()];
-        StringJoiner initialCluster = new StringJoiner(",");
-        for (int i = 0; i < spec.members(); i++) {
+        int size = spec.members() + spec.replicas();
+        int[] peerPorts = new int[size];
+        String[] advertised = new String[size];
+        List<String> peers = new ArrayList<>();
+        for (int i = 0; i < size; i++) {
             peerPorts[i] = Ports.free();
             advertised[i] = url(spec.advertisedPeerPort().applyAsInt(peerPorts[i]));
-            initialCluster.add("m" + i + "=" + advertised[i]);
+            peers.add("m" + i + "=" + advertised[i]);
         }
         List<Member> members = new ArrayList<>();
-        for (int i = 0; i < spec.members(); i++) {
+        for (int i = 0; i < size; i++) {
             int clientPort = Ports.free();
             List<String> command = new ArrayList<>(List.of(
                     program.toString(),
@@ -85,10 +101,13 @@ public record LocalTarget(String label, Path program, Path dataRoot) implements 
                     "--advertise-client-urls=" + url(clientPort),
                     "--listen-peer-urls=" + url(peerPorts[i]),
                     "--initial-advertise-peer-urls=" + advertised[i],
-                    "--initial-cluster=" + initialCluster,
+                    "--initial-cluster=" + String.join(",", peers.subList(0, Math.max(spec.members(), i + 1))),
                     "--quota-backend-bytes=" + QUOTA_BYTES));
+            if (i >= spec.members()) {
+                command.addAll(List.of("--initial-cluster-state=existing", "--read-replica"));
+            }
             command.addAll(spec.flags());
-            members.add(new Member(command, clientPort, directory.resolve("m" + i + ".log")));
+            members.add(new Member(command, clientPort, advertised[i], directory.resolve("m" + i + ".log")));
         }
         return members;
     }

@@ -6,13 +6,16 @@ package dev.nightjar.bench.cluster;
 
 import com.google.protobuf.ByteString;
 import java.io.IOException;
+import java.io.InputStream;
 import java.net.InetAddress;
 import java.net.Socket;
+import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -28,15 +31,17 @@ public final class Member {
 
     private final List<String> command;
     private final int clientPort;
+    private final String peerUrl;
     private final Path log;
 
     private @Nullable Process process;
     private long startNanos;
     private Duration earlierCpuTime = Duration.ZERO;
 
-    Member(List<String> command, int clientPort, Path log) {
+    Member(List<String> command, int clientPort, String peerUrl, Path log) {
         this.command = List.copyOf(command);
         this.clientPort = clientPort;
+        this.peerUrl = peerUrl;
         this.log = log;
     }
 
@@ -99,6 +104,28 @@ public final class Member {
     /** Returns the current resident memory, or empty if the member is not running or the system is not Linux. */
     public synchronized Optional<Memory> memory() {
         return process == null ? Optional.empty() : Memory.of(process.pid());
+    }
+
+    public synchronized long pid() {
+        return Objects.requireNonNull(process, "the member is not running").pid();
+    }
+
+    /** Returns the sum of all series of a Prometheus metric. */
+    public double metric(String name) throws IOException {
+        try (InputStream body = URI.create("http://127.0.0.1:" + clientPort + "/metrics")
+                .toURL()
+                .openStream()) {
+            return new String(body.readAllBytes(), StandardCharsets.UTF_8)
+                    .lines()
+                    .filter(line -> line.startsWith(name + " ") || line.startsWith(name + "{"))
+                    .mapToDouble(line -> Double.parseDouble(line.substring(line.lastIndexOf(' ') + 1)))
+                    .reduce(Double::sum)
+                    .orElseThrow(() -> new IOException("the server has no metric " + name));
+        }
+    }
+
+    String peerUrl() {
+        return peerUrl;
     }
 
     Endpoint endpoint() {

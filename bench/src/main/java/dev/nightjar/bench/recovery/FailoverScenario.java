@@ -24,8 +24,10 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Executor;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -37,10 +39,8 @@ public final class FailoverScenario implements Scenario {
     private static final int VALUE_BYTES = 256;
     private static final int PUTS_PER_SECOND = 100;
 
-    /** A write that was forwarded to the killed leader gets no response for seconds, so it is sent again. */
-    private static final Duration ATTEMPT_TIMEOUT = Duration.ofSeconds(1);
-
-    private static final Executor AFTER_BACKOFF = CompletableFuture.delayedExecutor(100, TimeUnit.MILLISECONDS);
+    /** A write, and the revision from its response. */
+    private record Attempt(long number, KeyValue write, CompletableFuture<Long> revision) {}
 
     @Override
     public String name() {
@@ -98,32 +98,46 @@ public final class FailoverScenario implements Scenario {
         try (Client client = cluster.connect(follower);
                 Watchers watcher = new Watchers(cluster, follower, 1, writes)) {
             watcher.add(1);
+            Queue<Attempt> attempts = new ConcurrentLinkedQueue<>();
             Load load = Load.paced(PUTS_PER_SECOND, (_, number) -> {
                 boolean afterKill = !victim.isRunning();
                 KeyValue write = writes.newValue(number);
-                return create(client, write).thenAccept(revision -> {
-                    writes.acknowledged(number, write, revision);
-                    if (afterKill) {
-                        recoveredNanos.complete(System.nanoTime());
-                    }
-                });
+                CompletableFuture<Long> revision = create(client, write);
+                attempts.add(new Attempt(number, write, revision));
+                if (afterKill) {
+                    var _ = revision.thenRun(() -> recoveredNanos.complete(System.nanoTime()));
+                }
+                // Writes that were forwarded to the killed leader may fail, or get no response for many seconds.
+                return CompletableFuture.completedFuture(number);
             });
+            Duration outage;
             try (Load.Run run = load.start()) {
                 TimeUnit.NANOSECONDS.sleep(beforeKill.toNanos());
                 long killedNanos = System.nanoTime();
                 victim.kill();
-                Duration outage = Duration.ofNanos(Client.await(recoveredNanos) - killedNanos);
+                outage = Duration.ofNanos(Client.await(recoveredNanos) - killedNanos);
                 run.stop();
-                watcher.awaitEvents();
-                return outage;
             }
+
+            List<Attempt> settled = attempts.stream()
+                    .map(attempt -> repeatUnlessAcknowledged(client, attempt))
+                    .toList();
+            for (Attempt attempt : settled) {
+                writes.acknowledged(attempt.number(), attempt.write(), Client.await(attempt.revision()));
+            }
+            watcher.awaitEvents();
+            return outage;
         }
     }
 
-    /**
-     * Creates a key and returns its revision, retrying until the client is closed. Only one attempt can take effect, so
-     * no write is left with an unknown outcome.
-     */
+    /** Leaves no write with an unknown outcome, so that keys and events can be checked exactly. */
+    private static Attempt repeatUnlessAcknowledged(Client client, Attempt attempt) {
+        return attempt.revision().state() == Future.State.SUCCESS
+                ? attempt
+                : new Attempt(attempt.number(), attempt.write(), create(client, attempt.write()));
+    }
+
+    /** Creates a key unless it exists, and returns its revision. */
     private static CompletableFuture<Long> create(Client client, KeyValue write) {
         TxnRequest.Builder txn = TxnRequest.newBuilder();
         txn.addCompareBuilder()
@@ -133,14 +147,8 @@ public final class FailoverScenario implements Scenario {
         txn.addSuccessBuilder().getRequestPutBuilder().setKey(write.getKey()).setValue(write.getValue());
         txn.addFailureBuilder().getRequestRangeBuilder().setKey(write.getKey());
         return client.txn(txn.build())
-                .orTimeout(ATTEMPT_TIMEOUT.toNanos(), TimeUnit.NANOSECONDS)
                 .thenApply(response -> response.getSucceeded()
                         ? response.getHeader().getRevision()
-                        : response.getResponses(0).getResponseRange().getKvs(0).getModRevision())
-                .exceptionallyComposeAsync(
-                        failure -> client.channel().isShutdown()
-                                ? CompletableFuture.failedFuture(failure)
-                                : create(client, write),
-                        AFTER_BACKOFF);
+                        : response.getResponses(0).getResponseRange().getKvs(0).getModRevision());
     }
 }

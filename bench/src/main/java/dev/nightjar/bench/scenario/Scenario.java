@@ -27,7 +27,13 @@ public interface Scenario {
     }
 
     /**
-     * Runs the work, checks every response, and reports rows. An exception fails the run, but later scenarios still
+     * Returns whether the scenario needs features that etcd lacks. It then runs only when named, and only on Nightjar.
+     */
+    default boolean nightjarOnly() {
+        return false;
+    }
+
+    /** Runs the work, checks every response, and reports rows. An exception fails the run, but later scenarios still
      * run.
      */
     void run(Trial trial) throws IOException, InterruptedException;

@@ -18,7 +18,7 @@ import java.net.URI;
 import org.junit.jupiter.api.Test;
 
 /**
- * Counts the work that a read replica's watchers cause on a voter. {@link ReplicaBenchmarkTest} measures its CPU time.
+ * Counts the work that a read replica's watchers cause on a voter. {@code bench/run replicas} measures its CPU time.
  */
 class ReplicaCostTest {
     private static final int PUTS = 20;
@@ -48,9 +48,9 @@ class ReplicaCostTest {
 
     private static Cost measure(String voter, String replica, int count) {
         try (ApiClient api = new ApiClient(voter);
-                Watchers watchers = new Watchers(replica, 1)) {
-            watchers.watch(1, count - 5, _ -> "key");
-            watchers.subscribe(5, _ -> "key");
+                Watchers watchers = new Watchers(replica, "key")) {
+            watchers.watch(count - 5);
+            watchers.subscribe(5);
             long entries = raftIndex(api);
             double bytes = peerBytes(voter);
             for (int i = 1; i <= PUTS; i++) {
