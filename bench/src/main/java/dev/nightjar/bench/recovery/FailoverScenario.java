@@ -37,7 +37,6 @@ import java.util.concurrent.TimeUnit;
 public final class FailoverScenario implements Scenario {
     private static final int MEMBERS = 3;
     private static final int VALUE_BYTES = 256;
-    private static final int PUTS_PER_SECOND = 100;
 
     /** A write, and the revision from its response. */
     private record Attempt(long number, KeyValue write, CompletableFuture<Long> revision) {}
@@ -73,7 +72,7 @@ public final class FailoverScenario implements Scenario {
         for (int round = 0; round < rounds(trial.scale()); round++) {
             WriteTracker writes = WriteTracker.byPrefix(new Dataset(cluster.key(round + "/"), VALUE_BYTES));
             int leader = cluster.leader();
-            outages.add(failOver(cluster, leader, writes, trial.scale().window().dividedBy(3)));
+            outages.add(failOver(cluster, leader, writes, trial.scale()));
             cluster.members().get(leader).start();
             for (int member = 0; member < MEMBERS; member++) {
                 cluster.members().get(member).awaitReady();
@@ -90,7 +89,7 @@ public final class FailoverScenario implements Scenario {
     }
 
     /** Returns the time from the kill to the first acknowledgement of a write that was sent after it. */
-    private static Duration failOver(Cluster cluster, int leader, WriteTracker writes, Duration beforeKill)
+    private static Duration failOver(Cluster cluster, int leader, WriteTracker writes, Scale scale)
             throws InterruptedException {
         Member victim = cluster.members().get(leader);
         int follower = (leader + 1) % MEMBERS;
@@ -99,7 +98,7 @@ public final class FailoverScenario implements Scenario {
                 Watchers watcher = new Watchers(cluster, follower, 1, writes)) {
             watcher.add(1);
             Queue<Attempt> attempts = new ConcurrentLinkedQueue<>();
-            Load load = Load.paced(PUTS_PER_SECOND, (_, number) -> {
+            Load load = Load.paced(scale.pick(10, 100), (_, number) -> {
                 boolean afterKill = !victim.isRunning();
                 KeyValue write = writes.newValue(number);
                 CompletableFuture<Long> revision = create(client, write);
@@ -112,7 +111,7 @@ public final class FailoverScenario implements Scenario {
             });
             Duration outage;
             try (Load.Run run = load.start()) {
-                TimeUnit.NANOSECONDS.sleep(beforeKill.toNanos());
+                TimeUnit.NANOSECONDS.sleep(scale.window().dividedBy(3).toNanos());
                 long killedNanos = System.nanoTime();
                 victim.kill();
                 outage = Duration.ofNanos(Client.await(recoveredNanos) - killedNanos);
