@@ -11,6 +11,7 @@ import dev.nightjar.bench.cluster.Client;
 import dev.nightjar.bench.cluster.Cluster;
 import dev.nightjar.bench.cluster.Member;
 import dev.nightjar.bench.kv.Dataset;
+import dev.nightjar.bench.load.Delays;
 import dev.nightjar.bench.load.Load;
 import dev.nightjar.bench.result.Metric;
 import dev.nightjar.bench.result.Row;
@@ -28,7 +29,6 @@ import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Future;
-import java.util.concurrent.TimeUnit;
 
 /**
  * Kills the leader of three members while a follower receives paced writes and serves a watcher. Election timeouts are
@@ -111,7 +111,7 @@ public final class FailoverScenario implements Scenario {
             });
             Duration outage;
             try (Load.Run run = load.start()) {
-                TimeUnit.NANOSECONDS.sleep(scale.window().dividedBy(3).toNanos());
+                Delays.waitFor(scale.window().dividedBy(3));
                 long killedNanos = System.nanoTime();
                 victim.kill();
                 outage = Duration.ofNanos(Client.await(recoveredNanos) - killedNanos);

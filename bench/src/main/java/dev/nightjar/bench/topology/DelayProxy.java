@@ -5,6 +5,7 @@
 package dev.nightjar.bench.topology;
 
 import com.google.protobuf.ByteString;
+import dev.nightjar.bench.load.Delays;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
@@ -13,7 +14,6 @@ import java.net.Socket;
 import java.time.Duration;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.BlockingQueue;
-import java.util.concurrent.TimeUnit;
 
 /**
  * A TCP proxy on loopback that delays both directions without limiting their bandwidth. A connection ends when either
@@ -100,7 +100,7 @@ final class DelayProxy implements AutoCloseable {
     private static void write(BlockingQueue<Chunk> chunks, Socket to) {
         try (to) {
             for (Chunk chunk = chunks.take(); !chunk.bytes().isEmpty(); chunk = chunks.take()) {
-                TimeUnit.NANOSECONDS.sleep(chunk.dueNanos() - System.nanoTime());
+                Delays.waitUntil(chunk.dueNanos());
                 chunk.bytes().writeTo(to.getOutputStream());
             }
         } catch (IOException e) {

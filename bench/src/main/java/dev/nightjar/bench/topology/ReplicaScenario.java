@@ -16,6 +16,7 @@ import dev.nightjar.bench.cluster.ClusterSpec;
 import dev.nightjar.bench.cluster.Member;
 import dev.nightjar.bench.kv.Dataset;
 import dev.nightjar.bench.load.Check;
+import dev.nightjar.bench.load.Delays;
 import dev.nightjar.bench.load.Load;
 import dev.nightjar.bench.result.Row;
 import dev.nightjar.bench.scenario.Scale;
@@ -30,7 +31,6 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.Iterator;
 import java.util.Locale;
-import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 
 /**
@@ -195,7 +195,7 @@ public final class ReplicaScenario implements Scenario {
             long deadline = System.nanoTime() + Client.TIMEOUT.toNanos();
             while (replica.metric("etcd_debugging_mvcc_watcher_total") > 0) {
                 Check.that(deadline - System.nanoTime() > 0, "the watchers of closed connections must end");
-                TimeUnit.MILLISECONDS.sleep(100);
+                Delays.waitFor(Duration.ofMillis(100));
             }
 
             long heap = liveHeapBytes();

@@ -10,6 +10,7 @@ import dev.nightjar.api.etcdserverpb.WatchCreateRequest;
 import dev.nightjar.bench.cluster.Client;
 import dev.nightjar.bench.cluster.Cluster;
 import dev.nightjar.bench.kv.Dataset;
+import dev.nightjar.bench.load.Delays;
 import dev.nightjar.bench.load.Load;
 import dev.nightjar.bench.load.Meter;
 import dev.nightjar.bench.result.Metric;
@@ -21,7 +22,6 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
-import java.util.concurrent.TimeUnit;
 import org.HdrHistogram.Histogram;
 
 /** A {@link KubernetesWorkload} with prefix watches that ask for previous values, periodic lists and compaction. */
@@ -118,7 +118,7 @@ public final class KubernetesScenario implements Scenario {
                 workload.listPods(client);
                 lists.recordValue(System.nanoTime() - start);
                 compact();
-                TimeUnit.NANOSECONDS.sleep(start + period.toNanos() - System.nanoTime());
+                Delays.waitUntil(start + period.toNanos());
             } while (end - System.nanoTime() > 0);
             return lists;
         }

@@ -13,6 +13,7 @@ import dev.nightjar.api.mvccpb.Event;
 import dev.nightjar.bench.cluster.Client;
 import dev.nightjar.bench.cluster.Cluster;
 import dev.nightjar.bench.load.Check;
+import dev.nightjar.bench.load.Delays;
 import dev.nightjar.bench.scenario.TimeLimitException;
 import io.grpc.stub.ClientCallStreamObserver;
 import io.grpc.stub.ClientResponseObserver;
@@ -21,7 +22,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import org.HdrHistogram.Histogram;
@@ -39,6 +39,7 @@ public final class Watchers implements AutoCloseable {
     /** Events that are missing after this long without any response count as lost. */
     private static final Duration MAX_SILENCE = Duration.ofSeconds(30);
 
+    private static final Duration POLL_INTERVAL = Duration.ofMillis(2);
     private static final int MAX_PENDING_CREATES_PER_STREAM = 100;
 
     // Not the writers' event loops, where decoding events would add to the latency of writes.
@@ -141,7 +142,7 @@ public final class Watchers implements AutoCloseable {
                 throw new TimeLimitException(
                         "%d of %d %s after %d s".formatted(current, target, what, TIME_LIMIT.toSeconds()));
             }
-            TimeUnit.MILLISECONDS.sleep(1);
+            Delays.waitFor(POLL_INTERVAL);
         }
     }
 
