@@ -213,7 +213,7 @@ public final class Bench implements Callable<Integer> {
             }
         }
         return scenarios.stream()
-                .filter(scenario -> names.isEmpty() || names.contains(scenario.name()))
+                .filter(scenario -> names.isEmpty() ? !scenario.nightjarOnly() : names.contains(scenario.name()))
                 .collect(Collectors.toCollection(ArrayList::new));
     }
 

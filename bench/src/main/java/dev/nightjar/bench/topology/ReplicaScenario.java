@@ -52,7 +52,7 @@ public final class ReplicaScenario implements Scenario {
 
     @Override
     public String description() {
-        return "CPU time, traffic and heap that read replicas and their watchers cost";
+        return "The cost of Nightjar's read replicas and their watchers; runs only when named";
     }
 
     @Override
