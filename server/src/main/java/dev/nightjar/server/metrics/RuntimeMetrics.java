@@ -82,6 +82,14 @@ public final class RuntimeMetrics {
         gauge("os_fd_limit", "File descriptor limit.", maxFiles);
         gauge("process_start_time_seconds", "Unix time of process start.", RuntimeMetrics::startEpochSeconds);
         gauge("process_resident_memory_bytes", "Resident memory size.", () -> statusBytes("VmRSS:"));
+        gauge(
+                "nightjar_resident_anonymous_bytes",
+                "Resident memory that is not backed by files, such as the heap and the key index.",
+                () -> statusBytes("RssAnon:"));
+        gauge(
+                "nightjar_resident_file_bytes",
+                "Resident pages of mapped files, which the kernel can reclaim.",
+                () -> statusBytes("RssFile:"));
         gauge("process_virtual_memory_bytes", "Virtual memory size.", () -> statusBytes("VmSize:"));
         gauge("process_virtual_memory_max_bytes", "Virtual memory limit.", RuntimeMetrics::addressSpaceLimit);
         counter("process_network_receive_bytes_total", "Bytes received by the host.", () -> netstat("InOctets"));

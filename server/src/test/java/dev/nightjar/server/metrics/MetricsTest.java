@@ -204,6 +204,8 @@ class MetricsTest {
     @Test
     void process_and_jvm_metrics_have_plausible_values() {
         assertThat(value("process_resident_memory_bytes")).isGreaterThan(1_000_000);
+        assertThat(value("nightjar_resident_anonymous_bytes")).isGreaterThan(1_000_000);
+        assertThat(value("nightjar_resident_file_bytes")).isGreaterThan(1_000_000);
         assertThat(value("process_open_fds")).isBetween(3.0, 100_000.0);
         assertThat(value("process_cpu_seconds_total")).isPositive();
         assertThat(value("process_start_time_seconds")).isGreaterThan(1.7e9);

@@ -44,7 +44,9 @@ public class NightjarProcess extends ServerUnderTest {
     /** The only option added to those of the start script; needed to measure JIT compiler memory. */
     private static final String MEMORY_TRACKING = "-XX:NativeMemoryTracking=summary";
 
-    /** Applied unless the test sets {@code -Xmx}. */
+    /**
+     * Applied unless the test sets {@code -Xmx}. Larger than in the start script, to keep resizing out of measurements.
+     */
     private static final List<String> MIN_HEAP_OPTIONS = List.of("-XX:InitialHeapSize=128m", "-XX:MinHeapSize=128m");
 
     private final List<String> aotOptions;

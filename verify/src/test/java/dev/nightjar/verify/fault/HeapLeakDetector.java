@@ -17,7 +17,7 @@ import org.slf4j.LoggerFactory;
 public final class HeapLeakDetector {
     private static final Logger LOG = LoggerFactory.getLogger(HeapLeakDetector.class);
 
-    /** Fewer samples are inconclusive, because the cache of recent changes takes a few workloads to fill. */
+    /** Fewer samples are inconclusive, because caches and pools take a few workloads to fill. */
     private static final int MIN_SAMPLES = 4;
 
     /** Tolerated variation between samples. */
