@@ -58,10 +58,13 @@ public final class Trial implements AutoCloseable {
         sink.accept(row);
     }
 
+    /** Closes all clusters, even if closing one fails. */
     @Override
     public void close() throws IOException {
-        for (Cluster cluster : clusters) {
-            cluster.close();
+        if (!clusters.isEmpty()) {
+            try (var _ = clusters.removeFirst()) {
+                close();
+            }
         }
     }
 }
