@@ -66,6 +66,13 @@
       <artifactId>kotlin-logging-jvm</artifactId>
       <version>${kotlin-logging.version}</version>
       <scope>runtime</scope>
+      <exclusions>
+        <exclusion>
+          <!-- Its version of the Kotlin library would win over the newer one that Lets-Plot needs. -->
+          <groupId>org.jetbrains.kotlin</groupId>
+          <artifactId>*</artifactId>
+        </exclusion>
+      </exclusions>
     </dependency>
     <dependency>
       <groupId>org.openjdk.jmh</groupId>
