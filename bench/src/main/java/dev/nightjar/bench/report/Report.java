@@ -28,7 +28,7 @@ public final class Report {
     private static final List<Table> TABLES = List.of(
             new Table(
                     "Throughput",
-                    "Operations per second. More is better.",
+                    "Operations per second. More is better. A paced load shows only that the server kept up with its rate.",
                     List.of(Metric.OPERATIONS_PER_SECOND),
                     List.of()),
             new Table(

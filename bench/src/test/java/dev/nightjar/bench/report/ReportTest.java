@@ -73,6 +73,18 @@ class ReportTest {
         }
     }
 
+    @Test
+    void published_reports_match_their_raw_results() throws IOException {
+        for (String run : List.of("default", "growth")) {
+            Path published = Path.of("..", "docs", "performance", run);
+
+            assertThat(Report.write(Results.read(published), directory))
+                    .as("regenerate it with bench/run --report docs/performance/" + run)
+                    .usingCharset(StandardCharsets.UTF_8)
+                    .hasSameTextualContentAs(published.resolve("report.md"), StandardCharsets.UTF_8);
+        }
+    }
+
     private ResultWriter writer(String... targets) throws IOException {
         Map<String, String> versions = new LinkedHashMap<>();
         Stream.of(targets).forEach(target -> versions.put(target, "1.0"));
