@@ -12,8 +12,8 @@ final class InterceptingHistory extends EventHistory {
     private int changesLeft;
     private Runnable action = () -> {};
 
-    InterceptingHistory(long limitBytes, long revision) {
-        super(limitBytes, revision);
+    InterceptingHistory(long limitBytes, long trimmedBytes, long revision) {
+        super(limitBytes, trimmedBytes, revision);
     }
 
     /** Runs an action once, before the n-th change that is read from now on. */

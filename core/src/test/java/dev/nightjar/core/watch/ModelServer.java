@@ -23,7 +23,8 @@ final class ModelServer {
 
     ModelServer(Random random, MemoryStore store) {
         WatchLimits limits = limits(random);
-        history = new InterceptingHistory(limits.historyBytes(), store.publishedRevision());
+        long trimmedBytes = random.nextBoolean() ? 0 : random.nextLong(limits.historyBytes());
+        history = new InterceptingHistory(limits.historyBytes(), trimmedBytes, store.publishedRevision());
         watchable = new WatchableStore(store, limits, counters, history, WatcherMemory.ofHeap());
         shard = watchable.openShard(new WatchEnvironment(loop, reader, timer, timer::now, random));
     }

@@ -7,6 +7,7 @@ package dev.nightjar.core.watch;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.core.mvcc.Change;
+import dev.nightjar.core.watch.history.EventHistory;
 import dev.nightjar.core.watch.model.WatchCreate;
 import dev.nightjar.core.watch.model.WatchLimits;
 import dev.nightjar.core.watch.model.WatchOptions;
@@ -61,7 +62,7 @@ final class WatchScript {
     }
 
     WatchScript(WatchLimits limits, long historyBytes) {
-        history = new InterceptingHistory(historyBytes, store.publishedRevision());
+        history = new InterceptingHistory(historyBytes, EventHistory.TRIMMED_BYTES, store.publishedRevision());
         watchable = new WatchableStore(store, limits, counters, history, new WatcherMemory(KEY_BYTES, 0));
         shard = watchable.openShard(new WatchEnvironment(loop, reader, timer, timer::now, new Random(1)));
         quota = new WatcherQuota(limits.stream().watchersPerConnection());

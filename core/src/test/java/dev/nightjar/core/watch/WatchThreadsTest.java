@@ -216,7 +216,7 @@ class WatchThreadsTest {
                 store,
                 WatchLimits.DEFAULT,
                 WatchObserver.NONE,
-                new EventHistory(HISTORY_BYTES, 1),
+                new EventHistory(HISTORY_BYTES, HISTORY_BYTES / 8, 1),
                 WatcherMemory.ofHeap());
         List<Client> clients = new ArrayList<>();
         CountDownLatch ready = new CountDownLatch(loops.size());

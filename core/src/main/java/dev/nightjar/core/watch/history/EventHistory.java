@@ -49,6 +49,7 @@ public class EventHistory {
     static final int INITIAL_SLOTS = 1024;
 
     private final long limitBytes;
+    private final long trimmedBytes;
     private final int maxSlots;
 
     /** Replaced by a larger array before {@code head} would wrap around to {@code tail}. */
@@ -62,7 +63,13 @@ public class EventHistory {
 
     /** Creates an empty ring whose first revision will be {@code revision + 1}. */
     public EventHistory(long limitBytes, long revision) {
+        this(limitBytes, TRIMMED_BYTES, revision);
+    }
+
+    /** Creates an empty ring that is trimmed to {@code trimmedBytes} instead of {@link #TRIMMED_BYTES}. */
+    public EventHistory(long limitBytes, long trimmedBytes, long revision) {
         this.limitBytes = limitBytes;
+        this.trimmedBytes = trimmedBytes;
         long slotsNeeded = Math.clamp(limitBytes / Change.OVERHEAD_BYTES, 2, 1 << 28);
         maxSlots = Integer.highestOneBit((int) slotsNeeded - 1) << 1;
         slots = new AtomicReferenceArray<>(Math.min(maxSlots, INITIAL_SLOTS));
@@ -99,10 +106,10 @@ public class EventHistory {
     }
 
     /**
-     * Evicts revisions below {@code neededRevision} while the ring exceeds {@link #TRIMMED_BYTES}. Apply thread only.
+     * Evicts revisions below {@code neededRevision} while the ring exceeds its trimmed size. Apply thread only.
      */
     public void trim(long neededRevision) {
-        evictUntil(TRIMMED_BYTES, maxSlots, neededRevision);
+        evictUntil(trimmedBytes, maxSlots, neededRevision);
     }
 
     /** Returns the oldest revision in the ring, or the next one to be appended if it is empty. */
