@@ -68,6 +68,9 @@ public final class DiskReserve implements AutoCloseable {
     private volatile long sampledUsableBytes;
     private volatile boolean exhausted;
 
+    /** Whether the last refill failed although the file system reported enough space, as it does under a quota. */
+    private volatile boolean refillFailed;
+
     /** The earliest time at which blocked writes are logged again. Guarded by this. */
     private long nextLogNanos = System.nanoTime();
 
@@ -105,9 +108,10 @@ public final class DiskReserve implements AutoCloseable {
      * Queries the file system.
      */
     public boolean isStillFull() {
-        long missingBytes = Math.max(0, BASE_BYTES - reservedBytes);
         return isFull()
-                && (usableBytes.getAsLong() < missingBytes + MARGIN_BYTES || logUsableBytes.getAsLong() < LOW_BYTES);
+                && (refillFailed
+                        || !canGrowTo(Math.max(BASE_BYTES, reservedBytes))
+                        || logUsableBytes.getAsLong() < LOW_BYTES);
     }
 
     /** Samples the free space for {@link #isFull} and {@link #maxBytesInFlight}. Maintenance thread only. */
@@ -179,15 +183,17 @@ public final class DiskReserve implements AutoCloseable {
      * @param mergeBytes the space that a segment merge needs before it frees any
      */
     public synchronized void refill(long mergeBytes) {
+        boolean hasSpace = canGrowTo(BASE_BYTES);
         if (!inUse && reservedBytes > BASE_BYTES + mergeBytes) {
             shrinkTo(BASE_BYTES + mergeBytes);
         } else if (canGrowTo(BASE_BYTES + mergeBytes)) {
             growTo(BASE_BYTES + mergeBytes);
-        } else if (canGrowTo(BASE_BYTES)) {
+        } else if (hasSpace) {
             growTo(BASE_BYTES);
         } else {
             growTo(Math.min(BASE_BYTES, reservedBytes + usableBytes.getAsLong() - HEADROOM_BYTES));
         }
+        refillFailed = hasSpace && reservedBytes < BASE_BYTES;
         if (inUse && reservedBytes >= BASE_BYTES && canGrowTo(BASE_BYTES)) {
             inUse = false;
             nextLogNanos = System.nanoTime();

@@ -132,6 +132,38 @@ class DiskReserveTest {
         assertThat(reserve.isInUse()).isFalse();
     }
 
+    /** Under a user or group quota, writes fail although the file system reports free space. */
+    @Test
+    void disk_with_free_space_is_still_full_while_the_reserve_cannot_be_restored() throws IOException {
+        reserve.refill(0);
+        assertThat(reserve.reclaimSpace(new IOException("Disk quota exceeded"))).isTrue();
+        Path file = directory.resolve("reserve");
+        Path moved = Files.move(file, directory.resolve("moved"));
+        Files.createDirectory(file); // fails the refill, also for root
+
+        reserve.refill(0);
+        assertThat(reserve.isStillFull()).isTrue();
+
+        Files.delete(file);
+        Files.move(moved, file);
+        reserve.refill(0);
+        assertThat(reserve.isStillFull()).isFalse();
+    }
+
+    @Test
+    void freed_space_counts_before_the_next_refill() {
+        reserve.refill(0);
+        usableBytes = 0;
+        assertThat(reserve.reclaimSpace(full)).isTrue();
+        reserve.refill(0);
+        assertThat(reserve.isStillFull()).isTrue();
+
+        usableBytes = LARGE_DISK_BYTES;
+
+        assertThat(reserve.isFull()).isTrue();
+        assertThat(reserve.isStillFull()).isFalse();
+    }
+
     @Test
     void reserve_is_in_use_after_a_start_on_a_full_disk() throws IOException {
         usableBytes = DiskReserve.BASE_BYTES;
