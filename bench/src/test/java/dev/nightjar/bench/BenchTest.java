@@ -41,7 +41,7 @@ class BenchTest {
     void wrong_responses_fail_the_run_and_are_reported() throws IOException {
         Server server = NettyServerBuilder.forAddress(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0))
                 .addService(new ForgetfulKv())
-                .addService(new Maintenance(0))
+                .addService(new Maintenance(0, 0))
                 .build()
                 .start();
         try {
@@ -69,10 +69,12 @@ class BenchTest {
         }
     }
 
-    @Test
-    void remote_cluster_near_its_quota_is_not_written_to() throws IOException {
+    @ParameterizedTest
+    @CsvSource({"1500, 0, 1500 of 2048 MiB", "5000, 8192, 5000 of 8192 MiB", "1, 512, 1 of 512 MiB"})
+    void remote_cluster_with_little_free_quota_is_not_written_to(long storeMib, long quotaMib, String message)
+            throws IOException {
         Server server = NettyServerBuilder.forAddress(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0))
-                .addService(new Maintenance(1_500_000_000))
+                .addService(new Maintenance(storeMib << 20, quotaMib << 20))
                 .build()
                 .start();
         try {
@@ -80,7 +82,7 @@ class BenchTest {
                     "--quick", "--endpoints=127.0.0.1:" + server.getPort(), "--out=" + directory, "put-1");
 
             assertThat(run.status()).isEqualTo(1);
-            assertThat(run.output()).contains("uses more than half of its quota");
+            assertThat(run.output()).contains(message, "compact and defragment");
         } finally {
             server.shutdownNow();
         }
@@ -141,14 +143,21 @@ class BenchTest {
 
     private static final class Maintenance extends MaintenanceGrpc.MaintenanceImplBase {
         private final long storeBytes;
+        private final long quotaBytes;
 
-        Maintenance(long storeBytes) {
+        Maintenance(long storeBytes, long quotaBytes) {
             this.storeBytes = storeBytes;
+            this.quotaBytes = quotaBytes;
         }
 
         @Override
         public void status(StatusRequest request, StreamObserver<StatusResponse> call) {
-            respond(call, StatusResponse.newBuilder().setDbSize(storeBytes).build());
+            respond(
+                    call,
+                    StatusResponse.newBuilder()
+                            .setDbSize(storeBytes)
+                            .setDbSizeQuota(quotaBytes)
+                            .build());
         }
     }
 

@@ -15,7 +15,9 @@ import dev.nightjar.api.mvccpb.KeyValue;
 import dev.nightjar.bench.cluster.Client;
 import dev.nightjar.bench.cluster.Cluster;
 import dev.nightjar.bench.cluster.ClusterSpec;
+import dev.nightjar.bench.cluster.Delays;
 import dev.nightjar.bench.cluster.LocalTarget;
+import dev.nightjar.bench.cluster.Member;
 import dev.nightjar.bench.cluster.Target;
 import dev.nightjar.bench.load.Load;
 import dev.nightjar.bench.result.Metric;
@@ -106,7 +108,7 @@ class ScenariosTest {
 
         assertThat(failures).as(output.toString()).isZero();
         assertThat(Results.read(directory).rows())
-                .filteredOn(row -> row.title().equals("Put by store size, 1,000 keys"))
+                .filteredOn(row -> row.title().equals("Put of 500 new keys"))
                 .singleElement()
                 .satisfies(row -> assertThat(row.values()).containsKeys(Metric.P99_MILLIS, Metric.SERVER_CPU_MICROS));
         assertNothingIsLeft();
@@ -144,6 +146,20 @@ class ScenariosTest {
                 .isInstanceOf(InterruptedException.class);
 
         assertThat(Results.read(directory).rows()).extracting(Row::title).containsExactly("Before");
+        assertNothingIsLeft();
+    }
+
+    @Test
+    void crashed_member_is_reported_with_its_log() throws IOException, InterruptedException {
+        try (Cluster cluster = nightjar.open(ClusterSpec.of(1))) {
+            Member member = cluster.members().getFirst();
+            ProcessHandle.of(member.pid()).orElseThrow().destroyForcibly();
+            while (member.isRunning()) {
+                Delays.waitFor(Duration.ofMillis(1));
+            }
+
+            assertThatThrownBy(cluster::close).hasMessageContaining("has exited with status 137; its log ends with");
+        }
         assertNothingIsLeft();
     }
 

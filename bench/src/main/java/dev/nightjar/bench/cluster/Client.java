@@ -5,16 +5,21 @@
 package dev.nightjar.bench.cluster;
 
 import com.google.protobuf.ByteString;
+import dev.nightjar.api.etcdserverpb.CompactionRequest;
+import dev.nightjar.api.etcdserverpb.CompactionResponse;
+import dev.nightjar.api.etcdserverpb.Compare;
 import dev.nightjar.api.etcdserverpb.KVGrpc;
 import dev.nightjar.api.etcdserverpb.MaintenanceGrpc;
 import dev.nightjar.api.etcdserverpb.PutRequest;
 import dev.nightjar.api.etcdserverpb.PutResponse;
 import dev.nightjar.api.etcdserverpb.RangeRequest;
 import dev.nightjar.api.etcdserverpb.RangeResponse;
+import dev.nightjar.api.etcdserverpb.RequestOp;
 import dev.nightjar.api.etcdserverpb.StatusRequest;
 import dev.nightjar.api.etcdserverpb.StatusResponse;
 import dev.nightjar.api.etcdserverpb.TxnRequest;
 import dev.nightjar.api.etcdserverpb.TxnResponse;
+import dev.nightjar.api.mvccpb.KeyValue;
 import io.grpc.CallOptions;
 import io.grpc.ManagedChannel;
 import io.grpc.MethodDescriptor;
@@ -28,6 +33,7 @@ import io.netty.channel.nio.NioIoHandler;
 import io.netty.channel.socket.nio.NioSocketChannel;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -104,8 +110,48 @@ public final class Client implements AutoCloseable {
         return call(KVGrpc.getRangeMethod(), request);
     }
 
-    public CompletableFuture<TxnResponse> txn(TxnRequest request) {
-        return call(KVGrpc.getTxnMethod(), request);
+    /** Puts the keys in one transaction. */
+    public CompletableFuture<TxnResponse> putAll(List<KeyValue> writes) {
+        TxnRequest.Builder txn = TxnRequest.newBuilder();
+        writes.forEach(write -> txn.addSuccess(putOf(write)));
+        return call(KVGrpc.getTxnMethod(), txn.build());
+    }
+
+    /**
+     * Puts a key if it was last modified at {@code modRevision}, and otherwise reads it. 0 stands for a missing key.
+     */
+    public CompletableFuture<TxnResponse> compareAndSwap(long modRevision, KeyValue write) {
+        TxnRequest.Builder txn = TxnRequest.newBuilder().addSuccess(putOf(write));
+        txn.addCompareBuilder()
+                .setKey(write.getKey())
+                .setTarget(Compare.CompareTarget.MOD)
+                .setModRevision(modRevision);
+        txn.addFailureBuilder().getRequestRangeBuilder().setKey(write.getKey());
+        return call(KVGrpc.getTxnMethod(), txn.build());
+    }
+
+    private static RequestOp putOf(KeyValue write) {
+        return RequestOp.newBuilder()
+                .setRequestPut(PutRequest.newBuilder()
+                        .setKey(write.getKey())
+                        .setValue(write.getValue())
+                        .setLease(write.getLease()))
+                .build();
+    }
+
+    /** @param physical whether the response waits until the history is removed from storage */
+    public CompletableFuture<CompactionResponse> compact(long revision, boolean physical) {
+        return call(
+                KVGrpc.getCompactMethod(),
+                CompactionRequest.newBuilder()
+                        .setRevision(revision)
+                        .setPhysical(physical)
+                        .build());
+    }
+
+    /** Returns the current revision of the store, from a linearizable read of a key that need not exist. */
+    public long revision(ByteString key) throws InterruptedException {
+        return await(get(key)).getHeader().getRevision();
     }
 
     public CompletableFuture<StatusResponse> status() {

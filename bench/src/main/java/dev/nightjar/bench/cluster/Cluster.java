@@ -62,17 +62,22 @@ public abstract class Cluster implements AutoCloseable {
         return client;
     }
 
-    /** Returns the index of the leader's endpoint, or 0 if no endpoint is the leader's. Skips killed members. */
+    /**
+     * Returns the index of the leader's endpoint, or 0 if the leader of a remote cluster is not among its endpoints.
+     *
+     * @throws IllegalStateException if a local cluster has no leader
+     */
     public final int leader() throws InterruptedException {
         for (int i = 0; i < size(); i++) {
-            if (members().isEmpty() || members().get(i).isRunning()) {
-                try (Client client = new Client(endpoints.get(i))) {
-                    StatusResponse status = Client.await(client.status());
-                    if (status.getLeader() == status.getHeader().getMemberId()) {
-                        return i;
-                    }
+            try (Client client = new Client(endpoints.get(i))) {
+                StatusResponse status = Client.await(client.status());
+                if (status.getLeader() == status.getHeader().getMemberId()) {
+                    return i;
                 }
             }
+        }
+        if (!members().isEmpty()) {
+            throw new IllegalStateException("the cluster has no leader");
         }
         return 0;
     }

@@ -66,6 +66,7 @@ public record LocalTarget(String label, Path program, Path dataRoot) implements 
             }
             return cluster;
         } catch (IOException | InterruptedException | RuntimeException e) {
+            cluster.members().forEach(Member::kill); // so that closing does not report the same failure
             cluster.close();
             throw e;
         }
@@ -131,9 +132,20 @@ public record LocalTarget(String label, Path program, Path dataRoot) implements 
             return members;
         }
 
+        /** Reports a member that has crashed, which the clients of the other members would not notice. */
         @Override
         void cleanUp() throws IOException {
-            members.forEach(Member::kill);
+            try {
+                for (Member member : members) {
+                    member.checkNotExited();
+                }
+            } finally {
+                members.forEach(Member::kill);
+                deleteData();
+            }
+        }
+
+        private void deleteData() throws IOException {
             try (Stream<Path> files = Files.walk(directory)) {
                 for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {
                     Files.delete(file);

@@ -20,7 +20,6 @@ import java.util.Optional;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
 /** A local server process, which can be killed and started again on the same data and ports. Thread-safe. */
@@ -66,14 +65,11 @@ public final class Member {
      */
     public Duration awaitReady() throws IOException, InterruptedException {
         while (!acceptsConnections() || !servesReads()) {
-            if (!isRunning() || uptime().compareTo(START_TIMEOUT) > 0) {
-                throw new IOException(command.getFirst() + (isRunning() ? " did not become ready" : " has exited")
-                        + "; its log ends with:\n" + logTail());
+            checkNotExited();
+            if (uptime().compareTo(START_TIMEOUT) > 0) {
+                throw failure("did not become ready");
             }
-            LockSupport.parkNanos(POLL_INTERVAL.toNanos());
-            if (Thread.interrupted()) {
-                throw new InterruptedException();
-            }
+            Delays.waitFor(POLL_INTERVAL);
         }
         return uptime();
     }
@@ -124,6 +120,13 @@ public final class Member {
         }
     }
 
+    /** Fails if the process has ended other than by {@link #kill}. */
+    synchronized void checkNotExited() throws IOException {
+        if (process != null && !process.isAlive()) {
+            throw failure("has exited with status " + process.exitValue());
+        }
+    }
+
     String peerUrl() {
         return peerUrl;
     }
@@ -154,10 +157,11 @@ public final class Member {
         }
     }
 
-    private String logTail() throws IOException {
+    private IOException failure(String what) throws IOException {
         List<String> lines = new String(Files.readAllBytes(log), StandardCharsets.UTF_8)
                 .lines()
                 .toList();
-        return String.join("\n", lines.subList(Math.max(0, lines.size() - LOG_TAIL_LINES), lines.size()));
+        List<String> tail = lines.subList(Math.max(0, lines.size() - LOG_TAIL_LINES), lines.size());
+        return new IOException(command.getFirst() + " " + what + "; its log ends with:\n" + String.join("\n", tail));
     }
 }

@@ -13,9 +13,10 @@ import java.util.concurrent.atomic.AtomicInteger;
 
 /** Allocates loopback ports that stay available while a member restarts. Thread-safe. */
 final class Ports {
-    // Below the ephemeral range, from which an outgoing connection could take the port of a killed member.
-    private static final int MIN_PORT = 30_000;
-    private static final int RANGE_SIZE = 2_000;
+    // Below the ephemeral range, from which an outgoing connection could take the port of a killed member, and above
+    // the range of the test kit, whose tests can run at the same time as those of this module.
+    private static final int MIN_PORT = 32_000;
+    private static final int RANGE_SIZE = 768;
 
     private static final AtomicInteger NEXT =
             new AtomicInteger(ThreadLocalRandom.current().nextInt(RANGE_SIZE));

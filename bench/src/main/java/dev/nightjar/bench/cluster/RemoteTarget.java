@@ -32,6 +32,9 @@ public record RemoteTarget(
     /** etcd's default, which servers before 3.6 do not report. */
     private static final long DEFAULT_QUOTA_BYTES = 2L << 30;
 
+    /** About as much history as one scenario writes to a fast cluster. */
+    private static final long MIN_FREE_BYTES = 1L << 30;
+
     private static final Metadata.Key<String> TOKEN = Metadata.Key.of("token", Metadata.ASCII_STRING_MARSHALLER);
 
     public record Login(String user, String password) {
@@ -59,9 +62,10 @@ public record RemoteTarget(
             StatusResponse status = status(endpoint);
             long quota = status.getDbSizeQuota() == 0 ? DEFAULT_QUOTA_BYTES : status.getDbSizeQuota();
             // A cluster that reaches its quota rejects the writes of all its clients.
-            if (quota > 0 && status.getDbSize() > quota / 2) {
+            if (quota > 0 && quota - status.getDbSize() < Math.max(MIN_FREE_BYTES, quota / 2)) {
                 throw new IOException(
-                        endpoint.authority() + " uses more than half of its quota; compact and defragment it first");
+                        endpoint.authority() + " uses " + (status.getDbSize() >> 20) + " of " + (quota >> 20)
+                                + " MiB of its quota, but half of it and at least 1 GiB must be free; compact and defragment it, or raise --quota-backend-bytes");
             }
         }
         return new RemoteCluster(endpoints);

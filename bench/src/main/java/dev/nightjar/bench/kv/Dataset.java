@@ -8,14 +8,16 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import dev.nightjar.api.etcdserverpb.RangeRequest;
 import dev.nightjar.api.etcdserverpb.RangeResponse;
-import dev.nightjar.api.etcdserverpb.TxnRequest;
+import dev.nightjar.api.mvccpb.KeyValue;
 import dev.nightjar.bench.cluster.Client;
 import dev.nightjar.bench.cluster.Cluster;
 import dev.nightjar.bench.load.Check;
 import dev.nightjar.bench.load.Load;
 import java.util.Arrays;
+import java.util.List;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.LongStream;
 
 /**
  * Numbered keys that sort by number. The value of a key follows from its number, so any read can be checked.
@@ -23,12 +25,18 @@ import java.util.concurrent.CompletableFuture;
  * @param prefix the start of all keys
  */
 public record Dataset(ByteString prefix, int valueBytes) {
+    public static final int DEFAULT_VALUE_BYTES = 256;
+
     private static final int DIGITS = 8;
 
     /** The default of {@code --max-txn-ops}. */
     private static final int KEYS_PER_TXN = 128;
 
     private static final int FILL_CLIENTS = 8;
+
+    public Dataset(ByteString prefix) {
+        this(prefix, DEFAULT_VALUE_BYTES);
+    }
 
     /** Returns a number below {@code bound}. Any {@code bound} consecutive sequence numbers yield each number once. */
     public static long scatter(long sequence, long bound) {
@@ -55,17 +63,15 @@ public record Dataset(ByteString prefix, int valueBytes) {
     public void fill(Client client, long from, long to) throws InterruptedException {
         Load.closedLoop(FILL_CLIENTS, (_, batch) -> {
                     long first = from + batch * KEYS_PER_TXN;
-                    TxnRequest.Builder txn = TxnRequest.newBuilder();
-                    for (long number = first; number < Math.min(to, first + KEYS_PER_TXN); number++) {
-                        txn.addSuccessBuilder()
-                                .getRequestPutBuilder()
-                                .setKey(key(number))
-                                .setValue(value(number));
-                    }
-                    int puts = txn.getSuccessCount();
-                    return client.txn(txn.build())
-                            .thenAccept(response ->
-                                    Check.equal("number of put responses", puts, response.getResponsesCount()));
+                    List<KeyValue> writes = LongStream.range(first, Math.min(to, first + KEYS_PER_TXN))
+                            .mapToObj(number -> KeyValue.newBuilder()
+                                    .setKey(key(number))
+                                    .setValue(value(number))
+                                    .build())
+                            .toList();
+                    return client.putAll(writes)
+                            .thenAccept(response -> Check.equal(
+                                    "number of put responses", writes.size(), response.getResponsesCount()));
                 })
                 .run(Math.ceilDiv(to - from, KEYS_PER_TXN));
     }

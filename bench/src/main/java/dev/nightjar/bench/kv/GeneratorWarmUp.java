@@ -42,7 +42,7 @@ public final class GeneratorWarmUp implements Scenario {
     public void run(Trial trial) throws IOException, InterruptedException {
         Cluster cluster = trial.open(1);
         Connections connections = Connections.open(cluster, CLIENTS);
-        Dataset data = new Dataset(cluster.key("data/"), ThroughputScenario.VALUE_BYTES);
+        Dataset data = new Dataset(cluster.key("data/"));
         data.fill(connections.of(0), 0, KEYS);
         Leases leases = new Leases(connections, CLIENTS, CLIENTS);
         Load.closedLoop(CLIENTS, leases::grant).run(leases.count());
@@ -51,8 +51,7 @@ public final class GeneratorWarmUp implements Scenario {
                 Load.closedLoop(CLIENTS, new Puts(connections, data, KEYS)),
                 Load.closedLoop(CLIENTS, new Reads(connections, data, KEYS, 1)),
                 Load.closedLoop(CLIENTS, new Reads(connections, data, KEYS, 10)),
-                Load.closedLoop(
-                        CLIENTS, new Swaps(connections, new Dataset(cluster.key("swaps/"), data.valueBytes()))));
+                Load.closedLoop(CLIENTS, new Swaps(connections, new Dataset(cluster.key("swaps/")))));
         Duration slice = trial.scale().window().multipliedBy(2).dividedBy((long) ROUNDS * loads.size());
         for (int round = 0; round < ROUNDS; round++) {
             for (Load load : loads) {

@@ -4,8 +4,6 @@
  */
 package dev.nightjar.bench.kv;
 
-import dev.nightjar.api.etcdserverpb.CompactionRequest;
-import dev.nightjar.api.etcdserverpb.KVGrpc;
 import dev.nightjar.bench.cluster.Client;
 import dev.nightjar.bench.cluster.Cluster;
 import dev.nightjar.bench.load.Load;
@@ -57,7 +55,8 @@ final class GrowthScenario implements Scenario {
         data.fill(client, 0, smallest);
         Load.closedLoop(CLIENTS, new Puts(connections, data, smallest))
                 .runFor(scale.warmUp().dividedBy(2));
-        compact(client, data);
+        // The history of the warm-up is many times the size of the smallest store.
+        Client.await(client.compact(client.revision(cluster.key("")), /* physical= */ true));
         Load.closedLoop(CLIENTS, new Reads(connections, data, smallest, 1))
                 .runFor(scale.warmUp().dividedBy(2));
 
@@ -73,16 +72,5 @@ final class GrowthScenario implements Scenario {
             trial.report(Row.named("Get by store size").size(keys, "keys").measured(read, "reads"));
             trial.report(Row.named("Put by store size").size(keys, "keys").measured(written, "puts"));
         }
-    }
-
-    /** Drops the history of the warm-up, which is many times the size of the smallest store. */
-    private static void compact(Client client, Dataset data) throws InterruptedException {
-        long revision = Client.await(client.get(data.key(0))).getHeader().getRevision();
-        Client.await(client.call(
-                KVGrpc.getCompactMethod(),
-                CompactionRequest.newBuilder()
-                        .setRevision(revision)
-                        .setPhysical(true)
-                        .build()));
     }
 }

@@ -51,8 +51,7 @@ final class MemoryScenario implements Scenario {
         if (idle.isPresent()) {
             trial.report(Row.named("Idle after start").memory(idle.get()));
         }
-        Puts puts = new Puts(
-                Connections.open(cluster, CLIENTS), new Dataset(cluster.key(""), ThroughputScenario.VALUE_BYTES), keys);
+        Puts puts = new Puts(Connections.open(cluster, CLIENTS), new Dataset(cluster.key("")), keys);
         Measurement measurement =
                 Meter.measure(cluster, () -> Load.closedLoop(CLIENTS, puts).run(keys));
         puts.verify();

@@ -42,9 +42,14 @@ final class Puts implements Workload {
     public void verify() throws InterruptedException {
         long puts = acknowledged.get();
         data.checkCount(connections.of(0), Math.min(puts, keys));
-        Load.closedLoop(
-                        READ_BACK_KEYS,
-                        (client, i) -> data.read(connections.of(client), Dataset.scatter(puts - 1 - i, keys), 1))
+        Load.closedLoop(READ_BACK_KEYS, (client, i) -> readBack(client, puts - 1 - i))
                 .run(Math.min(puts, READ_BACK_KEYS));
+    }
+
+    /** All puts to a key have the same value, so only the version shows a lost overwrite. */
+    private CompletableFuture<?> readBack(int client, long sequence) {
+        return data.read(connections.of(client), Dataset.scatter(sequence, keys), 1)
+                .thenAccept(response -> Check.equal(
+                        "version", sequence / keys + 1, response.getKvs(0).getVersion()));
     }
 }

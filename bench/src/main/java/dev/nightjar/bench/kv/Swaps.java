@@ -5,9 +5,8 @@
 package dev.nightjar.bench.kv;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.api.etcdserverpb.Compare;
 import dev.nightjar.api.etcdserverpb.RangeResponse;
-import dev.nightjar.api.etcdserverpb.TxnRequest;
+import dev.nightjar.api.mvccpb.KeyValue;
 import dev.nightjar.bench.cluster.Client;
 import dev.nightjar.bench.load.Check;
 import java.util.Map;
@@ -34,13 +33,10 @@ final class Swaps implements Workload {
     @Override
     public CompletableFuture<?> start(int client, long sequence) {
         Write previous = writes.getOrDefault(client, Write.NONE);
-        ByteString key = data.key(client);
         ByteString value = data.value(sequence);
-        TxnRequest.Builder txn = TxnRequest.newBuilder();
-        txn.addCompareBuilder().setKey(key).setTarget(Compare.CompareTarget.MOD).setModRevision(previous.revision());
-        txn.addSuccessBuilder().getRequestPutBuilder().setKey(key).setValue(value);
-        txn.addFailureBuilder().getRequestRangeBuilder().setKey(key);
-        return connections.of(client).txn(txn.build()).thenAccept(response -> {
+        KeyValue write =
+                KeyValue.newBuilder().setKey(data.key(client)).setValue(value).build();
+        return connections.of(client).compareAndSwap(previous.revision(), write).thenAccept(response -> {
             long revision = response.getHeader().getRevision();
             Check.that(response.getSucceeded(), "a comparison with the revision of the last write must succeed");
             Check.atLeast("revision of a transaction", previous.revision() + 1, revision);

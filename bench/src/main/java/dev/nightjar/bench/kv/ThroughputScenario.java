@@ -20,7 +20,6 @@ import java.util.Map;
 /** A closed loop on a new cluster, measured in its first seconds and again after the warm-up. */
 record ThroughputScenario(String name, Kind kind, int clients, int members, Map<Row.Phase, Metric> headline)
         implements Scenario {
-    static final int VALUE_BYTES = 256;
     static final int PUT_KEYS = 100_000;
 
     private static final int READ_KEYS = 10_000;
@@ -77,7 +76,7 @@ record ThroughputScenario(String name, Kind kind, int clients, int members, Map<
 
     private Workload prepare(Cluster cluster, Scale scale) throws InterruptedException {
         Connections connections = Connections.open(cluster, clients);
-        Dataset data = new Dataset(cluster.key(""), VALUE_BYTES);
+        Dataset data = new Dataset(cluster.key(""));
         return switch (kind) {
             case PUT -> new Puts(connections, data, PUT_KEYS);
             case TXN -> new Swaps(connections, data);

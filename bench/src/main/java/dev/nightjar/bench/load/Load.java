@@ -5,6 +5,7 @@
 package dev.nightjar.bench.load;
 
 import dev.nightjar.bench.cluster.Client;
+import dev.nightjar.bench.cluster.Delays;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
@@ -13,7 +14,6 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import org.HdrHistogram.ConcurrentHistogram;
 import org.HdrHistogram.Histogram;
@@ -154,9 +154,7 @@ public final class Load {
             try {
                 for (long i = 0; ; i++) {
                     long due = startNanos + (long) (i * 1e9 / perSecond);
-                    while (due - System.nanoTime() > 0 && !result.isDone()) {
-                        LockSupport.parkNanos(due - System.nanoTime());
-                    }
+                    Delays.waitUntil(due);
                     if (!admits(due)) {
                         break;
                     }

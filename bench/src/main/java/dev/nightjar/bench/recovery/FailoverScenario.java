@@ -4,14 +4,12 @@
  */
 package dev.nightjar.bench.recovery;
 
-import dev.nightjar.api.etcdserverpb.Compare;
-import dev.nightjar.api.etcdserverpb.TxnRequest;
 import dev.nightjar.api.mvccpb.KeyValue;
 import dev.nightjar.bench.cluster.Client;
 import dev.nightjar.bench.cluster.Cluster;
+import dev.nightjar.bench.cluster.Delays;
 import dev.nightjar.bench.cluster.Member;
 import dev.nightjar.bench.kv.Dataset;
-import dev.nightjar.bench.load.Delays;
 import dev.nightjar.bench.load.Load;
 import dev.nightjar.bench.result.Metric;
 import dev.nightjar.bench.result.Row;
@@ -36,7 +34,6 @@ import java.util.concurrent.Future;
  */
 public final class FailoverScenario implements Scenario {
     private static final int MEMBERS = 3;
-    private static final int VALUE_BYTES = 256;
 
     /** A write, and the revision from its response. */
     private record Attempt(long number, KeyValue write, CompletableFuture<Long> revision) {}
@@ -70,7 +67,7 @@ public final class FailoverScenario implements Scenario {
         Cluster cluster = trial.open(MEMBERS);
         List<Duration> outages = new ArrayList<>();
         for (int round = 0; round < rounds(trial.scale()); round++) {
-            WriteTracker writes = WriteTracker.byPrefix(new Dataset(cluster.key(round + "/"), VALUE_BYTES));
+            WriteTracker writes = WriteTracker.byPrefix(new Dataset(cluster.key(round + "/")));
             int leader = cluster.leader();
             outages.add(failOver(cluster, leader, writes, trial.scale()));
             cluster.members().get(leader).start();
@@ -138,14 +135,7 @@ public final class FailoverScenario implements Scenario {
 
     /** Creates a key unless it exists, and returns its revision. */
     private static CompletableFuture<Long> create(Client client, KeyValue write) {
-        TxnRequest.Builder txn = TxnRequest.newBuilder();
-        txn.addCompareBuilder()
-                .setKey(write.getKey())
-                .setTarget(Compare.CompareTarget.CREATE)
-                .setCreateRevision(0);
-        txn.addSuccessBuilder().getRequestPutBuilder().setKey(write.getKey()).setValue(write.getValue());
-        txn.addFailureBuilder().getRequestRangeBuilder().setKey(write.getKey());
-        return client.txn(txn.build())
+        return client.compareAndSwap(0, write)
                 .thenApply(response -> response.getSucceeded()
                         ? response.getHeader().getRevision()
                         : response.getResponses(0).getResponseRange().getKvs(0).getModRevision());

@@ -4,7 +4,6 @@
  */
 package dev.nightjar.bench.recovery;
 
-import dev.nightjar.api.etcdserverpb.WatchCreateRequest;
 import dev.nightjar.bench.cluster.Client;
 import dev.nightjar.bench.cluster.Cluster;
 import dev.nightjar.bench.cluster.Member;
@@ -23,7 +22,6 @@ import java.util.Locale;
 
 /** Kills a server directly after its last acknowledged write, and starts it again. The page cache stays warm. */
 public final class RestartScenario implements Scenario {
-    private static final int VALUE_BYTES = 256;
     private static final int KEYS_PER_TXN = 100;
     private static final int WRITERS = 10;
 
@@ -52,13 +50,12 @@ public final class RestartScenario implements Scenario {
         int keys = trial.scale().pick(1_000, 200_000, 1_000_000);
         Cluster cluster = trial.open(1);
         Member member = cluster.members().getFirst();
-        WriteTracker bulk = WriteTracker.byPrefix(new Dataset(cluster.key("bulk/"), VALUE_BYTES));
-        WriteTracker latest = WriteTracker.byPrefix(new Dataset(cluster.key("latest/"), VALUE_BYTES));
+        WriteTracker bulk = WriteTracker.byPrefix(new Dataset(cluster.key("bulk/")));
+        WriteTracker latest = WriteTracker.byPrefix(new Dataset(cluster.key("latest/")));
         long firstOfLatest;
         try (Client writer = cluster.connect(0)) {
             bulk.fill(writer, keys, KEYS_PER_TXN);
-            firstOfLatest =
-                    Client.await(writer.get(cluster.key(""))).getHeader().getRevision() + 1;
+            firstOfLatest = writer.revision(cluster.key("")) + 1;
             Load.closedLoop(WRITERS, (_, sequence) -> latest.put(writer, sequence + 1))
                     .run(keys / KEYS_PER_TXN);
             member.kill();
@@ -70,12 +67,7 @@ public final class RestartScenario implements Scenario {
         Client client = cluster.connect(0);
         Duration untilWatch;
         try (Watchers watcher = new Watchers(cluster, 0, 1, latest)) {
-            watcher.add(
-                    1,
-                    1,
-                    WatchCreateRequest.newBuilder()
-                            .setStartRevision(firstOfLatest)
-                            .build());
+            watcher.addFrom(firstOfLatest);
             Client.await(latest.put(client, 0));
             watcher.awaitEvents();
             untilWatch = Duration.ofNanos(System.nanoTime() - start);

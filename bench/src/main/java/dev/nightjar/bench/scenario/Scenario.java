@@ -33,8 +33,6 @@ public interface Scenario {
         return false;
     }
 
-    /** Runs the work, checks every response, and reports rows. An exception fails the run, but later scenarios still
-     * run.
-     */
+    /** Runs the work, checks every response, and reports rows. After an exception, later scenarios still run. */
     void run(Trial trial) throws IOException, InterruptedException;
 }

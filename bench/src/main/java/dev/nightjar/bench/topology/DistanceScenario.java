@@ -26,7 +26,6 @@ public final class DistanceScenario implements Scenario {
     private static final int MEMBERS = 3;
     private static final Duration ONE_WAY = Duration.ofMillis(25);
     private static final String NAME = "Peers 50 ms apart, ";
-    private static final int SMALL_BYTES = 256;
     private static final int LARGE_BYTES = 16_000;
 
     /** A closed loop of puts to new keys. */
@@ -65,7 +64,7 @@ public final class DistanceScenario implements Scenario {
             int many = trial.scale().pick(5, 300);
             Duration window = trial.scale().window();
 
-            WriteTracker warmUp = WriteTracker.byPrefix(new Dataset(cluster.key("warm-up/"), SMALL_BYTES));
+            WriteTracker warmUp = WriteTracker.byPrefix(new Dataset(cluster.key("warm-up/")));
             Load.closedLoop(many, (client, _) -> warmUp.put(client % 2 == 0 ? leader : follower, client))
                     .runFor(window);
 
@@ -73,9 +72,9 @@ public final class DistanceScenario implements Scenario {
             Duration brief = window.dividedBy(3);
             measureReads(trial, cluster, follower, brief);
             for (Writers writers : List.of(
-                    new Writers("1 writer at the leader", true, 1, SMALL_BYTES),
-                    new Writers("1 writer at a follower", false, 1, SMALL_BYTES),
-                    new Writers(many + " writers", true, many, SMALL_BYTES),
+                    new Writers("1 writer at the leader", true, 1, Dataset.DEFAULT_VALUE_BYTES),
+                    new Writers("1 writer at a follower", false, 1, Dataset.DEFAULT_VALUE_BYTES),
+                    new Writers(many + " writers", true, many, Dataset.DEFAULT_VALUE_BYTES),
                     new Writers(many + " writers of 16 KB", true, many, LARGE_BYTES))) {
                 WriteTracker writes =
                         WriteTracker.byPrefix(new Dataset(cluster.key(writers.title() + "/"), writers.valueBytes()));
@@ -94,7 +93,7 @@ public final class DistanceScenario implements Scenario {
 
     private static void measureReads(Trial trial, Cluster cluster, Client follower, Duration duration)
             throws IOException, InterruptedException {
-        Dataset data = new Dataset(cluster.key("read/"), SMALL_BYTES);
+        Dataset data = new Dataset(cluster.key("read/"));
         data.fill(follower, 0, 1);
         Load load = Load.closedLoop(1, (_, _) -> data.read(follower, 0, 1));
         trial.report(Row.named(NAME + "1 reader at a follower")

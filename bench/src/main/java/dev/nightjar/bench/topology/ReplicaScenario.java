@@ -13,10 +13,10 @@ import dev.nightjar.api.v1.SubscriptionGrpc;
 import dev.nightjar.bench.cluster.Client;
 import dev.nightjar.bench.cluster.Cluster;
 import dev.nightjar.bench.cluster.ClusterSpec;
+import dev.nightjar.bench.cluster.Delays;
 import dev.nightjar.bench.cluster.Member;
 import dev.nightjar.bench.kv.Dataset;
 import dev.nightjar.bench.load.Check;
-import dev.nightjar.bench.load.Delays;
 import dev.nightjar.bench.load.Load;
 import dev.nightjar.bench.result.Row;
 import dev.nightjar.bench.scenario.Scale;
@@ -39,7 +39,6 @@ import java.util.stream.IntStream;
  */
 public final class ReplicaScenario implements Scenario {
     private static final int VOTERS = 3;
-    private static final int VALUE_BYTES = 256;
     private static final int PUTS_PER_SECOND = 500;
     private static final int WARM_UP_CLIENTS = 4;
     private static final int CONNECTIONS = 100;
@@ -111,7 +110,7 @@ public final class ReplicaScenario implements Scenario {
         }
 
         WriteTracker tracker(String prefix) {
-            return WriteTracker.byKey(new Dataset(cluster.key(prefix), VALUE_BYTES), keys);
+            return WriteTracker.byKey(new Dataset(cluster.key(prefix)), keys);
         }
 
         /** Uses few clients, so that the JIT compiler sees batches like those of the measurements. */
@@ -172,7 +171,7 @@ public final class ReplicaScenario implements Scenario {
 
         void measureBroadcast() throws IOException, InterruptedException {
             int count = keys * WATCHERS_PER_KEY;
-            WriteTracker writes = WriteTracker.byKey(new Dataset(cluster.key("broadcast/"), VALUE_BYTES), 1);
+            WriteTracker writes = WriteTracker.byKey(new Dataset(cluster.key("broadcast/")), 1);
             try (Watchers watchers = new Watchers(cluster, VOTERS, CONNECTIONS, writes)) {
                 watchers.add(count);
                 Load load = Load.paced(1, (_, _) -> writes.put(writer, 0));
@@ -191,7 +190,7 @@ public final class ReplicaScenario implements Scenario {
         void measureHeap() throws IOException, InterruptedException {
             int connections = keys / 5;
             int count = keys * WATCHERS_PER_KEY;
-            WriteTracker writes = WriteTracker.byKey(new Dataset(cluster.key(""), VALUE_BYTES), keys + count);
+            WriteTracker writes = WriteTracker.byKey(new Dataset(cluster.key("")), keys + count);
             long deadline = System.nanoTime() + Client.TIMEOUT.toNanos();
             while (replica.metric("etcd_debugging_mvcc_watcher_total") > 0) {
                 Check.that(deadline - System.nanoTime() > 0, "the watchers of closed connections must end");

@@ -25,7 +25,6 @@ public final class FanOutScenario implements Scenario {
     private static final int CONNECTIONS = 10;
     private static final int WRITERS = 10;
     private static final int KEYS = 100;
-    private static final int VALUE_BYTES = 256;
     private static final int PACED_PUTS_PER_SECOND = 50;
 
     @Override
@@ -48,7 +47,7 @@ public final class FanOutScenario implements Scenario {
         Scale scale = trial.scale();
         Cluster cluster = trial.open(1);
         Client writer = cluster.connect(0);
-        WriteTracker writes = WriteTracker.byPrefix(new Dataset(cluster.key(""), VALUE_BYTES));
+        WriteTracker writes = WriteTracker.byPrefix(new Dataset(cluster.key("")));
         Operation put = (_, sequence) -> writes.put(writer, sequence % KEYS);
         int count = scale.pick(20, 1_000);
         String name = String.format(Locale.ROOT, "Fan-out to %,d watchers", count);

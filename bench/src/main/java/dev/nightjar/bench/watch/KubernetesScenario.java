@@ -4,13 +4,11 @@
  */
 package dev.nightjar.bench.watch;
 
-import dev.nightjar.api.etcdserverpb.CompactionRequest;
-import dev.nightjar.api.etcdserverpb.KVGrpc;
 import dev.nightjar.api.etcdserverpb.WatchCreateRequest;
 import dev.nightjar.bench.cluster.Client;
 import dev.nightjar.bench.cluster.Cluster;
+import dev.nightjar.bench.cluster.Delays;
 import dev.nightjar.bench.kv.Dataset;
-import dev.nightjar.bench.load.Delays;
 import dev.nightjar.bench.load.Load;
 import dev.nightjar.bench.load.Meter;
 import dev.nightjar.bench.result.Metric;
@@ -128,9 +126,7 @@ public final class KubernetesScenario implements Scenario {
             long revision =
                     watchers.stream().mapToLong(Watchers::minRevision).min().orElseThrow();
             if (revision > compacted) {
-                Client.await(client.call(
-                        KVGrpc.getCompactMethod(),
-                        CompactionRequest.newBuilder().setRevision(revision).build()));
+                Client.await(client.compact(revision, /* physical= */ false));
                 compacted = revision;
             }
         }

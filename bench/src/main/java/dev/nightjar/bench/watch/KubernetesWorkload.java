@@ -4,10 +4,8 @@
  */
 package dev.nightjar.bench.watch;
 
-import dev.nightjar.api.etcdserverpb.Compare;
 import dev.nightjar.api.etcdserverpb.LeaseGrantRequest;
 import dev.nightjar.api.etcdserverpb.LeaseGrpc;
-import dev.nightjar.api.etcdserverpb.TxnRequest;
 import dev.nightjar.api.mvccpb.Event;
 import dev.nightjar.api.mvccpb.KeyValue;
 import dev.nightjar.bench.cluster.Client;
@@ -109,18 +107,7 @@ final class KubernetesWorkload implements Operation {
 
     /** Replaces a value, or creates the key if {@code previous} is empty, and returns the event that must follow. */
     private CompletableFuture<Event> swap(KeyValue previous, KeyValue write) {
-        TxnRequest.Builder txn = TxnRequest.newBuilder();
-        txn.addCompareBuilder()
-                .setKey(write.getKey())
-                .setTarget(Compare.CompareTarget.MOD)
-                .setModRevision(previous.getModRevision());
-        txn.addSuccessBuilder()
-                .getRequestPutBuilder()
-                .setKey(write.getKey())
-                .setValue(write.getValue())
-                .setLease(write.getLease());
-        txn.addFailureBuilder().getRequestRangeBuilder().setKey(write.getKey());
-        return client.txn(txn.build()).thenApply(response -> {
+        return client.compareAndSwap(previous.getModRevision(), write).thenApply(response -> {
             Check.that(response.getSucceeded(), "a comparison with the revision of the last write must succeed");
             Event.Builder event = Event.newBuilder()
                     .setKv(write.toBuilder().setModRevision(response.getHeader().getRevision()));

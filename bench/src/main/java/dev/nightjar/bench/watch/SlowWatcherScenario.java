@@ -4,7 +4,6 @@
  */
 package dev.nightjar.bench.watch;
 
-import dev.nightjar.api.etcdserverpb.WatchCreateRequest;
 import dev.nightjar.bench.cluster.Client;
 import dev.nightjar.bench.cluster.Cluster;
 import dev.nightjar.bench.kv.Dataset;
@@ -23,7 +22,6 @@ import java.util.Locale;
 
 /** The latency of paced puts: alone, beside a watcher that catches up, and beside watchers that do not read. */
 public final class SlowWatcherScenario implements Scenario {
-    private static final int VALUE_BYTES = 256;
     private static final int KEYS = 100;
     private static final int PUTS_PER_SECOND = 500;
     private static final int WARM_UP_CLIENTS = 10;
@@ -52,8 +50,7 @@ public final class SlowWatcherScenario implements Scenario {
         Cluster cluster = trial.open(1);
         Client writer = cluster.connect(0);
         WriteTracker history = tracker(cluster, "history/");
-        long firstRevision =
-                Client.await(writer.get(cluster.key(""))).getHeader().getRevision() + 1;
+        long firstRevision = writer.revision(cluster.key("")) + 1;
         int events = scale.pick(100, 100_000, 500_000);
         history.fill(writer, events, HISTORY_KEYS_PER_TXN);
 
@@ -83,12 +80,7 @@ public final class SlowWatcherScenario implements Scenario {
         int rounds = 0;
         do {
             try (Watchers watcher = new Watchers(cluster, 0, 1, history)) {
-                watcher.add(
-                        1,
-                        1,
-                        WatchCreateRequest.newBuilder()
-                                .setStartRevision(firstRevision)
-                                .build());
+                watcher.addFrom(firstRevision);
                 watcher.awaitEvents();
             }
             rounds++;
@@ -121,7 +113,7 @@ public final class SlowWatcherScenario implements Scenario {
     }
 
     private static WriteTracker tracker(Cluster cluster, String prefix) {
-        return WriteTracker.byPrefix(new Dataset(cluster.key(prefix), VALUE_BYTES));
+        return WriteTracker.byPrefix(new Dataset(cluster.key(prefix)));
     }
 
     private static Operation puts(Client writer, WriteTracker writes) {

@@ -25,7 +25,6 @@ import java.util.Locale;
  */
 public final class WatcherScalingScenario implements Scenario {
     private static final int MIN_WATCHERS = 10;
-    private static final int VALUE_BYTES = 256;
     private static final int PUTS_PER_SECOND = 500;
 
     @Override
@@ -54,7 +53,7 @@ public final class WatcherScalingScenario implements Scenario {
         int maxWatchers = scale.pick(100, 1_000_000);
         Cluster cluster = trial.open(1);
         Client writer = cluster.connect(0);
-        WriteTracker writes = WriteTracker.byKey(new Dataset(cluster.key(""), VALUE_BYTES), maxWatchers);
+        WriteTracker writes = WriteTracker.byKey(new Dataset(cluster.key("")), maxWatchers);
         try (Watchers watchers = new Watchers(cluster, 0, scale.pick(5, 100), writes)) {
             watchers.add(MIN_WATCHERS);
             Load.closedLoop(MIN_WATCHERS, (client, _) -> writes.put(writer, client))

@@ -12,8 +12,8 @@ import dev.nightjar.api.etcdserverpb.WatchResponse;
 import dev.nightjar.api.mvccpb.Event;
 import dev.nightjar.bench.cluster.Client;
 import dev.nightjar.bench.cluster.Cluster;
+import dev.nightjar.bench.cluster.Delays;
 import dev.nightjar.bench.load.Check;
-import dev.nightjar.bench.load.Delays;
 import dev.nightjar.bench.scenario.TimeLimitException;
 import io.grpc.stub.ClientCallStreamObserver;
 import io.grpc.stub.ClientResponseObserver;
@@ -68,6 +68,14 @@ public final class Watchers implements AutoCloseable {
     /** Creates watchers that start with the next write, on one new stream per connection, and waits for them. */
     public void add(int count) throws InterruptedException {
         add(count, Math.min(count, connections.size()), WatchCreateRequest.getDefaultInstance());
+    }
+
+    /** Creates one watcher that starts at a past revision, and waits for it. */
+    public void addFrom(long startRevision) throws InterruptedException {
+        add(
+                1,
+                1,
+                WatchCreateRequest.newBuilder().setStartRevision(startRevision).build());
     }
 
     /**

@@ -8,7 +8,6 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import dev.nightjar.api.etcdserverpb.RangeRequest;
 import dev.nightjar.api.etcdserverpb.RangeResponse;
-import dev.nightjar.api.etcdserverpb.TxnRequest;
 import dev.nightjar.api.etcdserverpb.WatchCreateRequest;
 import dev.nightjar.api.mvccpb.Event;
 import dev.nightjar.api.mvccpb.KeyValue;
@@ -97,12 +96,7 @@ public final class WriteTracker {
     private CompletableFuture<?> putAll(Client client, long first, int count) {
         List<KeyValue> writes =
                 LongStream.range(first, first + count).mapToObj(this::newValue).toList();
-        TxnRequest.Builder txn = TxnRequest.newBuilder();
-        writes.forEach(write -> txn.addSuccessBuilder()
-                .getRequestPutBuilder()
-                .setKey(write.getKey())
-                .setValue(write.getValue()));
-        return client.txn(txn.build()).thenAccept(response -> {
+        return client.putAll(writes).thenAccept(response -> {
             for (int i = 0; i < count; i++) {
                 acknowledged(first + i, writes.get(i), response.getHeader().getRevision());
             }

@@ -2,12 +2,12 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.bench.load;
+package dev.nightjar.bench.cluster;
 
 import java.time.Duration;
 import java.util.concurrent.locks.LockSupport;
 
-/** Waits that are part of a load's schedule. */
+/** Interruptible waits with sub-millisecond precision, for schedules and polling. */
 public final class Delays {
     private Delays() {}
 
