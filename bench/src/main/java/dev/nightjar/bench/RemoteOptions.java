@@ -25,7 +25,8 @@ import picocli.CommandLine.ParameterException;
 final class RemoteOptions {
     private static final Pattern CLUSTER = Pattern.compile("(?:([A-Za-z0-9][\\w. -]*)=)?([^=]+)");
     private static final Pattern ENDPOINT =
-            Pattern.compile("(?:https?://)?((?:[\\w.-]+|\\[[\\p{XDigit}:.]+]):\\d{1,5})/?");
+            Pattern.compile("(?:https?://)?((?:[\\w.-]+|\\[[\\p{XDigit}:.]+]):(\\d{1,5}))/?");
+    private static final int MAX_PORT = 65_535;
 
     @Option(
             names = "--endpoints",
@@ -74,7 +75,7 @@ final class RemoteOptions {
         List<String> hosts = new ArrayList<>();
         for (String url : parts.group(2).split(",", -1)) {
             Matcher endpoint = ENDPOINT.matcher(url);
-            if (!endpoint.matches()) {
+            if (!endpoint.matches() || Integer.parseInt(endpoint.group(2)) > MAX_PORT) {
                 throw new ParameterException(line, "an endpoint must be [http[s]://]HOST:PORT, not \"" + url + "\"");
             }
             hosts.add(endpoint.group(1));

@@ -93,6 +93,7 @@ class BenchTest {
             puts                            | 2 | unknown scenario "puts"; choose from put-1,
             --quick --full                  | 2 | cannot be combined
             --endpoints=host                | 2 | an endpoint must be [http[s]://]HOST:PORT
+            --endpoints=host:99999          | 2 | an endpoint must be [http[s]://]HOST:PORT
             --endpoints=a:1 --endpoints=b:1 | 2 | different labels
             --endpoints=a:1 growth          | 2 | need servers of their own
             --user=root:secret              | 2 | need --endpoints
