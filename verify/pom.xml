@@ -199,9 +199,6 @@
                   <includes>
                     <include>${concurrent.tests}</include>
                   </includes>
-                  <systemPropertyVariables>
-                    <nightjar.verify.fork>${surefire.forkNumber}</nightjar.verify.fork>
-                  </systemPropertyVariables>
                 </configuration>
               </execution>
               <execution>
