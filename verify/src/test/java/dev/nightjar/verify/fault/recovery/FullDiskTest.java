@@ -198,7 +198,8 @@ class FullDiskTest {
             put(api, "0/again");
             return true;
         } catch (StatusRuntimeException e) {
-            assertThat(e).hasMessage(NO_SPACE);
+            // The second error means that space has been freed, but the reserve is not restored yet.
+            assertThat(e.getMessage()).isIn(NO_SPACE, "RESOURCE_EXHAUSTED: etcdserver: too many requests");
             return false;
         }
     }
