@@ -215,10 +215,10 @@ final class InProcessCluster implements TestedCluster, AutoCloseable {
             member.disk().repair();
             member.resume();
         });
-        // Retry the start: a disk failure can still take its member down a moment after the repair.
+        // Retry the start: a disk failure can still take its member down after the repair, even while others start.
         Await.until("all members to respond to writes", RECOVERY_TIMEOUT, () -> {
             startAll();
-            return running().stream().allMatch(this::respondsToWrites);
+            return members().stream().allMatch(this::respondsToWrites);
         });
     }
 

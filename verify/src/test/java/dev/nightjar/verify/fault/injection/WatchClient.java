@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
 final class WatchClient implements Runnable {
     private static final Duration POLL_INTERVAL = Duration.ofMillis(50);
 
-    /** Maximum time to catch up with the last revision after writes have stopped. */
+    /** Default time to catch up with the last revision after writes have stopped. */
     private static final Duration DRAIN_TIMEOUT = Duration.ofMinutes(3);
 
     /** A logical watch that outlives cancellations and reconnects. */
@@ -54,6 +54,9 @@ final class WatchClient implements Runnable {
     private boolean serverUp = true;
     /** The revision that every watch must reach before the client finishes, or 0 until {@link #finish} is called. */
     private final AtomicLong lastRevision = new AtomicLong();
+    /** The {@link System#nanoTime} by which the watches must reach {@link #lastRevision}. */
+    private volatile long drainDeadlineNanos;
+
     /** The highest revision that all of this client's watches have reached. */
     private final AtomicLong knownRevision = new AtomicLong();
 
@@ -88,8 +91,14 @@ final class WatchClient implements Runnable {
         notifyAll();
     }
 
-    /** Sets the last revision. The client exits once all its watches have reached it. */
+    /** Sets the last revision. The client exits once all its watches have reached it, and fails if they do not. */
     void finish(long revision) {
+        finish(revision, DRAIN_TIMEOUT);
+    }
+
+    /** Like {@link #finish(long)}, with a timeout that spans all reconnects. */
+    void finish(long revision, Duration timeout) {
+        drainDeadlineNanos = System.nanoTime() + timeout.toNanos();
         lastRevision.set(revision);
     }
 
@@ -130,9 +139,24 @@ final class WatchClient implements Runnable {
         }
     }
 
+    /** @throws AssertionError if the timeout of {@link #finish} has expired */
     private boolean isDone() {
+        if (aborted.get()) {
+            return true;
+        }
         long last = lastRevision.get();
-        return aborted.get() || (last > 0 && subscriptions.stream().allMatch(s -> s.nextRevision > last));
+        if (last == 0) {
+            return false;
+        }
+        boolean caughtUp = subscriptions.stream().allMatch(s -> s.nextRevision > last);
+        if (!caughtUp && System.nanoTime() - drainDeadlineNanos > 0) {
+            throw new AssertionError("watches on %s did not catch up in time; reached revisions %s of %d"
+                    .formatted(
+                            endpoints,
+                            subscriptions.stream().map(s -> s.nextRevision - 1).toList(),
+                            last));
+        }
+        return caughtUp;
     }
 
     private void runStream(ApiClient api) {
@@ -170,7 +194,6 @@ final class WatchClient implements Runnable {
         private final WatchCall call;
         private final StreamLog stream;
         private boolean slow;
-        private long drainStartNanos = System.nanoTime();
 
         Reader(WatchCall call, StreamLog stream, boolean slow) {
             this.call = call;
@@ -200,17 +223,7 @@ final class WatchClient implements Runnable {
             Optional<WatchResponse> response =
                     call.poll(finishing || !slow ? POLL_INTERVAL : POLL_INTERVAL.dividedBy(10));
             response.ifPresent(this::accept);
-            checkDrainTimeout(finishing);
             return true;
-        }
-
-        private void checkDrainTimeout(boolean finishing) {
-            if (!finishing) {
-                drainStartNanos = System.nanoTime();
-            } else if (System.nanoTime() - drainStartNanos > DRAIN_TIMEOUT.toNanos()) {
-                throw new AssertionError("watches did not catch up within " + DRAIN_TIMEOUT + "; reached revisions "
-                        + subscriptions.stream().map(s -> s.nextRevision - 1).toList() + " of " + lastRevision.get());
-            }
         }
 
         private void cancelRandomWatch() {
