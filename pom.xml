@@ -342,6 +342,7 @@
             <excludedGroups>${nightjar.excludedTags}</excludedGroups>
             <systemPropertyVariables>
               <junit.jupiter.execution.timeout.default>600 s</junit.jupiter.execution.timeout.default>
+              <junit.jupiter.execution.timeout.threaddump.enabled>true</junit.jupiter.execution.timeout.threaddump.enabled>
             </systemPropertyVariables>
           </configuration>
         </plugin>

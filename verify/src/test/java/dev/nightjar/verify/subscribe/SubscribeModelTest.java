@@ -13,12 +13,10 @@ import dev.nightjar.testkit.LocalMember;
 import dev.nightjar.verify.driver.Replicas;
 import dev.nightjar.verify.driver.Seeds;
 import java.util.EnumSet;
-import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -50,7 +48,6 @@ class SubscribeModelTest {
 
     @Test
     @Tag("full")
-    @Timeout(value = 120, unit = TimeUnit.MINUTES)
     void copy_equals_the_store_for_many_seeds() throws StartupException {
         simulate(ROUNDS);
     }

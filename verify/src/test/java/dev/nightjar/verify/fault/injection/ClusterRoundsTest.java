@@ -8,10 +8,8 @@ import dev.nightjar.testkit.ClusterSettings;
 import dev.nightjar.testkit.LocalCluster;
 import dev.nightjar.verify.check.History;
 import dev.nightjar.verify.driver.Seeds;
-import java.util.concurrent.TimeUnit;
 import java.util.function.LongFunction;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 
 /**
  * Runs {@link ClusterRound}s on three voters in this JVM, without and with read replicas. Set
@@ -25,7 +23,6 @@ class ClusterRoundsTest {
     private final long firstSeed = Seeds.seed();
 
     @Test
-    @Timeout(value = 120, unit = TimeUnit.MINUTES)
     void client_histories_are_consistent_under_random_faults() throws Exception {
         long end = firstSeed + ROUNDS;
         for (long seed = firstSeed; seed < end; seed = nextClusterSeed(seed)) {
@@ -34,7 +31,6 @@ class ClusterRoundsTest {
     }
 
     @Test
-    @Timeout(value = 120, unit = TimeUnit.MINUTES)
     void client_histories_on_read_replicas_are_consistent_under_random_faults() throws Exception {
         long end = firstSeed + Math.max(1, ROUNDS / 4);
         for (long seed = firstSeed; seed < end; seed = nextClusterSeed(seed)) {

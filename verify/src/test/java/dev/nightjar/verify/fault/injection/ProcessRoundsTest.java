@@ -14,9 +14,7 @@ import dev.nightjar.verify.driver.Seeds;
 import dev.nightjar.verify.driver.ServerKind;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 
 /**
  * Runs {@link ClusterRound}s on server processes: three voters, and a read replica in the second half of the rounds.
@@ -53,7 +51,6 @@ class ProcessRoundsTest {
     }
 
     @Test
-    @Timeout(value = 120, unit = TimeUnit.MINUTES)
     void client_histories_are_consistent_under_random_faults() throws Exception {
         try (Cluster processes = Cluster.startWithFaultInjection(kind, directory, MEMBERS, FLAGS)) {
             MultiProcessCluster cluster = new MultiProcessCluster(kind, processes);

@@ -21,11 +21,9 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
 import java.util.random.RandomGenerator;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -55,7 +53,6 @@ class RandomMembershipTest {
     }
 
     @Test
-    @Timeout(value = 60, unit = TimeUnit.MINUTES)
     void cluster_survives_random_membership_changes_and_kills() throws Exception {
         try (Cluster cluster = Cluster.start(kind, directory, 1, "--strict-reconfig-check=false")) {
             var _ = cluster.api(0).putConcurrently(VALUES, i -> ApiClient.putRequest("large" + i, VALUE));

@@ -28,10 +28,8 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
-import java.util.concurrent.TimeUnit;
 import java.util.random.RandomGenerator;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -73,7 +71,6 @@ class RandomWatchTest {
     }
 
     @Test
-    @Timeout(value = 12, unit = TimeUnit.HOURS) // for soak runs; each wait has its own timeout
     void watch_guarantees_hold_under_random_load_and_restarts() throws InterruptedException {
         LOG.info("{}", Seeds.replayCommand(RandomWatchTest.class, seed));
         long startNanos = System.nanoTime();

@@ -21,10 +21,8 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
-import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -56,7 +54,6 @@ class RandomCallsTest {
     private final long seed = Seeds.seed();
 
     @Test
-    @Timeout(value = 12, unit = TimeUnit.HOURS) // for soak runs; each wait has its own timeout
     void random_requests_cause_no_internal_errors_or_state_loss() throws InterruptedException, IOException {
         LOG.info("{}", Seeds.replayCommand(RandomCallsTest.class, seed));
         long startNanos = System.nanoTime();
