@@ -11,6 +11,7 @@ import dev.nightjar.core.watch.match.WatchedRange;
 import dev.nightjar.core.watch.model.KeyRange;
 import dev.nightjar.core.watch.model.KeyRangeSet;
 import java.util.Objects;
+import java.util.Random;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.openjdk.jmh.annotations.Benchmark;
@@ -43,7 +44,9 @@ public class WatchMatchBenchmark {
     @Param({"SINGLE", "PREFIX", "INTERVAL"})
     public KeyRange.Kind kind;
 
-    private final RangeIndex<Watcher> index = new RangeIndex<>(1);
+    /** The seed is a multiplier in the hash function, so it must be a random 64-bit number, as it is in the server. */
+    private final RangeIndex<Watcher> index = new RangeIndex<>(new Random(1).nextLong());
+
     private final Consumer<WatchedRange<Watcher>> visitor = this::visit;
     private Cycle<byte[]> watchedKeys;
     private Cycle<byte[]> unwatchedKeys;

@@ -274,8 +274,8 @@ class WatchProgressTest {
                 > run
                 s 13 @2 PUT b=2 c2 m2 v1
                 > s progress
-                s 13 progress @2
                 s 11 progress @2
+                s 13 progress @2
                 > s cancel 12
                 s 12 canceled @2
                 > s progress

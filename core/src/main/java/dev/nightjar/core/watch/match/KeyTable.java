@@ -92,13 +92,9 @@ final class KeyTable<M extends WatchedRange.Member<M>> {
     }
 
     private static final class Partition<M extends WatchedRange.Member<M>> extends OpenHashTable<WatchedRange<M>> {
-        /** The Fibonacci hashing constant; spreads a 32-bit hash over 64 bits. */
-        private static final long SPREAD = 0x9e37_79b9_7f4a_7c15L;
-
         @Nullable
         WatchedRange<M> get(byte[] key, int keyHash) {
-            long hash = keyHash * SPREAD;
-            for (int slot = firstCandidate(hash); slot >= 0; slot = nextCandidate(slot, hash)) {
+            for (int slot = firstCandidate(keyHash); slot >= 0; slot = nextCandidate(slot, keyHash)) {
                 WatchedRange<M> range = elementAt(slot);
                 if (range != null && Arrays.equals(range.key(), key)) {
                     return range;
@@ -109,7 +105,7 @@ final class KeyTable<M extends WatchedRange.Member<M>> {
 
         @Override
         protected long hash(WatchedRange<M> range) {
-            return range.keyHash * SPREAD;
+            return range.keyHash;
         }
     }
 }

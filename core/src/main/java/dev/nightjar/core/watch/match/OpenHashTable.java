@@ -21,6 +21,9 @@ public abstract class OpenHashTable<E> {
     /** The tag comes from below the 24 highest bits, which select the slot. */
     private static final int TAG_SHIFT = 32;
 
+    /** The Fibonacci hashing constant. */
+    private static final long GOLDEN_RATIO = 0x9e37_79b9_7f4a_7c15L;
+
     private @Nullable Object[] slots = new Object[INITIAL_CAPACITY];
 
     /** 0 marks an empty slot. */
@@ -28,7 +31,7 @@ public abstract class OpenHashTable<E> {
 
     private int size;
 
-    /** Returns the hash of an element's key. The highest bits select the slot. */
+    /** Returns the hash of an element's key. It need not be evenly distributed. */
     protected abstract long hash(E element);
 
     public final int size() {
@@ -109,7 +112,7 @@ public abstract class OpenHashTable<E> {
     }
 
     private int home(long hash) {
-        return (int) (hash >>> (1 + Long.numberOfLeadingZeros(slots.length)));
+        return (int) (spread(hash) >>> (1 + Long.numberOfLeadingZeros(slots.length)));
     }
 
     private int next(int slot) {
@@ -117,7 +120,15 @@ public abstract class OpenHashTable<E> {
     }
 
     private static byte tag(long hash) {
-        return (byte) ((hash >>> TAG_SHIFT) | 1);
+        return (byte) ((spread(hash) >>> TAG_SHIFT) | 1);
+    }
+
+    /**
+     * Mixes all bits into the highest ones. The shift breaks up arithmetic progressions, such as consecutive IDs times
+     * a seed, which form long probe sequences for some seeds.
+     */
+    private static long spread(long hash) {
+        return (hash ^ (hash >>> Integer.SIZE)) * GOLDEN_RATIO;
     }
 
     private void put(E element) {

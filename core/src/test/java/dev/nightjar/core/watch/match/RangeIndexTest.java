@@ -21,6 +21,8 @@ import java.util.Set;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class RangeIndexTest {
     private static final class Member extends WatchedRange.Member<Member> {
@@ -229,6 +231,24 @@ class RangeIndexTest {
         Set<AtomicLong> visited = new HashSet<>();
         table.forEach(visited::add);
         assertThat(visited).containsExactlyInAnyOrderElementsOf(model);
+    }
+
+    /** The multipliers are close to 0, 1/2, 1/3 and 1/7 of the hash range. */
+    @ParameterizedTest
+    @ValueSource(longs = {1, 0x8000_0000_0000_0001L, 0x5555_5555_5555_5555L, 0x2492_4924_9249_2493L})
+    void consecutive_ids_have_short_probe_sequences_with_an_unlucky_seed(long multiplier) {
+        IdTable table = new IdTable(multiplier);
+        for (long id = 0; id < 16_000; id++) {
+            table.add(new AtomicLong(id));
+        }
+
+        int run = 0;
+        int longestRun = 0;
+        for (int slot = 0; slot < table.capacity(); slot++) {
+            run = table.elementAt(slot) == null ? 0 : run + 1;
+            longestRun = Math.max(longestRun, run);
+        }
+        assertThat(longestRun).as("longest run of occupied slots").isLessThan(100);
     }
 
     private static final class IdTable extends OpenHashTable<AtomicLong> {
