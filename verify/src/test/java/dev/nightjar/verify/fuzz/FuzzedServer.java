@@ -4,8 +4,6 @@
  */
 package dev.nightjar.verify.fuzz;
 
-import static java.nio.charset.StandardCharsets.ISO_8859_1;
-
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.server.NightjarServer;
 import dev.nightjar.server.ServerEnvironment;
@@ -50,7 +48,7 @@ final class FuzzedServer {
 
     private static final long MAX_BYTES = 64 << 20;
 
-    /** Fits into any socket buffer. A prefix of this length is retained for {@link Response#assertContains}. */
+    /** Fits into any socket buffer, so reading it cannot unblock the server. */
     private static final int SHORT_RESPONSE_BYTES = 4096;
 
     private final ByteBuffer readBuffer = ByteBuffer.allocateDirect(64 << 10);
@@ -58,25 +56,15 @@ final class FuzzedServer {
     private int connections;
     private long transferredBytes;
 
+    /** Counts the bytes received on the current connection. */
+    private long receivedBytes;
+
     /**
      * A running server.
      *
      * @param hasPeers set once the server has tried to contact another member
      */
     private record Instance(NightjarServer server, Path directory, Identity identity, AtomicBoolean hasPeers) {}
-
-    /**
-     * The bytes received on one connection.
-     *
-     * @param start the first bytes, decoded as ISO-8859-1
-     */
-    record Response(long bytes, String start) {
-        void assertContains(String text) {
-            if (!start.contains(text)) {
-                throw new AssertionError("expected " + text + " in the response " + start);
-            }
-        }
-    }
 
     /** Ensures that a usable server is running. If {@code reset} is set, it is one that has received no input. */
     void prepare(boolean reset) throws IOException, ConfigException, StartupException, UnusableFilesException {
@@ -135,20 +123,41 @@ final class FuzzedServer {
         return running().server().leaderTerm();
     }
 
-    /** Sends bytes to the client port. Any error that the server logs is a finding. */
-    Response sendAsClient(byte[]... parts) throws IOException {
-        Response response = exchange(running().server().clientAddresses().getFirst(), parts);
-        ErrorRecorder.failOn(_ -> true);
-        requireRunning();
-        return response;
+    CheckedConnection connectAsClient() throws IOException {
+        connections++;
+        return new CheckedConnection(clientAddress());
     }
 
-    /** Sends bytes to the peer port, whose handlers reject a malformed request by throwing and logging an exception. */
-    Response sendAsPeer(byte[]... parts) throws IOException {
+    CheckedConnection connectAsPeer() throws IOException {
+        connections++;
+        return new CheckedConnection(peerAddress());
+    }
+
+    private SocketAddress clientAddress() {
+        return running().server().clientAddresses().getFirst();
+    }
+
+    private SocketAddress peerAddress() {
         URI url = URI.create(running().server().peerUrls().getFirst().toString());
-        Response response = exchange(new InetSocketAddress(url.getHost(), url.getPort()), parts);
+        return new InetSocketAddress(url.getHost(), url.getPort());
+    }
+
+    /** Sends bytes to the client port, and returns the number of bytes received. Any logged error is a finding. */
+    long sendAsClient(byte[]... parts) throws IOException {
+        long responseBytes = exchange(clientAddress(), parts);
+        ErrorRecorder.failOn(_ -> true);
+        requireRunning();
+        return responseBytes;
+    }
+
+    /**
+     * Sends bytes to the peer port, and returns the number of bytes received. Its handlers reject a malformed request
+     * by throwing and logging an exception.
+     */
+    long sendAsPeer(byte[]... parts) throws IOException {
+        long responseBytes = exchange(peerAddress(), parts);
         ErrorRecorder.failOn(ErrorRecorder.Failure::fatal);
-        return response;
+        return responseBytes;
     }
 
     /** Fails if the server has stopped for any reason other than its removal from the cluster. */
@@ -160,9 +169,9 @@ final class FuzzedServer {
     }
 
     /** Sends the parts on one connection, waiting for the server to become idle after each. */
-    private Response exchange(SocketAddress address, byte[]... parts) throws IOException {
+    private long exchange(SocketAddress address, byte[]... parts) throws IOException {
         connections++;
-        var response = new ResponseSink();
+        receivedBytes = 0;
         try (SocketChannel socket = SocketChannel.open(address)) {
             socket.setOption(StandardSocketOptions.TCP_NODELAY, true);
             socket.setOption(
@@ -171,40 +180,28 @@ final class FuzzedServer {
             for (byte[] part : parts) {
                 transferredBytes += part.length;
                 ByteBuffer unsent = ByteBuffer.wrap(part);
-                while (transfer(socket, unsent, response)) {
+                while (transfer(socket, unsent)) {
                     OtherThreads.awaitIdle();
                 }
             }
         }
         OtherThreads.awaitIdle();
-        return new Response(response.bytes, response.start.toString());
+        return receivedBytes;
     }
 
     /** Reads and writes without blocking. Returns whether this may have created work for the server. */
-    private boolean transfer(SocketChannel socket, ByteBuffer unsent, ResponseSink response) {
-        long read = response.bytes;
+    private boolean transfer(SocketChannel socket, ByteBuffer unsent) {
+        long read = receivedBytes;
         int written = unsent.position();
         try {
             while (socket.read(readBuffer.clear()) > 0) {
-                response.add(readBuffer.flip());
+                receivedBytes += readBuffer.position();
             }
             socket.write(unsent);
         } catch (IOException e) {
             return false; // the server may close a connection at any point of a malformed request
         }
-        return unsent.position() > written || response.bytes - read > SHORT_RESPONSE_BYTES;
-    }
-
-    private static final class ResponseSink {
-        private final StringBuilder start = new StringBuilder();
-        private long bytes;
-
-        void add(ByteBuffer chunk) {
-            bytes += chunk.remaining();
-            if (start.length() < SHORT_RESPONSE_BYTES) {
-                start.append(ISO_8859_1.decode(chunk));
-            }
-        }
+        return unsent.position() > written || receivedBytes - read > SHORT_RESPONSE_BYTES;
     }
 
     /** Serves peer requests but sends none, because peer addresses are generated by the fuzzer. */

@@ -75,11 +75,13 @@ final class GrpcTarget implements FuzzTarget {
     @Override
     public void checkValidRequest() throws IOException {
         MethodDescriptor put = Samples.method("Put");
-        byte[] request = call(
-                put,
-                Http2Frames.grpcMessage(true, Samples.valid(put.getInputType()).toByteArray()));
-        server.sendAsClient(request);
-        server.sendAsClient(request).assertContains("value"); // the previous value, written by the first put
+        byte[] message =
+                Http2Frames.grpcMessage(true, Samples.valid(put.getInputType()).toByteArray());
+        try (var first = server.connectAsClient();
+                var second = server.connectAsClient()) {
+            first.expect(call(put, message), GRPC); // the response headers are sent with the result
+            second.expect(call(put, message), "value"); // the previous value, written by the first put
+        }
     }
 
     @Override
@@ -95,15 +97,14 @@ final class GrpcTarget implements FuzzTarget {
         if (mode == Mode.MESSAGE || mode == Mode.GZIP_MESSAGE) {
             byte[] message = Template.expand(input.payload(), Samples.MAX_MESSAGE_BYTES);
             byte[] request = call(method, Http2Frames.grpcMessage(mode == Mode.GZIP_MESSAGE, message));
-            return new Traffic(message.length + server.sendAsClient(request).bytes(), 1);
+            return new Traffic(message.length + server.sendAsClient(request), 1);
         }
         byte[] request = mode == Mode.STREAM
                 ? call(method, input.payload())
                 : Bytes.concat(Http2Frames.PREFACE, input.payload());
         int requests = 1 + (mode == Mode.FRAMES ? Http2Frames.countRequests(input.payload()) : 0);
         long maxInflatedBytes = (long) input.count("\u001f\u008b") * Samples.MAX_MESSAGE_BYTES;
-        return new Traffic(
-                request.length + maxInflatedBytes + server.sendAsClient(request).bytes(), requests);
+        return new Traffic(request.length + maxInflatedBytes + server.sendAsClient(request), requests);
     }
 
     private static byte[] call(MethodDescriptor method, byte[] messages) {

@@ -32,6 +32,9 @@ final class JazzerProcess {
      */
     private static final int HANG_SECONDS = 120;
 
+    /** A single run misses a finding if {@link OtherThreads#awaitIdle} returns too early. */
+    private static final int REPLAY_RUNS = 5;
+
     private static final Pattern FINDING = Pattern.compile("Test unit written to (\\S+)");
 
     /**
@@ -94,7 +97,10 @@ final class JazzerProcess {
     /** Runs one input; throws {@link AssertionError} if it is a finding. */
     void replay(Path input) throws IOException {
         Files.createDirectories(directory);
-        run(Duration.ofSeconds(2 * HANG_SECONDS), input.toAbsolutePath().toString());
+        run(
+                Duration.ofSeconds(2 * HANG_SECONDS),
+                "-runs=" + REPLAY_RUNS,
+                input.toAbsolutePath().toString());
     }
 
     private String run(Duration timeout, String... arguments) throws IOException {

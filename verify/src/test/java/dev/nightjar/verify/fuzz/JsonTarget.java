@@ -47,7 +47,9 @@ final class JsonTarget implements FuzzTarget {
     @Override
     public void checkValidRequest() throws IOException {
         byte[] request = post("/v3/kv/put", JsonSamples.valid("/v3/kv/put"));
-        server.sendAsClient(request).assertContains("\"revision\":\"2\"");
+        try (var connection = server.connectAsClient()) {
+            connection.expect(request, "\"revision\":\"2\"");
+        }
     }
 
     @Override
@@ -59,12 +61,12 @@ final class JsonTarget implements FuzzTarget {
     public Traffic run(byte[] bytes) throws IOException {
         Input input = Input.parse(bytes);
         if (input.mode(Mode.values()) == Mode.CONNECTION) {
-            long responseBytes = server.sendAsClient(input.payload()).bytes();
+            long responseBytes = server.sendAsClient(input.payload());
             return new Traffic(input.payload().length + responseBytes, 1 + input.count("HTTP/"));
         }
         String path = input.select(JsonSamples.PATHS);
         byte[] request = post(path, JsonSamples.body(path, input.payload()));
-        return new Traffic(request.length + server.sendAsClient(request).bytes(), 1);
+        return new Traffic(request.length + server.sendAsClient(request), 1);
     }
 
     private static byte[] post(String path, byte[] body) {

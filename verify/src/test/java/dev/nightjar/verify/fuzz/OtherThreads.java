@@ -53,6 +53,9 @@ final class OtherThreads {
      * only indication that the server has processed it. Thread states are read from procfs, because
      * {@link Thread#getState} reports an idle event loop as runnable, and a woken thread that is not yet scheduled as
      * waiting.
+     *
+     * <p>Returns too early for about one request in a hundred: a thread also appears asleep while it waits for a lock
+     * inside the JVM or for the kernel. No assertion may rely on a single call.
      */
     static void awaitIdle() throws IOException {
         long nanos = cpuNanos();

@@ -39,6 +39,7 @@ import dev.nightjar.core.apply.LeaseCommand.LeaseRenewals;
 import dev.nightjar.core.apply.MemberChange;
 import dev.nightjar.core.auth.Caller;
 import dev.nightjar.server.peer.PeerChannel;
+import dev.nightjar.verify.driver.Await;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -57,6 +58,11 @@ final class PeerTarget implements FuzzTarget {
 
     private static final long SENDER = 2;
     private static final String SENDER_PEER_ID = "m2:1";
+
+    /** Eight bytes, which the response repeats before its status byte. */
+    private static final String REQUEST_ID = "request1";
+
+    private static final String STATUS_OK = "\0";
 
     /** The maximum term. A mutation to a higher one would make the server ignore all later inputs. */
     private static final long TERM = Long.MAX_VALUE;
@@ -226,15 +232,24 @@ final class PeerTarget implements FuzzTarget {
 
     @Override
     public void checkValidRequest() throws IOException {
-        propose(entry(CommandType.PUT.number(), valid(PutRequest.getDescriptor())));
+        expectSuccess(leader, proposal(entry(CommandType.PUT.number(), valid(PutRequest.getDescriptor()))));
         // A response implies only that the entry is committed. The response to a second entry implies that the first is
         // applied.
-        propose(entry(CommandType.ALARM.number(), new byte[0]));
-        byte[] hash = Template.text("GET /members/hashkv HTTP/1.0\r\nContent-Length: 2\r\n\r\n{}");
-        leader.sendAsPeer(hash).assertContains("\"revision\":2");
-        sendRaft(APPEND_ENTRIES, raft(AppendEntriesRequest.newBuilder()));
-        if (follower.leadingTerm() != 0) {
-            throw new AssertionError("a heartbeat with a higher term was ignored");
+        expectSuccess(leader, proposal(entry(CommandType.ALARM.number(), new byte[0])));
+        try (var connection = leader.connectAsPeer()) {
+            byte[] hash = Template.text("GET /members/hashkv HTTP/1.0\r\nContent-Length: 2\r\n\r\n{}");
+            connection.expect(hash, "\"revision\":2");
+        }
+        expectSuccess(follower, raftRequest(APPEND_ENTRIES, raft(AppendEntriesRequest.newBuilder())));
+        Await.poll(
+                "a heartbeat with a higher term to end the leadership",
+                CheckedConnection.TIMEOUT,
+                () -> follower.leadingTerm() == 0);
+    }
+
+    private static void expectSuccess(FuzzedServer server, byte[] request) throws IOException {
+        try (var connection = server.connectAsPeer()) {
+            connection.expect(request, REQUEST_ID + STATUS_OK);
         }
     }
 
@@ -253,19 +268,20 @@ final class PeerTarget implements FuzzTarget {
             case COMMAND -> Template.expand(input.payload(), MAX_COMMAND_BYTES);
             default -> input.payload();
         };
-        FuzzedServer.Response response = switch (mode) {
-            case RAFT -> sendRaft(input.selector(), payload);
-            case COMMAND -> propose(entry(input.selector(), payload));
-            case ENTRY -> propose(payload);
+        byte[] request = switch (mode) {
+            case RAFT -> raftRequest(input.selector(), payload);
+            case COMMAND -> proposal(entry(input.selector(), payload));
+            case ENTRY -> proposal(payload);
             case STREAM -> call(leader, input.select(CHANNELS), "", payload);
             case URLS -> call(leader, PeerChannel.CONTROL, new String(payload, ISO_8859_1), new byte[0]);
-            case CONNECTION -> leader.sendAsPeer(payload);
+            case CONNECTION -> payload;
         };
+        long responseBytes = (mode == Mode.RAFT ? follower : leader).sendAsPeer(request);
         leader.requireRunning();
-        return new Traffic(payload.length + response.bytes(), 1);
+        return new Traffic(payload.length + responseBytes, 1);
     }
 
-    private FuzzedServer.Response sendRaft(int type, byte[] protobuf) throws IOException {
+    private byte[] raftRequest(int type, byte[] protobuf) {
         byte[] body = Bytes.concat(new byte[] {(byte) type}, protobuf);
         var checksum = new CRC32C();
         checksum.update(body);
@@ -278,7 +294,7 @@ final class PeerTarget implements FuzzTarget {
         return call(follower, channel, "", message(Bytes.concat(head, body)));
     }
 
-    private FuzzedServer.Response propose(byte[] entry) throws IOException {
+    private byte[] proposal(byte[] entry) {
         byte[] term =
                 ByteBuffer.allocate(Long.BYTES).putLong(leader.leadingTerm()).array();
         return call(leader, PeerChannel.WRITES, "", message(Bytes.concat(term, entry)));
@@ -294,11 +310,10 @@ final class PeerTarget implements FuzzTarget {
 
     /** Frames a peer request with the gRPC length prefix and a request ID. */
     private static byte[] message(byte[] request) {
-        return Http2Frames.grpcMessage(false, Bytes.concat(new byte[] {0, 0, 0, 0, 0, 0, 0, 1}, request));
+        return Http2Frames.grpcMessage(false, Bytes.concat(Template.text(REQUEST_ID), request));
     }
 
-    private static FuzzedServer.Response call(FuzzedServer server, PeerChannel channel, String urls, byte[] messages)
-            throws IOException {
+    private static byte[] call(FuzzedServer server, PeerChannel channel, String urls, byte[] messages) {
         String method = channel.name().charAt(0) + channel.name().substring(1).toLowerCase(Locale.ROOT);
         byte[] headers = Http2Frames.headers(
                 1,
@@ -314,7 +329,7 @@ final class PeerTarget implements FuzzTarget {
                 new MemberId(SENDER).toString(),
                 "nightjar-peer-urls",
                 urls);
-        return server.sendAsPeer(Bytes.concat(Http2Frames.PREFACE, headers, Http2Frames.data(1, 0, messages)));
+        return Bytes.concat(Http2Frames.PREFACE, headers, Http2Frames.data(1, 0, messages));
     }
 
     @Override

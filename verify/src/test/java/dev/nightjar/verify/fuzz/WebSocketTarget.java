@@ -58,7 +58,10 @@ final class WebSocketTarget implements FuzzTarget {
     @Override
     public void checkValidRequest() throws IOException {
         byte[] create = frame(FIN | TEXT, JsonSamples.valid(WATCH));
-        server.sendAsClient(handshake(WATCH, ""), create).assertContains("\"created\":true");
+        try (var connection = server.connectAsClient()) {
+            connection.expect(handshake(WATCH, ""), "101 Switching Protocols");
+            connection.expect(create, "\"created\":true");
+        }
     }
 
     @Override
@@ -77,7 +80,7 @@ final class WebSocketTarget implements FuzzTarget {
             case FRAMES -> input.payload();
             case HANDSHAKE -> frame(FIN | TEXT, JsonSamples.valid(path));
         };
-        long responseBytes = server.sendAsClient(handshake, frames).bytes();
+        long responseBytes = server.sendAsClient(handshake, frames);
         int requests = 1 + (mode == Mode.HANDSHAKE ? input.count("HTTP/") : 0);
         return new Traffic(handshake.length + frames.length + responseBytes, requests);
     }
