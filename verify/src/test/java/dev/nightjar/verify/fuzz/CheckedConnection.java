@@ -12,8 +12,7 @@ import java.nio.channels.SocketChannel;
 import java.time.Duration;
 
 /**
- * Sends valid requests and waits for their responses. Unlike {@link OtherThreads#awaitIdle}, it never stops waiting
- * while the server is still working. Not thread-safe.
+ * Sends valid requests and waits for their responses. Not thread-safe.
  */
 final class CheckedConnection implements AutoCloseable {
     static final Duration TIMEOUT = Duration.ofMinutes(1);

@@ -77,10 +77,11 @@ final class GrpcTarget implements FuzzTarget {
         MethodDescriptor put = Samples.method("Put");
         byte[] message =
                 Http2Frames.grpcMessage(true, Samples.valid(put.getInputType()).toByteArray());
-        try (var first = server.connectAsClient();
-                var second = server.connectAsClient()) {
-            first.expect(call(put, message), GRPC); // the response headers are sent with the result
-            second.expect(call(put, message), "value"); // the previous value, written by the first put
+        try (var connection = server.connectAsClient()) {
+            connection.expect(call(put, message), GRPC); // the response headers are sent with the result
+        }
+        try (var connection = server.connectAsClient()) {
+            connection.expect(call(put, message), "value"); // the previous value, written by the first put
         }
     }
 

@@ -232,22 +232,22 @@ final class PeerTarget implements FuzzTarget {
 
     @Override
     public void checkValidRequest() throws IOException {
-        expectSuccess(leader, proposal(entry(CommandType.PUT.number(), valid(PutRequest.getDescriptor()))));
+        expectResponse(leader, proposal(entry(CommandType.PUT.number(), valid(PutRequest.getDescriptor()))));
         // A response implies only that the entry is committed. The response to a second entry implies that the first is
         // applied.
-        expectSuccess(leader, proposal(entry(CommandType.ALARM.number(), new byte[0])));
+        expectResponse(leader, proposal(entry(CommandType.ALARM.number(), new byte[0])));
         try (var connection = leader.connectAsPeer()) {
             byte[] hash = Template.text("GET /members/hashkv HTTP/1.0\r\nContent-Length: 2\r\n\r\n{}");
             connection.expect(hash, "\"revision\":2");
         }
-        expectSuccess(follower, raftRequest(APPEND_ENTRIES, raft(AppendEntriesRequest.newBuilder())));
+        expectResponse(follower, raftRequest(APPEND_ENTRIES, raft(AppendEntriesRequest.newBuilder())));
         Await.poll(
                 "a heartbeat with a higher term to end the leadership",
                 CheckedConnection.TIMEOUT,
                 () -> follower.leadingTerm() == 0);
     }
 
-    private static void expectSuccess(FuzzedServer server, byte[] request) throws IOException {
+    private static void expectResponse(FuzzedServer server, byte[] request) throws IOException {
         try (var connection = server.connectAsPeer()) {
             connection.expect(request, REQUEST_ID + STATUS_OK);
         }

@@ -111,6 +111,7 @@ public abstract class OpenHashTable<E> {
         return slot;
     }
 
+    /** Uses the highest bits, so that resizing keeps each element at about the same relative position. */
     private int home(long hash) {
         return (int) (spread(hash) >>> (1 + Long.numberOfLeadingZeros(slots.length)));
     }
