@@ -86,18 +86,19 @@ final class WriteLedger {
     private List<Operation> takeIndeterminate(History history, long revision, List<Event> observed) {
         for (Iterator<List<Operation>> candidates = indeterminate.iterator(); candidates.hasNext(); ) {
             List<Operation> operations = candidates.next();
-            if (!observed.isEmpty() && describe(history.preview(operations)).equals(describe(observed))) {
+            if (!observed.isEmpty()
+                    && withoutPrevKv(history.preview(operations)).equals(withoutPrevKv(observed))) {
                 candidates.remove();
                 return operations;
             }
         }
-        throw new AssertionError("revision " + revision + " matches no write: " + describe(observed));
+        throw new AssertionError("revision " + revision + " matches no write: "
+                + observed.stream().map(WireText::of).toList());
     }
 
-    private static List<String> describe(List<Event> events) {
+    private static List<Event> withoutPrevKv(List<Event> events) {
         return events.stream()
                 .map(event -> event.toBuilder().clearPrevKv().build())
-                .map(WireText::of)
                 .toList();
     }
 }

@@ -67,6 +67,15 @@ class WriteLedgerTest {
     }
 
     @Test
+    void indeterminate_writes_with_long_values_of_equal_length_are_told_apart() {
+        String padding = "x".repeat(1000);
+        ledger.recordIndeterminate(put(padding + "a"));
+        ledger.recordIndeterminate(put(padding + "b"));
+        ledger.applyTo(history, 2, observedPut(padding + "b"));
+        assertThat(history.at(2).getFirst().getKv().getValue().toStringUtf8()).endsWith("b");
+    }
+
+    @Test
     void indeterminate_write_is_applied_at_most_once() {
         ledger.recordIndeterminate(put("a"));
         ledger.applyTo(history, 2, observedPut("a"));
