@@ -19,7 +19,8 @@ import java.util.concurrent.atomic.AtomicBoolean;
  */
 final class Lifecycle {
     private static final AtomicBoolean PRELOADED = new AtomicBoolean();
-    private static final ThreadTracker PRELOADER = new ThreadTracker();
+    /** The threads that load libraries in the background. {@link #start} waits for them, even if it fails. */
+    static final ThreadTracker PRELOADER = new ThreadTracker();
 
     private Lifecycle() {}
 

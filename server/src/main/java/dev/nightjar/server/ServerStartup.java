@@ -121,7 +121,7 @@ final class ServerStartup {
         TokenProvider tokens = TokenProvider.create(
                 config.client().auth(), SecureRandom::new, System::nanoTime, InstantSource.system());
         Bootstrap bootstrap = bootstrap();
-        ClientListener.preloadTls(config);
+        ClientListener.preloadTls(config, Lifecycle.PRELOADER);
 
         // Start the node and connect it to its peers.
         EventLoops loops = environment.loops().get();

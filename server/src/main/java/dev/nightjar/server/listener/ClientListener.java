@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.listener;
 
+import dev.nightjar.common.ThreadTracker;
 import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerUrl;
@@ -61,11 +62,11 @@ public final class ClientListener {
     }
 
     /** Loads the native TLS library in the background if a listener will need it. */
-    public static void preloadTls(ServerConfig config) {
+    public static void preloadTls(ServerConfig config, ThreadTracker threads) {
         if (ServerUrl.firstSecure(ListenUrls.all(config)) != null
                 && !config.client().tls().verification().isCertificateRequired()
                 && EventLoops.isNativeAccessEnabled()) {
-            Thread.ofPlatform().daemon().name("nightjar-prepare-tls").start(() -> {
+            threads.start("nightjar-prepare-tls", () -> {
                 boolean _ = OpenSsl.isAvailable();
             });
         }

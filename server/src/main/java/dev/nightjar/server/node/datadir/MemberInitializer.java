@@ -5,6 +5,7 @@
 package dev.nightjar.server.node.datadir;
 
 import dev.nightjar.api.etcdserverpb.Member;
+import dev.nightjar.common.ThreadTracker;
 import dev.nightjar.common.fs.FileErrors;
 import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.common.fs.OwnerOnlyFiles;
@@ -175,8 +176,8 @@ public final class MemberInitializer {
     private Restored writeInitialState(Ownership ownership, @Nullable StoreRestore backup, long revisionBump)
             throws IOException {
         ownership.writeOwnerFiles(FileSystem.real());
-        try (ExecutorService syncExecutor = Executors.newSingleThreadExecutor(
-                Thread.ofPlatform().daemon().name("nightjar-restore").factory())) {
+        ThreadTracker threads = new ThreadTracker();
+        try (ExecutorService syncExecutor = Executors.newSingleThreadExecutor(threads.factory("nightjar-restore"))) {
             SegmentLog.Options options = new SegmentLog.Options(
                     FileSystem.real(),
                     root.resolve(DataDirectory.STORE),
@@ -212,6 +213,8 @@ public final class MemberInitializer {
                         store::checkpoint);
                 return new Restored(store.publishedRevision(), store.keyCount());
             }
+        } finally {
+            threads.join();
         }
     }
 
