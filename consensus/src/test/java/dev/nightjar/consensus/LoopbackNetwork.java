@@ -4,6 +4,10 @@
  */
 package dev.nightjar.consensus;
 
+import com.google.protobuf.Message;
+import dev.nightjar.consensus.jraft.rpc.PeerMessages;
+import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.HashSet;
@@ -17,6 +21,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BiPredicate;
 
 /**
  * An in-process network with fault injection. Each direction between two members can be cut or delayed. A cut link
@@ -32,6 +37,8 @@ final class LoopbackNetwork implements AutoCloseable {
 
     private final AtomicLong fileBytes = new AtomicLong();
     private volatile long fileBytesLimit = Long.MAX_VALUE;
+
+    private volatile BiPredicate<MemberId, Message> filter = (_, _) -> true;
 
     private record Link(MemberId from, MemberId to) {}
 
@@ -53,10 +60,24 @@ final class LoopbackNetwork implements AutoCloseable {
         }
     }
 
-    /** Removes all cuts and delays. */
+    /** Shows each request and its target to the filter, and drops those that it rejects. */
+    void filter(BiPredicate<MemberId, Message> newFilter) {
+        filter = newFilter;
+    }
+
+    private boolean passesFilter(MemberId target, ByteBuffer request) {
+        try {
+            return filter.test(target, PeerMessages.decode(request.duplicate()));
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    /** Removes all cuts, delays and filters. */
     synchronized void heal() {
         cut.clear();
         delays.clear();
+        filter = (_, _) -> true;
     }
 
     /** Delays all messages in one direction. */
@@ -147,6 +168,9 @@ final class LoopbackNetwork implements AutoCloseable {
                     return CompletableFuture.failedFuture(new IllegalStateException("connection reset"));
                 }
                 var _ = response.thenAccept(bytes -> fileBytes.addAndGet(bytes.remaining()));
+            }
+            if (!passesFilter(target, request)) {
+                return response.orTimeout(timeout.toMillis(), TimeUnit.MILLISECONDS);
             }
             deliver(self, target, () -> {
                 Port port = ports.get(target);

@@ -6,15 +6,20 @@ package dev.nightjar.consensus;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesRequest;
+import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteRequest;
 import dev.nightjar.consensus.Membership.Members;
 import dev.nightjar.consensus.Membership.MembershipException;
 import dev.nightjar.consensus.Membership.MembershipFailure;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -152,23 +157,45 @@ class MembershipTest {
             MemberId firstMember = cluster.awaitLeader();
             write(cluster, firstMember, "a", 50);
             cluster.startJoiner(TWO);
-            cluster.network.delay(TWO, firstMember, Duration.ofMillis(100));
-            CompletableFuture<Void> added =
-                    cluster.consensus(firstMember).membership().addVoter(TWO);
-            while (!cluster.consensus(firstMember)
-                    .membership()
-                    .members()
-                    .voters()
-                    .contains(TWO)) {
-                cluster.changes.awaitAny(Duration.ofMillis(1));
-            }
-            cluster.network.isolate(TWO); // already in the configuration, but has not acknowledged it
-            assertThat(failureOf(added)).isEqualTo(MembershipFailure.LEADERSHIP_LOST);
+            AtomicBoolean joint = new AtomicBoolean();
+            Set<Long> ledTerms = ConcurrentHashMap.newKeySet();
+            cluster.network.filter((_, request) -> {
+                if (!(request instanceof AppendEntriesRequest append)) {
+                    return true;
+                }
+                ledTerms.add(append.getTerm());
+                if (append.getEntriesList().stream().anyMatch(entry -> entry.getOldPeersCount() > 0)) {
+                    joint.set(true);
+                }
+                return !joint.get();
+            });
+            assertThat(failureOf(cluster.consensus(firstMember).membership().addVoter(TWO)))
+                    .isEqualTo(MembershipFailure.LEADERSHIP_LOST);
+            // Votes still pass, so the member is elected again, and loses its quorum before it commits anything.
+            cluster.changes.awaitThat(() -> ledTerms.size() >= 3);
             cluster.network.heal();
             while (!tryWrite(cluster, cluster.awaitLeader())) { // leadership may change again
                 cluster.changes.awaitAny(Duration.ofMillis(1));
             }
             cluster.changes.awaitThat(() -> cluster.machine(TWO).commands().contains("after"));
+        }
+    }
+
+    @Test
+    void leader_that_loses_its_quorum_in_a_stable_configuration_keeps_its_term() throws Exception {
+        try (TestCluster cluster = TestCluster.withFastElections(directory, 2)) {
+            MemberId leader = cluster.awaitLeader();
+            cluster.network.isolate(leader);
+            cluster.changes.awaitThat(() -> !cluster.consensus(leader).status().isLeader());
+            CompletableFuture<Long> proposedTerm = new CompletableFuture<>();
+            cluster.network.filter((target, request) -> {
+                if (!target.equals(leader) && request instanceof RequestVoteRequest preVote) {
+                    proposedTerm.complete(preVote.getTerm());
+                }
+                return true;
+            });
+            assertThat(proposedTerm.get(60, TimeUnit.SECONDS))
+                    .isEqualTo(cluster.consensus(leader).status().term() + 1);
         }
     }
 

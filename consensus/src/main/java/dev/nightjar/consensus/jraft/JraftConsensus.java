@@ -167,7 +167,7 @@ public final class JraftConsensus implements Consensus {
 
         var durableIndex = new DurableIndex(log::lastIndex, log::lastTerm);
         stateMachine = new JraftStateMachine(
-                delegate, config.self(), vote.getTerm(), durableIndex, new StateMachineListener());
+                delegate, config.self(), vote.getTerm(), durableIndex, new StateMachineListener(vote));
         node = new JraftNode(
                 "nightjar-" + LAST_GROUP_ID.incrementAndGet(),
                 PeerIds.peerOf(config.self()),
@@ -435,14 +435,19 @@ public final class JraftConsensus implements Consensus {
 
     /** Passes the apply thread's events on to the other components. */
     private final class StateMachineListener implements JraftStateMachine.Listener {
-        private boolean wasLeader;
+        private final VoteStorage vote;
+
+        StateMachineListener(VoteStorage vote) {
+            this.vote = vote;
+        }
+
+        @Override
+        public void onQuorumLost() {
+            executor.execute(() -> node.ensureElectionAfterStepDown(vote.getTerm()));
+        }
 
         @Override
         public void onRoleChange(Role role) {
-            if (wasLeader && !role.isLeader()) {
-                executor.execute(() -> node.ensureElectionAfterStepDown(role.term()));
-            }
-            wasLeader = role.isLeader();
             membership.scheduleRefresh();
             transfer.onRoleChange(role);
             earlyElection.restoreTimeout();

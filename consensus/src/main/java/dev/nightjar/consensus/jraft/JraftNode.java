@@ -126,13 +126,16 @@ final class JraftNode extends NodeImpl {
     }
 
     /**
-     * Makes a former leader of {@code term} look for a new leader, by injecting a vote request for the next term from a
-     * candidate with an empty log. This has no effect if another election has already taken place.
+     * Lets a former leader campaign again if it lost its quorum while adding a second voter.
+     *
+     * <p>After the step-down, JRaft goes on to check the old half of the joint configuration. If that is this node
+     * alone, it records a leader lease that never expires. Only another step-down resets the lease, so this method
+     * injects a vote request for the next term, from a candidate with an empty log.
+     *
+     * @param term the current term
      */
     void ensureElectionAfterStepDown(long term) {
-        // isLeader(true) takes the node lock, so the step-down is complete. A transferring leader must keep
-        // replicating.
-        if (isLeader(true) || getNodeState() != State.STATE_FOLLOWER) {
+        if (!hasEndlessLease()) {
             return;
         }
         Message _ = handleRequestVoteRequest(RequestVoteRequest.newBuilder()
@@ -144,6 +147,18 @@ final class JraftNode extends NodeImpl {
                 .setLastLogTerm(0)
                 .setPreVote(false)
                 .build());
+    }
+
+    private boolean hasEndlessLease() {
+        readLock.lock();
+        try {
+            ConfigurationEntry latest = (ConfigurationEntry) CONFIGURATION.get(this);
+            return getNodeState() == State.STATE_FOLLOWER
+                    && getLeaderId() == null
+                    && latest.getOldConf().listPeers().equals(List.of(getServerId()));
+        } finally {
+            readLock.unlock();
+        }
     }
 
     @Override

@@ -63,6 +63,9 @@ final class JraftStateMachine implements com.alipay.sofa.jraft.StateMachine {
         /** Called before the state machine is notified. */
         void onRoleChange(Role role);
 
+        /** Called when a leader has stepped down for lack of a quorum, even one that had not committed anything. */
+        void onQuorumLost();
+
         /** Called when JRaft's configuration has changed, or is about to be replaced by a snapshot's. */
         void onConfigurationChange();
 
@@ -202,6 +205,9 @@ final class JraftStateMachine implements com.alipay.sofa.jraft.StateMachine {
     @Override
     public void onLeaderStop(Status reason) {
         changeRole(new Role(role.term(), null, false));
+        if (reason.getRaftError() == RaftError.ERAFTTIMEDOUT) {
+            listener.onQuorumLost();
+        }
     }
 
     @Override
