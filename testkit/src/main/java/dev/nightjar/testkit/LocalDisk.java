@@ -27,6 +27,7 @@ public final class LocalDisk {
     private final Path directory;
     private final boolean persistent;
     private final Map<Path, UnsyncedChanges> files = new ConcurrentHashMap<>();
+    private final LocalPageCache pageCache = new LocalPageCache();
 
     /** The maximum total size of the directory. This and the following fields are guarded by this. */
     private long capacityBytes = Long.MAX_VALUE;
@@ -68,8 +69,14 @@ public final class LocalDisk {
         nextSyncFails = true;
     }
 
+    /** Returns the page cache, which injects read faults. */
+    public LocalPageCache pageCache() {
+        return pageCache;
+    }
+
     /** Clears all injected faults. */
     public synchronized void repair() {
+        pageCache.repair();
         capacityBytes = Long.MAX_VALUE;
         syncDelayNanos = 0;
         nextSyncFails = false;

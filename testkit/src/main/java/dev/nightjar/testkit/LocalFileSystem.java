@@ -8,6 +8,7 @@ import dev.nightjar.common.fs.FileHandle;
 import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.common.fs.FileSystem.OpenMode;
 import dev.nightjar.common.fs.ForwardingFileSystem;
+import dev.nightjar.common.fs.PageCache;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -32,7 +33,7 @@ final class LocalFileSystem extends ForwardingFileSystem {
     @Override
     public FileHandle open(Path path, OpenMode mode) throws IOException {
         if (mode == OpenMode.READ) {
-            return delegate.open(path, mode);
+            return new CachedFile(path, delegate.open(path, mode));
         }
         if (mode.creates()) {
             beforeChange(path);
@@ -69,7 +70,28 @@ final class LocalFileSystem extends ForwardingFileSystem {
         return Math.min(disk.usableBytes(), super.usableBytes(directory));
     }
 
-    private final class LocalFile extends ForwardingFile {
+    private class CachedFile extends ForwardingFile {
+        final LocalPageCache.FilePages pages;
+
+        CachedFile(Path path, FileHandle file) {
+            super(path, file);
+            this.pages = disk.pageCache().newFile(file.pageCache());
+        }
+
+        @Override
+        public int read(ByteBuffer target, long position) throws IOException {
+            int bytes = file.read(target, position);
+            pages.read(position, position + bytes);
+            return bytes;
+        }
+
+        @Override
+        public PageCache pageCache() {
+            return pages;
+        }
+    }
+
+    private final class LocalFile extends CachedFile {
         private final UnsyncedChanges changes;
 
         LocalFile(Path path, FileHandle file) {
@@ -83,6 +105,7 @@ final class LocalFileSystem extends ForwardingFileSystem {
             long size = file.size();
             disk.beforeChange(position + source.remaining() - size);
             changes.saveUndo(size, position, source.remaining(), file);
+            pages.add(position, position + source.remaining());
             return file.write(source, position);
         }
 

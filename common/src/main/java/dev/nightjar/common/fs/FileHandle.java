@@ -65,4 +65,9 @@ public interface FileHandle extends Closeable {
      * raises SIGBUS on a full disk.
      */
     MemorySegment map(long bytes, Arena arena) throws IOException;
+
+    /** Returns the page cache behind this file's mappings. Like them, it remains usable after the file is closed. */
+    default PageCache pageCache() {
+        return PageCache.RESIDENT;
+    }
 }

@@ -146,6 +146,11 @@ public abstract class ForwardingFileSystem implements FileSystem {
         }
 
         @Override
+        public PageCache pageCache() {
+            return file.pageCache();
+        }
+
+        @Override
         public void close() throws IOException {
             file.close();
         }

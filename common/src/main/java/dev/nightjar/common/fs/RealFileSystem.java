@@ -226,6 +226,11 @@ final class RealFileSystem implements FileSystem {
         }
 
         @Override
+        public PageCache pageCache() {
+            return SystemPageCache.create();
+        }
+
+        @Override
         public void close() throws IOException {
             channel.close();
         }

@@ -312,9 +312,10 @@ public final class Compaction implements RecordStore.MergeIndex {
             return true;
         }
         byte[] key = change.key();
+        long revision = change.revision();
         long stamp = index.lock().readLock();
         try {
-            return index.contains(key, change.revision(), address);
+            return index.contains(key, revision, address);
         } finally {
             index.lock().unlockRead(stamp);
         }
@@ -323,9 +324,10 @@ public final class Compaction implements RecordStore.MergeIndex {
     @Override
     public boolean onMoved(long oldAddress, long newAddress, StoredRecord change) {
         byte[] key = change.key();
+        long revision = change.revision();
         long stamp = index.lock().writeLock();
         try {
-            return index.relocate(key, change.revision(), oldAddress, newAddress);
+            return index.relocate(key, revision, oldAddress, newAddress);
         } finally {
             index.lock().unlockWrite(stamp);
         }

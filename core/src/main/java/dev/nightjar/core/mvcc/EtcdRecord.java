@@ -97,12 +97,19 @@ public final class EtcdRecord {
 
     /** Copies the bucket value into {@code target} at the given offset. */
     public void writeValue(byte[] target, int offset) {
+        load();
         MemorySegment to = MemorySegment.ofArray(target);
         long next = offset;
         next = copy(start, leaseStart, to, next);
         next = copy(valueStart, end, to, next);
         copy(leaseStart, valueStart, to, next);
         verify();
+    }
+
+    private void load() {
+        if (record != null) {
+            record.loadBody(0, record.bodyLength());
+        }
     }
 
     private void verify() {
@@ -118,6 +125,7 @@ public final class EtcdRecord {
 
     /** Adds the bucket key and value to a checksum, copying through {@code buffer}. */
     void updateChecksum(Checksum checksum, byte[] buffer) {
+        load();
         checksum.update(key());
         updateChecksum(checksum, buffer, start, leaseStart);
         updateChecksum(checksum, buffer, valueStart, end);

@@ -102,6 +102,7 @@ public final class KvView {
     /** Returns a copy of the encoded KeyValue, optionally without its value field. */
     public byte[] toByteArray(boolean withoutValue) {
         byte[] copy = new byte[withoutValue ? prefixLength : length];
+        record.loadBody(0, copy.length);
         MemorySegment.copy(memory, ValueLayout.JAVA_BYTE, start, copy, 0, copy.length);
         record.verifyBody(0, copy.length);
         return copy;
@@ -113,6 +114,8 @@ public final class KvView {
         int otherLength = other.valueLength();
         long from = start + length - ownLength;
         long otherFrom = other.start + other.length - otherLength;
+        record.loadBody(length - ownLength, Math.min(ownLength, otherLength));
+        other.record.loadBody(other.length - otherLength, Math.min(ownLength, otherLength));
         long offset = MemorySegment.mismatch(
                 memory, from, from + ownLength, other.memory, otherFrom, otherFrom + otherLength);
         record.verifyBody(length - ownLength, (int) (offset < 0 ? ownLength : Math.min(offset + 1, ownLength)));
@@ -130,6 +133,7 @@ public final class KvView {
     long valueHead() {
         int valueLength = valueLength();
         long from = start + length - valueLength;
+        record.loadBody(length - valueLength, Math.min(Long.BYTES, valueLength));
         long head = 0;
         for (int i = 0; i < Long.BYTES; i++) {
             head = head << Byte.SIZE | (i < valueLength ? memory.get(ValueLayout.JAVA_BYTE, from + i) & 0xff : 0);

@@ -385,7 +385,8 @@ public final class MvccStore implements AutoCloseable {
                     index.lock().unlockRead(stamp);
                 }
                 for (LeasedKey leased : scan.found) {
-                    visitor.accept(leased.key, new KvView(RangeReader.read(log, leased.address)).lease());
+                    visitor.accept(
+                            leased.key, new KvView(RangeReader.read(log.withReadahead(), leased.address)).lease());
                 }
                 scan.found.clear();
             }

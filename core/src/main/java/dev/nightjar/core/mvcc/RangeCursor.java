@@ -370,6 +370,7 @@ public final class RangeCursor implements ChunkedRead {
             return 0;
         }
         int count = (int) Math.min(end, partialLength - partialOffset);
+        record.loadBody(partialOffset, count);
         MemorySegment.copy(record.memory(), record.bodyOffset() + partialOffset, out, 0, count);
         record.verifyBody(partialOffset, count);
         partialOffset += count;
@@ -389,6 +390,7 @@ public final class RangeCursor implements ChunkedRead {
         out.set(ValueLayout.JAVA_BYTE, start, tag);
         long offset = Varint.write(out, start + 1, length);
         int count = (int) Math.min(end - offset, length);
+        record.loadBody(0, count);
         MemorySegment.copy(record.memory(), record.bodyOffset(), out, offset, count);
         if (staleRecords > 0 || !record.isVerifiedOnRead()) {
             record.verifyBody(0, count);

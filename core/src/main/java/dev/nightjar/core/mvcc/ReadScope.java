@@ -96,13 +96,16 @@ final class ReadScope implements RangeReader.Source, AutoCloseable {
         if (record != null) {
             return record;
         }
+        long address;
+        RecordStore.Snapshot log;
         long stamp = index().lock().readLock();
         try {
-            long address = index().find(key, revision);
-            return address == 0 ? null : log().read(address);
+            address = index().find(key, revision);
+            log = log();
         } finally {
             index().lock().unlockRead(stamp);
         }
+        return address == 0 ? null : log.read(address);
     }
 
     /** Opens another scope with the same references; returns null if this one is closed. */

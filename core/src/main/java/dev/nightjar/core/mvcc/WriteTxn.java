@@ -15,6 +15,7 @@ import dev.nightjar.core.storage.StoredRecord;
 import java.nio.ByteBuffer;
 import java.util.BitSet;
 import java.util.Iterator;
+import java.util.List;
 import java.util.NoSuchElementException;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -63,13 +64,8 @@ public final class WriteTxn {
 
     /** Returns the newest value of a key, including this transaction's writes, or null if the key does not exist. */
     public @Nullable KvView get(byte[] key) {
-        long stamp = index.lock().readLock();
-        try {
-            long address = index.find(key, revision());
-            return address == 0 ? null : new KvView(RangeReader.read(batch.records(), address));
-        } finally {
-            index.lock().unlockRead(stamp);
-        }
+        List<KvView> found = range(RangeQuery.of(key)).kvs();
+        return found.isEmpty() ? null : found.getFirst();
     }
 
     /**

@@ -197,6 +197,11 @@ public interface RecordStore extends AutoCloseable {
      * reference is closed.
      */
     interface Snapshot extends RecordReader, AutoCloseable {
+        /** Returns a reader for callers that visit a large part of the store, in any order. */
+        default RecordReader withReadahead() {
+            return this;
+        }
+
         /** Adds a reference; the caller must already hold one. */
         void retain();
 

@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  * comes first in a row.
  *
  * <p>A record read from a segment has been verified up to its value. The methods that copy the body verify what they
- * copy; code that reads it through {@link #memory} must call {@link #verifyBody}.
+ * copy; code that reads it through {@link #memory} must call {@link #loadBody} before and {@link #verifyBody} after.
  */
 public final class StoredRecord {
 
@@ -47,7 +47,7 @@ public final class StoredRecord {
     private final MemorySegment memory;
     private final long offset;
     private final int bodyLength;
-    private final @Nullable Verifier verifier;
+    private final @Nullable Source source;
 
     /**
      * Creates a view that needs no further verification: the record is not in a file, or its frame has just been
@@ -57,11 +57,11 @@ public final class StoredRecord {
         this(memory, offset, null);
     }
 
-    public StoredRecord(MemorySegment memory, long offset, @Nullable Verifier verifier) {
+    public StoredRecord(MemorySegment memory, long offset, @Nullable Source source) {
         this.memory = memory;
         this.offset = offset;
         this.bodyLength = memory.get(INT, offset + BODY_LENGTH);
-        this.verifier = verifier;
+        this.source = source;
     }
 
     /**
@@ -71,13 +71,20 @@ public final class StoredRecord {
      * @throws java.io.UncheckedIOException caused by a {@link CorruptStoreException} on a mismatch
      */
     public void verifyBody(int from, int count) {
-        if (verifier == null) {
+        if (source == null) {
             return;
         }
         if (RecordChecksum.isLarge(bodyLength) && from + count > prefixLength()) {
-            verifier.verifyBlocks(bodyOffset() + from, bodyOffset() + from + count);
+            source.verifyBlocks(bodyOffset() + from, bodyOffset() + from + count);
         } else {
-            verifier.verifyRecord(offset);
+            source.verifyRecord(offset);
+        }
+    }
+
+    /** Brings a range of the body into the page cache, unless reading the record has done so. */
+    public void loadBody(int from, int count) {
+        if (source != null && !isVerifiedOnRead()) {
+            source.load(bodyOffset() + from, bodyOffset() + from + count);
         }
     }
 
@@ -170,6 +177,7 @@ public final class StoredRecord {
 
     /** Returns a verified heap copy, which outlives the snapshot. */
     public StoredRecord copyToHeap() {
+        loadBody(0, bodyLength);
         byte[] copy = copy(offset, totalBytes());
         verifyBody(0, bodyLength);
         return new StoredRecord(MemorySegment.ofArray(copy), 0);
@@ -184,6 +192,7 @@ public final class StoredRecord {
 
     /** Copies the body into an array and verifies it. */
     public void copyBody(byte[] target, int targetOffset) {
+        loadBody(0, bodyLength);
         MemorySegment.copy(memory, ValueLayout.JAVA_BYTE, bodyOffset(), target, targetOffset, bodyLength);
         verifyBody(0, bodyLength);
     }
@@ -191,6 +200,7 @@ public final class StoredRecord {
     /** Returns a verified copy of a row's content. */
     public byte[] content() {
         int prefix = prefixLength();
+        loadBody(0, bodyLength);
         byte[] content = copy(bodyOffset() + prefix, bodyLength - prefix);
         verifyBody(prefix, content.length);
         return content;
@@ -202,8 +212,11 @@ public final class StoredRecord {
         return bytes;
     }
 
-    /** Verifies bytes of the segment that holds a record. Throws as {@link StoredRecord#verifyBody} does. */
-    public interface Verifier {
+    /** The segment that holds a record. Verification throws as {@link StoredRecord#verifyBody} does. */
+    public interface Source {
+        /** Brings the bytes in {@code [from, to)} into the page cache. */
+        void load(long from, long to);
+
         /** Verifies the record at an offset, except for a large value. */
         void verifyRecord(long offset);
 

@@ -4,9 +4,11 @@
  */
 package dev.nightjar.core.storage.segment;
 
+import dev.nightjar.common.fs.DiskReads;
 import dev.nightjar.common.fs.FileHandle;
 import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.common.fs.FileSystem.OpenMode;
+import dev.nightjar.common.fs.PageCache;
 import dev.nightjar.core.storage.CorruptStoreException;
 import dev.nightjar.core.storage.FrameFormat;
 import dev.nightjar.core.storage.FrameIndex;
@@ -35,7 +37,7 @@ import org.jspecify.annotations.Nullable;
  * <p>Records are valid only while their reader holds a {@link SegmentTable} that contains the segment. Mapped bytes at
  * or beyond {@link #end} must not be accessed: the file may be truncated there, or have holes.
  */
-public final class Segment implements StoredRecord.Verifier {
+public final class Segment implements StoredRecord.Source {
 
     /**
      * The preallocation step: about a millisecond of writing, and few mappings per segment. Zeros are written because
@@ -52,6 +54,12 @@ public final class Segment implements StoredRecord.Verifier {
     private static final int CHECKSUM_BYTES = 64 << 10;
 
     private static final int ZEROS_BYTES = 64 << 10;
+
+    /** The first read from disk of a scan; Linux's default readahead. */
+    private static final int READAHEAD_BYTES = 128 << 10;
+
+    /** Sequential reads grow to this size, at which bandwidth rather than latency is the limit. */
+    private static final int MAX_READAHEAD_BYTES = 1 << 20;
 
     /** The header and path change only in {@link #finish}, before the segment is published. */
     private SegmentHeader header;
@@ -74,12 +82,19 @@ public final class Segment implements StoredRecord.Verifier {
     private long syncedBytes;
 
     private final BlockChecksums blocks = new BlockChecksums();
+    private final PageCache pages;
+
+    // The last read from disk. A race affects only the size of the next one.
+    private volatile long loadedFrom;
+    private volatile long loadedTo;
+
     private volatile Consumer<CorruptStoreException> corruptionListener = finding -> {};
 
     public Segment(SegmentHeader header, Path path, FileHandle file) {
         this.header = header;
         this.path = path;
         this.file = file;
+        this.pages = file.pageCache();
         this.lastRevision = header.before().revision();
     }
 
@@ -386,6 +401,38 @@ public final class Segment implements StoredRecord.Verifier {
         return new StoredRecord(memory, offset, this);
     }
 
+    /** Like {@link #read}, but with readahead, for callers that visit much of the segment. */
+    StoredRecord readInBulk(long offset) {
+        load(offset, offset + StoredRecord.HEADER_BYTES, READAHEAD_BYTES);
+        return read(offset);
+    }
+
+    @Override
+    public void load(long from, long to) {
+        // A record's length is unknown until its header is read. One page more usually saves a second read.
+        load(from, to, PageCache.PAGE_BYTES);
+    }
+
+    /**
+     * Unless a range is cached, reads it from disk, extended to {@code minBytes}. A read that continues the previous one
+     * is twice as long, as when a range visits keys in the order in which they were written.
+     */
+    private void load(long from, long to, int minBytes) {
+        long limit = end;
+        MemorySegment source = memory;
+        long needed = Math.min(to, limit);
+        if (from >= needed || pages.contains(source, from, needed)) {
+            return;
+        }
+        DiskReads.beforeRead();
+        boolean continues = from > loadedFrom && from <= loadedTo + 2 * PageCache.PAGE_BYTES && to > loadedTo;
+        long bytes = Math.clamp(continues ? 2 * (loadedTo - loadedFrom) : 0, minBytes, MAX_READAHEAD_BYTES);
+        long stop = Math.clamp(from + bytes, needed, limit);
+        loadedFrom = from;
+        loadedTo = stop;
+        pages.load(source, from, stop);
+    }
+
     @Override
     public void verifyRecord(long offset) {
         long limit = end; // read before memory, so that the mapping covers it
@@ -393,7 +440,11 @@ public final class Segment implements StoredRecord.Verifier {
             throw new IllegalStateException("no record at offset " + offset + " of " + path);
         }
         MemorySegment source = memory;
+        load(offset, offset + StoredRecord.HEADER_BYTES);
         long covered = RecordChecksum.coveredEnd(source, offset, limit);
+        if (covered / PageCache.PAGE_BYTES != offset / PageCache.PAGE_BYTES) {
+            load(offset, covered);
+        }
         if (!RecordChecksum.matches(source, offset, covered, RecordAddress.of(header.fileId(), offset))) {
             verifyBlocks(offset, covered);
         }
@@ -404,6 +455,7 @@ public final class Segment implements StoredRecord.Verifier {
     public void verifyBlocks(long from, long to) {
         long limit = end;
         MemorySegment source = memory;
+        load(from, to);
         if (blocks.matches(source, from, to, limit)) {
             return;
         }
@@ -412,13 +464,14 @@ public final class Segment implements StoredRecord.Verifier {
         long first = Math.max(SegmentHeader.BYTES, frameIndex.floor(blocksStart));
         long last = first;
         while (last < blocksEnd) {
-            last += frameHeader(last).totalBytes();
+            last += frameHeaderWithoutReadahead(last).totalBytes();
             if (last <= blocksStart) {
                 first = last;
             }
         }
         long framesStart = first;
         long framesEnd = last;
+        load(framesStart, framesEnd);
         blocks.load(source, framesStart, framesEnd, limit, () -> {
             for (long pos = framesStart; pos < framesEnd; ) {
                 pos += verifyFrame(pos).totalBytes();
@@ -428,6 +481,12 @@ public final class Segment implements StoredRecord.Verifier {
 
     /** Verifies and returns the header of the frame at an offset below {@link #end}. */
     FrameFormat.Header frameHeader(long offset) {
+        load(offset, offset + FrameFormat.HEADER_BYTES, READAHEAD_BYTES);
+        return frameHeaderWithoutReadahead(offset);
+    }
+
+    private FrameFormat.Header frameHeaderWithoutReadahead(long offset) {
+        load(offset, offset + FrameFormat.HEADER_BYTES);
         FrameFormat.Header frame = FrameFormat.readHeader(memory, offset, origin(offset));
         if (frame == null) {
             throw corrupt(offset, "the frame header is damaged");
@@ -438,6 +497,7 @@ public final class Segment implements StoredRecord.Verifier {
     /** Verifies the whole frame at an offset below {@link #end} and returns its header. */
     public FrameFormat.Header verifyFrame(long offset) {
         FrameFormat.Header frame = frameHeader(offset);
+        load(offset, offset + frame.totalBytes(), READAHEAD_BYTES);
         if (!FrameFormat.matchesChecksum(memory, offset, frame)) {
             throw corrupt(offset, "the frame does not match its checksum");
         }
@@ -458,6 +518,7 @@ public final class Segment implements StoredRecord.Verifier {
     /** Returns a checksum of the immutable bytes just before an offset at or below {@link #end}. */
     public int checksumBefore(long offset) {
         long from = Math.max(0, offset - CHECKSUM_BYTES);
+        load(from, offset);
         CRC32C crc = new CRC32C();
         crc.update(memory.asSlice(from, offset - from).asByteBuffer());
         return (int) crc.getValue();

@@ -5,6 +5,7 @@
 package dev.nightjar.core.storage.segment;
 
 import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.common.fs.PageCache;
 import dev.nightjar.core.storage.CorruptStoreException;
 import java.io.IOException;
 import java.lang.foreign.Arena;
@@ -71,6 +72,7 @@ public final class SegmentSet {
 
     /** Retains and returns the current table, which the caller closes. */
     public SegmentTable acquire() {
+        PageCache.refresh();
         SegmentTable current = table;
         while (!current.tryRetain()) {
             current = table;

@@ -157,7 +157,7 @@ public final class SegmentTable implements RecordStore.Snapshot {
         if (segment == null) {
             return 0;
         }
-        StoredRecord record = segment.read(RecordAddress.offset(address));
+        StoredRecord record = segment.readInBulk(RecordAddress.offset(address));
         segment.usage().release(record);
         return record.totalBytes();
     }
@@ -196,6 +196,14 @@ public final class SegmentTable implements RecordStore.Snapshot {
     public @Nullable StoredRecord read(long address) {
         Segment segment = find(RecordAddress.fileId(address));
         return segment == null ? null : segment.read(RecordAddress.offset(address));
+    }
+
+    @Override
+    public RecordStore.RecordReader withReadahead() {
+        return address -> {
+            Segment segment = find(RecordAddress.fileId(address));
+            return segment == null ? null : segment.readInBulk(RecordAddress.offset(address));
+        };
     }
 
     @Override
@@ -238,7 +246,7 @@ public final class SegmentTable implements RecordStore.Snapshot {
         @Override
         public @Nullable StoredRecord next() {
             while (pos < frameEnd || nextFrame()) {
-                StoredRecord record = segments[nextSegment - 1].read(pos);
+                StoredRecord record = segments[nextSegment - 1].readInBulk(pos);
                 pos += record.totalBytes();
                 if (record.type().isChange() && record.revision() >= from) {
                     if (record.revision() <= to) {
