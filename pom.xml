@@ -68,6 +68,7 @@
     <!-- Test dependencies -->
     <junit.version>6.1.3</junit.version>
     <assertj.version>3.27.7</assertj.version>
+    <awaitility.version>4.3.0</awaitility.version>
     <archunit.version>1.5.1</archunit.version>
     <jetcd.version>0.8.6</jetcd.version>
     <jazzer.version>0.30.0</jazzer.version>
@@ -264,6 +265,11 @@
         <groupId>org.assertj</groupId>
         <artifactId>assertj-core</artifactId>
         <version>${assertj.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.awaitility</groupId>
+        <artifactId>awaitility</artifactId>
+        <version>${awaitility.version}</version>
       </dependency>
       <dependency>
         <groupId>com.tngtech.archunit</groupId>

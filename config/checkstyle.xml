@@ -10,6 +10,11 @@
     <property name="fileExtensions" value="java"/>
   </module>
   <module name="RegexpSingleline">
+    <property name="format" value="getLong\(&quot;nightjar\.seed&quot;, \D"/>
+    <property name="message" value="Default to a fixed seed; ./check --soak supplies random ones."/>
+    <property name="fileExtensions" value="java"/>
+  </module>
+  <module name="RegexpSingleline">
     <property name="format" value="System\.(out|err)\.print"/>
     <property name="message" value="Use a logger or an injected PrintStream."/>
     <property name="fileExtensions" value="java"/>

@@ -4,10 +4,13 @@
  */
 package dev.nightjar;
 
+import static org.awaitility.Awaitility.await;
+
 import java.io.IOException;
 import java.io.OutputStream;
 import java.net.HttpURLConnection;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 
 /** An HTTP client for the metrics endpoint and the JSON gateway. */
 final class Http {
@@ -22,13 +25,12 @@ final class Http {
         return Double.parseDouble(line.substring(name.length() + 1));
     }
 
-    /** Each attempt is an HTTP request; the test's timeout ends the loop. */
-    static void awaitMetric(Nightjar server, String name, int expected) throws IOException, InterruptedException {
-        while (metric(server, name) != expected) {
-            if (Thread.interrupted()) {
-                throw new InterruptedException(name + " is " + metric(server, name) + ", not " + expected);
-            }
-        }
+    static void awaitMetric(Nightjar server, String name, int expected) {
+        await().dontCatchUncaughtExceptions()
+                .pollInSameThread()
+                .atMost(Duration.ofMinutes(1))
+                .alias(name)
+                .until(() -> metric(server, name), value -> value == expected);
     }
 
     /** Calls the JSON gateway. */

@@ -6,6 +6,7 @@ package dev.nightjar;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import java.io.IOException;
 import java.net.InetAddress;
@@ -120,12 +121,12 @@ class NightjarTest {
                 Nightjar.builder().historyRetention(Duration.ofMillis(200)).start()) {
             server.store().put("a", "1");
             server.store().put("a", "2");
-            assertThatThrownBy(() -> {
-                        while (true) {
-                            server.store().range(Op.get("a").withRevision(2));
-                        }
-                    })
-                    .isInstanceOf(CompactedException.class);
+            await().dontCatchUncaughtExceptions()
+                    .pollInSameThread()
+                    .atMost(Duration.ofMinutes(1))
+                    .untilAsserted(() -> assertThatThrownBy(
+                                    () -> server.store().range(Op.get("a").withRevision(2)))
+                            .isInstanceOf(CompactedException.class));
         }
     }
 
@@ -179,14 +180,18 @@ class NightjarTest {
     }
 
     private static void removeWhenHealthy(Nightjar server, String id) {
-        while (true) {
-            try {
-                server.removeMember(id);
-                return;
-            } catch (UnavailableException e) {
-                assertThat(e).hasMessageContaining("unhealthy cluster");
-            }
-        }
+        await().dontCatchUncaughtExceptions()
+                .pollInSameThread()
+                .atMost(Duration.ofMinutes(1))
+                .until(() -> {
+                    try {
+                        server.removeMember(id);
+                        return true;
+                    } catch (UnavailableException e) {
+                        assertThat(e).hasMessageContaining("unhealthy cluster");
+                        return false;
+                    }
+                });
     }
 
     @Test

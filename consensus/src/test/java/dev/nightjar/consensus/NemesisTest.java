@@ -55,7 +55,7 @@ class NemesisTest {
     @Test
     @Timeout(value = 15, unit = TimeUnit.MINUTES)
     void random_faults_cause_no_lost_writes_or_stale_reads() throws Exception {
-        long seed = Long.getLong("nightjar.seed", System.nanoTime());
+        long seed = Long.getLong("nightjar.seed", 1);
         try (TestCluster cluster = TestCluster.withFastElections(directory, 3)) {
             cluster.awaitLeader();
             List<CompletableFuture<Void>> clients = new ArrayList<>();

@@ -35,6 +35,7 @@ import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -44,9 +45,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -234,7 +233,7 @@ final class DataFileLifetimeTest {
     @Test
     @Tag("full")
     void clients_see_no_error_and_lose_no_event_while_files_are_unmapped() throws Exception {
-        long seed = Long.getLong("nightjar.seed", System.nanoTime());
+        long seed = Long.getLong("nightjar.seed", 1);
         LOG.info("seed {}", seed);
         Random random = new Random(seed);
         write();
@@ -347,12 +346,10 @@ final class DataFileLifetimeTest {
         }
     }
 
-    private void awaitNoDeletedFiles() throws IOException {
-        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(60);
-        while (!deletedFilesInUse().isEmpty() && System.nanoTime() - deadline < 0) {
-            LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(50));
-        }
-        assertThat(deletedFilesInUse()).isEmpty();
+    private void awaitNoDeletedFiles() {
+        Polling.await()
+                .pollInterval(Duration.ofMillis(50))
+                .untilAsserted(() -> assertThat(deletedFilesInUse()).isEmpty());
     }
 
     /** Returns the files in the test directory that this process has mapped or open, according to {@code /proc}. */

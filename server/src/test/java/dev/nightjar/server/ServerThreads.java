@@ -7,7 +7,6 @@ package dev.nightjar.server;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 
 /** Checks for leaked server threads. */
@@ -26,18 +25,16 @@ public final class ServerThreads {
     }
 
     private static void awaitExit(Predicate<String> filter) {
-        long deadline = System.nanoTime() + TimeUnit.MINUTES.toNanos(1);
-        while (true) {
-            List<String> remaining = Thread.getAllStackTraces().keySet().stream()
-                    .filter(Thread::isAlive)
-                    .map(Thread::getName)
-                    .filter(name -> name.startsWith("nightjar-") && filter.test(name))
-                    .toList();
-            if (remaining.isEmpty()) {
-                return;
-            }
-            assertThat(System.nanoTime()).as("leaked threads: %s", remaining).isLessThan(deadline);
-            Thread.onSpinWait();
-        }
+        Polling.await()
+                .untilAsserted(
+                        () -> assertThat(running(filter)).as("leaked threads").isEmpty());
+    }
+
+    private static List<String> running(Predicate<String> filter) {
+        return Thread.getAllStackTraces().keySet().stream()
+                .filter(Thread::isAlive)
+                .map(Thread::getName)
+                .filter(name -> name.startsWith("nightjar-") && filter.test(name))
+                .toList();
     }
 }

@@ -19,12 +19,7 @@ import org.junit.jupiter.api.Timeout;
 final class DescribeClusterTest {
     /** Polls, because a peer can miss the short timeout of a query on a loaded machine. */
     private static List<MemberInfo> await(LocalMember member, Predicate<List<MemberInfo>> condition) {
-        while (true) {
-            List<MemberInfo> members = new AdminClient(member).describe().getMembersList();
-            if (condition.test(members)) {
-                return members;
-            }
-        }
+        return Polling.await().until(() -> new AdminClient(member).describe().getMembersList(), condition);
     }
 
     @Test

@@ -18,8 +18,6 @@ import java.time.Duration;
 import java.util.Comparator;
 import java.util.Iterator;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.AfterEach;
@@ -68,13 +66,7 @@ class DiskFaultTest {
     }
 
     private static void await(String what, BooleanSupplier condition) {
-        long deadline = System.nanoTime() + TIMEOUT.toNanos();
-        while (!condition.getAsBoolean()) {
-            assertThat(deadline - System.nanoTime())
-                    .as("time left for: " + what)
-                    .isPositive();
-            LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(20));
-        }
+        Polling.await().alias(what).atMost(TIMEOUT).until(condition::getAsBoolean);
     }
 
     private void awaitHealthy(OperatorClient client) {

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.testkit;
 
+import static dev.nightjar.testkit.Polling.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -18,7 +19,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
-import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -28,15 +28,6 @@ class LocalClusterTest {
     /** Returns settings with a short election timeout, because these tests wait for elections. */
     private static ClusterSettings fastElections() {
         return ClusterSettings.of(3).with("heartbeat-interval", "50").with("election-timeout", "500");
-    }
-
-    private static void await(BooleanSupplier condition) {
-        while (!condition.getAsBoolean()) {
-            assertThat(Thread.currentThread().isInterrupted())
-                    .as("interrupted by the test timeout")
-                    .isFalse();
-            Thread.onSpinWait();
-        }
     }
 
     @Test

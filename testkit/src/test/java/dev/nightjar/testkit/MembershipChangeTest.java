@@ -54,7 +54,7 @@ final class MembershipChangeTest {
     }
 
     private static Random seeded() {
-        long seed = Long.getLong("nightjar.seed", System.nanoTime());
+        long seed = Long.getLong("nightjar.seed", 1);
         LOG.info("seed {}", seed);
         return new Random(seed);
     }

@@ -4,11 +4,10 @@
  */
 package dev.nightjar.testkit;
 
-import static org.assertj.core.api.Assertions.assertThat;
-
 import java.time.Duration;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
+import org.awaitility.Awaitility;
+import org.awaitility.core.ConditionFactory;
 
 /** Waits for a state that no event announces. */
 final class Polling {
@@ -18,12 +17,16 @@ final class Polling {
     private Polling() {}
 
     static void await(BooleanSupplier condition) {
-        long deadlineNanos = System.nanoTime() + TIMEOUT.toNanos();
-        while (!condition.getAsBoolean()) {
-            assertThat(deadlineNanos - System.nanoTime())
-                    .as("time left to meet the condition")
-                    .isPositive();
-            LockSupport.parkNanos(INTERVAL.toNanos());
-        }
+        await().until(condition::getAsBoolean);
+    }
+
+    /** Returns a wait that polls on the calling thread, starting at once. */
+    static ConditionFactory await() {
+        return Awaitility.await()
+                .pollInSameThread()
+                .dontCatchUncaughtExceptions()
+                .pollDelay(Duration.ZERO)
+                .pollInterval(INTERVAL)
+                .atMost(TIMEOUT);
     }
 }

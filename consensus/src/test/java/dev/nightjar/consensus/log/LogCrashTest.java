@@ -34,7 +34,7 @@ class LogCrashTest {
 
     @Test
     void acknowledged_operations_survive_power_loss_at_any_step() throws Exception {
-        long seed = Long.getLong("nightjar.seed", System.nanoTime());
+        long seed = Long.getLong("nightjar.seed", 1);
         try {
             for (int i = 0; i < HISTORIES; i++) {
                 crashAtEveryStep(seed + i);

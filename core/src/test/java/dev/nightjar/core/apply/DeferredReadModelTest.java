@@ -37,7 +37,7 @@ final class DeferredReadModelTest {
     @TempDir
     Path deferredDirectory;
 
-    private final long seed = Long.getLong("nightjar.seed", System.nanoTime());
+    private final long seed = Long.getLong("nightjar.seed", 1);
     private final Random random = new Random(seed);
 
     @Test

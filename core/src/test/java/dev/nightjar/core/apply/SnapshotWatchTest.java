@@ -33,7 +33,7 @@ class SnapshotWatchTest {
     private static final int STEPS = 400;
     private static final List<String> KEYS = List.of("a", "b", "c");
 
-    private final long seed = Long.getLong("nightjar.seed", System.nanoTime());
+    private final long seed = Long.getLong("nightjar.seed", 1);
     private int installs;
     private int cancels;
     private long eventsFromSnapshots;

@@ -27,7 +27,7 @@ class KeyRangesTest {
     private static final List<byte[]> BOUNDS = keys(2);
     private static final List<byte[]> KEYS = keys(3);
 
-    private final long seed = Long.getLong("nightjar.seed", System.nanoTime());
+    private final long seed = Long.getLong("nightjar.seed", 1);
     private final Random random = new Random(seed);
 
     @Test

@@ -197,7 +197,7 @@ class KvHashTest {
 
     @Test
     void random_histories_hash_as_etcd_does() throws IOException {
-        long seed = Long.getLong("nightjar.seed", new Random().nextLong());
+        long seed = Long.getLong("nightjar.seed", 1);
         Random random = new Random(seed);
         for (int round = 0; round < 30; round++) {
             new RandomHistory(random, "seed " + seed + ", -Dnightjar.seed=" + seed).run();

@@ -285,7 +285,7 @@ class MappingLifetimeTest {
 
     @Test
     void readers_never_fail_while_segments_are_merged_and_replaced() throws Exception {
-        long seed = Long.getLong("nightjar.seed", System.nanoTime());
+        long seed = Long.getLong("nightjar.seed", 1);
         LOG.info("seed {}", seed);
         Random random = new Random(seed);
         AtomicBoolean stop = new AtomicBoolean();

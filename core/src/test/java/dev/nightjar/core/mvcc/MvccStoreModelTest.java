@@ -34,7 +34,7 @@ class MvccStoreModelTest {
 
     private static final byte[] ALL = {0};
 
-    private final long seed = Long.getLong("nightjar.seed", System.nanoTime());
+    private final long seed = Long.getLong("nightjar.seed", 1);
     private final Random random = new Random(seed);
     private final Model model = new Model();
     private final List<byte[]> keys = new ArrayList<>();

@@ -302,7 +302,7 @@ class MvccStoreTest {
 
     @Test
     void power_loss_leaves_a_consistent_store_at_an_earlier_applied_index() throws IOException {
-        long seed = Long.getLong("nightjar.seed", System.nanoTime());
+        long seed = Long.getLong("nightjar.seed", 1);
         Random random = new Random(seed);
         for (int run = 0; run < 20; run++) {
             FaultyFileSystem files = new FaultyFileSystem();

@@ -39,7 +39,7 @@ class RangeCursorTest {
     /** More keys than a cursor buffers. */
     private static final int KEYS = RangeCursor.MAX_BUFFERED_KEYS + 900;
 
-    private final long seed = Long.getLong("nightjar.seed", System.nanoTime());
+    private final long seed = Long.getLong("nightjar.seed", 1);
     private final Random random = new Random(seed);
     private final FaultyFileSystem files = new FaultyFileSystem();
     private final ResponseBudget budget = new ResponseBudget(Long.MAX_VALUE);

@@ -32,7 +32,7 @@ class SegmentMergeFaultTest {
 
     private static final Path DATA = Path.of("/store/data-00000001");
 
-    private final long seed = Long.getLong("nightjar.seed", System.nanoTime());
+    private final long seed = Long.getLong("nightjar.seed", 1);
     private final FaultyFileSystem files = new FaultyFileSystem();
 
     @Test

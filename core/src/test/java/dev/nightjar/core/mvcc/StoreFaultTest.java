@@ -29,7 +29,7 @@ class StoreFaultTest {
     private static final int RESTARTS = 5;
     private static final int STEPS = 60;
 
-    private final long seed = Long.getLong("nightjar.seed", System.nanoTime());
+    private final long seed = Long.getLong("nightjar.seed", 1);
     private final Map<Fault, Integer> seen = new HashMap<>();
     private int snapshots;
     private int merges;

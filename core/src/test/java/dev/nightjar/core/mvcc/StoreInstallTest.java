@@ -29,7 +29,7 @@ class StoreInstallTest {
     private static final int SNAPSHOTS = 5;
     private static final int MAX_BATCHES = 30;
 
-    private final long seed = Long.getLong("nightjar.seed", System.nanoTime());
+    private final long seed = Long.getLong("nightjar.seed", 1);
     private int installed;
     private int recoveredOld;
     private int recoveredNew;

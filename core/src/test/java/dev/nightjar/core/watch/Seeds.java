@@ -4,7 +4,7 @@
  */
 package dev.nightjar.core.watch;
 
-import java.util.Random;
+import java.util.stream.LongStream;
 
 /** Seeds for randomized tests. */
 public final class Seeds {
@@ -12,18 +12,11 @@ public final class Seeds {
 
     private Seeds() {}
 
-    /** Returns the seed in {@code nightjar.seed} if set, otherwise {@code count} seeds of which half are fixed. */
+    /** Returns {@code count} consecutive seeds, starting at {@code nightjar.seed} or else at 1. */
     public static long[] some(int count) {
-        Long given = Long.getLong(PROPERTY);
-        if (given != null) {
-            return new long[] {given};
-        }
-        long[] seeds = new long[count];
-        Random fresh = new Random();
-        for (int i = 0; i < count; i++) {
-            seeds[i] = i < count / 2 ? i : fresh.nextLong();
-        }
-        return seeds;
+        return LongStream.iterate(Long.getLong(PROPERTY, 1), seed -> seed + 1)
+                .limit(count)
+                .toArray();
     }
 
     /** Wraps a failure with the command that reproduces it. */

@@ -164,7 +164,7 @@ class WatchStatsTest {
             try {
                 compareSums(new Random(seed));
             } catch (AssertionError | RuntimeException e) {
-                throw Seeds.failed(seed, "WatchSurveyTest", e);
+                throw Seeds.failed(seed, "WatchStatsTest", e);
             }
         }
     }

@@ -209,7 +209,7 @@ class WatchThreadsTest {
 
     @Test
     void every_watcher_gets_its_whole_sequence_with_real_threads() throws InterruptedException {
-        long seed = Seeds.some(2)[0];
+        long seed = Seeds.some(1)[0];
         int perShard = Speed.values().length;
         CountDownLatch done = new CountDownLatch(loops.size() * perShard * (SequenceStore.KEYS - 1));
         WatchableStore watchable = new WatchableStore(

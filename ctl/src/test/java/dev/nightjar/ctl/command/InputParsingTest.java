@@ -22,7 +22,7 @@ import org.junit.jupiter.api.Test;
 
 class InputParsingTest {
 
-    private static final long SEED = Long.getLong("nightjar.seed", System.nanoTime());
+    private static final long SEED = Long.getLong("nightjar.seed", 1);
 
     @Test
     void every_byte_round_trips() {

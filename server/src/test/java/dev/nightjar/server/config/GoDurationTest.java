@@ -90,7 +90,7 @@ class GoDurationTest {
 
     @Test
     void format_and_parse_round_trip() throws ConfigException {
-        long seed = Long.getLong("nightjar.seed", System.nanoTime());
+        long seed = Long.getLong("nightjar.seed", 1);
         Random random = new Random(seed);
         for (int i = 0; i < 10_000; i++) {
             long nanos = random.nextLong() >> random.nextInt(64);

@@ -58,7 +58,7 @@ class StreamFramingTest {
     private static final String RESULT = "{\"result\":";
     private static final String ERROR = "{\"error\":{\"code\":14,\"message\":\"two\\nlines\"}}";
 
-    private final long seed = Long.getLong("nightjar.seed", System.nanoTime());
+    private final long seed = Long.getLong("nightjar.seed", 1);
     private final Random random = new Random(seed);
     private final List<WatchResponse> messages = new ArrayList<>();
     private final List<Consumer<RawCall>> steps = new ArrayList<>();

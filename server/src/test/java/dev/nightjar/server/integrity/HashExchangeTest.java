@@ -34,7 +34,7 @@ class HashExchangeTest {
     @TempDir
     Path directory;
 
-    private final long seed = Long.getLong("nightjar.seed", System.nanoTime());
+    private final long seed = Long.getLong("nightjar.seed", 1);
     private final AtomicInteger written = new AtomicInteger();
 
     /** Uses so few keys that the store is often empty, which is a special case for hashing. */

@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.server.LogCapture;
+import dev.nightjar.server.Polling;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.peer.PeerChannel;
 import dev.nightjar.server.peer.PeerException;
@@ -205,9 +206,7 @@ class PeerTlsTest {
         X509Bundle next = Certificates.server(authority);
         Certificates.write(Path.of(flags.get("peer-key-file")), next.getPrivateKeyPEM());
         Certificates.write(Path.of(flags.get("peer-cert-file")), next.getCertificatePathPEM());
-        while (!isRejectedByHandler(two)) {
-            Thread.onSpinWait();
-        }
+        Polling.await().until(() -> isRejectedByHandler(two));
     }
 
     /** The channel has no handler, an error that a peer receives only after a successful handshake. */

@@ -12,6 +12,7 @@ import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.watch.model.WatchLimits;
+import dev.nightjar.server.Polling;
 import dev.nightjar.server.ServerThreads;
 import dev.nightjar.server.node.datadir.Identity;
 import dev.nightjar.server.node.datadir.MemberDisk;
@@ -114,9 +115,7 @@ final class NodeTest {
             }
         }
         try (Node node = start(1 << 30, snapshotCount)) {
-            while (node.status().snapshotIndex() == 0) {
-                Thread.onSpinWait();
-            }
+            Polling.await().until(() -> node.status().snapshotIndex() > 0);
         }
     }
 

@@ -11,6 +11,7 @@ import dev.nightjar.core.ApiError;
 import dev.nightjar.core.mvcc.KvView;
 import dev.nightjar.core.mvcc.RangeQuery;
 import dev.nightjar.core.watch.model.WatchLimits;
+import dev.nightjar.server.Polling;
 import dev.nightjar.server.node.datadir.Identity;
 import dev.nightjar.server.node.datadir.MemberDisk;
 import dev.nightjar.server.node.datadir.UnusableFilesException;
@@ -21,6 +22,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.function.BooleanSupplier;
@@ -106,21 +108,21 @@ public final class ThreeNodeCluster implements AutoCloseable {
 
     /** Waits for a leader other than the given member. */
     public MemberId awaitLeader(@Nullable MemberId excluded) {
-        while (true) {
-            for (Map.Entry<MemberId, Node> entry : running.entrySet()) {
-                if (!entry.getKey().equals(excluded)
-                        && entry.getValue().status().isLeader()) {
-                    return entry.getKey();
-                }
-            }
-            Thread.onSpinWait();
-        }
+        return Polling.await()
+                .until(() -> findLeader(excluded), Optional::isPresent)
+                .orElseThrow();
+    }
+
+    private Optional<MemberId> findLeader(@Nullable MemberId excluded) {
+        return running.entrySet().stream()
+                .filter(entry -> !entry.getKey().equals(excluded)
+                        && entry.getValue().status().isLeader())
+                .map(Map.Entry::getKey)
+                .findFirst();
     }
 
     public static void await(BooleanSupplier condition) {
-        while (!condition.getAsBoolean()) {
-            Thread.onSpinWait();
-        }
+        Polling.await().until(condition::getAsBoolean);
     }
 
     /** Returns each key of a member with its revision and version, after a read barrier. */

@@ -176,7 +176,7 @@ final class ThreeNodeClusterTest {
 
     @Test
     void stopping_a_member_does_not_fail_writes_to_the_others() throws Exception {
-        Random random = new Random();
+        Random random = new Random(Long.getLong("nightjar.seed", 1));
         try (ThreeNodeCluster cluster = new ThreeNodeCluster(directory)) {
             ThreeNodeCluster.ALL.forEach(member -> startLoad(cluster, member));
             for (int round = 0; round < ROUNDS; round++) {

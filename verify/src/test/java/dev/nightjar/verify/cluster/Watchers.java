@@ -72,7 +72,7 @@ final class Watchers implements AutoCloseable {
     }
 
     private void await(AtomicLong counter, long target, String what) {
-        Await.poll(target + " " + what, TIMEOUT, () -> counter.get() >= target || failure.get() != null);
+        Await.until(target + " " + what, TIMEOUT, () -> counter.get() >= target || failure.get() != null);
         assertThat(failure.get()).as("the error of a stream").isNull();
     }
 

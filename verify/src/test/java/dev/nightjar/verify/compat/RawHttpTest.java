@@ -174,12 +174,12 @@ class RawHttpTest {
         String gauge = "etcd_debugging_mvcc_watcher_total"; // a waiting lock watches its predecessor
         String request = "POST " + path + " HTTP/1.1~Host: x~Content-Length: " + json.length() + "~~" + json;
         try (Socket socket = send(fresh.server().clientPort(), request)) {
-            Await.poll("the start of " + path, TIMEOUT, () -> ServerHttp.metric(fresh.server(), gauge) == 1);
+            Await.until("the start of " + path, TIMEOUT, () -> ServerHttp.metric(fresh.server(), gauge) == 1);
             socket.shutdownOutput();
             assertThat(socket.getInputStream())
                     .asString(StandardCharsets.US_ASCII)
                     .startsWith("HTTP/1.1 ");
-            Await.poll("the end of " + path, TIMEOUT, () -> ServerHttp.metric(fresh.server(), gauge) == 0);
+            Await.until("the end of " + path, TIMEOUT, () -> ServerHttp.metric(fresh.server(), gauge) == 0);
         }
     }
 

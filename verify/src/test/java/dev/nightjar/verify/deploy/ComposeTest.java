@@ -93,7 +93,7 @@ class ComposeTest {
         // Some series appear only during an alarm, or after the first request or ping to a peer has been recorded.
         setAlarm(member, "ACTIVATE");
         try {
-            assertThatCode(() -> Await.poll(
+            assertThatCode(() -> Await.until(
                             "all series are exported",
                             Container.TIMEOUT,
                             () -> missingSeries(member).isEmpty()))
@@ -106,7 +106,7 @@ class ComposeTest {
 
     private static void setAlarm(Container member, String action) {
         String request = "{\"action\":\"%s\",\"memberID\":1,\"alarm\":\"NOSPACE\"}".formatted(action);
-        Await.poll(
+        Await.until(
                 action + " the alarm",
                 Container.TIMEOUT,
                 () -> ServerHttp.send(member.endpoint(CLIENT_PORT), "POST", "/v3/maintenance/alarm", request)

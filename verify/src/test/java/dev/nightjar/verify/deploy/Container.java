@@ -109,7 +109,7 @@ final class Container implements AutoCloseable {
     /** Polls a condition, and fails with the server's log if the server exits or the time runs out. */
     void await(String description, BooleanSupplier condition) throws IOException {
         try {
-            Await.poll(spec.hostName() + " " + description, TIMEOUT, () -> {
+            Await.until(spec.hostName() + " " + description, TIMEOUT, () -> {
                 assertThat(requireNonNull(process).isAlive())
                         .as("%s is running", spec.hostName())
                         .isTrue();

@@ -8,40 +8,32 @@ import io.grpc.StatusRuntimeException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
+import org.awaitility.Awaitility;
+import org.awaitility.core.ConditionTimeoutException;
 
 /** Waits for conditions that can only be polled. Thread-safe. */
 public final class Await {
-    private static final long POLL_NANOS = Duration.ofMillis(20).toNanos();
+    private static final Duration INTERVAL = Duration.ofMillis(20);
 
     private Await() {}
 
     /**
-     * Evaluates the condition until it is true, and fails after {@code timeout}. Does not sleep: the condition is
-     * expected to block on a network round trip.
+     * Evaluates the condition on the calling thread until it is true, with a pause between attempts. Fails after
+     * {@code timeout}, or as soon as the condition throws.
      */
     public static void until(String description, Duration timeout, BooleanSupplier condition) {
-        long deadlineNanos = System.nanoTime() + timeout.toNanos();
-        while (!condition.getAsBoolean()) {
-            if (System.nanoTime() > deadlineNanos) {
-                throw new AssertionError("timed out after " + timeout + " waiting for: " + description);
-            }
+        try {
+            Awaitility.await()
+                    .pollInSameThread()
+                    .dontCatchUncaughtExceptions()
+                    .pollDelay(Duration.ZERO)
+                    .pollInterval(INTERVAL)
+                    .atMost(timeout)
+                    .until(condition::getAsBoolean);
+        } catch (ConditionTimeoutException e) {
+            throw new AssertionError("timed out after " + timeout + " waiting for: " + description, e);
         }
-    }
-
-    /**
-     * Like {@link #until}, but sleeps 20 ms between attempts. For conditions that are cheap to evaluate or take seconds
-     * to hold.
-     */
-    public static void poll(String description, Duration timeout, BooleanSupplier condition) {
-        until(description, timeout, () -> {
-            boolean met = condition.getAsBoolean();
-            if (!met) {
-                LockSupport.parkNanos(POLL_NANOS);
-            }
-            return met;
-        });
     }
 
     /**
@@ -51,7 +43,7 @@ public final class Await {
     public static void untilSuccess(String description, Duration timeout, Runnable call) {
         List<StatusRuntimeException> failures = new ArrayList<>();
         try {
-            poll(description, timeout, () -> {
+            until(description, timeout, () -> {
                 try {
                     call.run();
                     return true;

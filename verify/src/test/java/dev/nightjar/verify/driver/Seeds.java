@@ -4,21 +4,19 @@
  */
 package dev.nightjar.verify.driver;
 
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.random.RandomGenerator;
 import java.util.random.RandomGeneratorFactory;
 
 /** Seeds for randomized tests. Thread-safe. */
 public final class Seeds {
-    /** System property: a fixed seed, to reproduce a failure. */
+    /** System property: another seed, for a soak run or to reproduce its failure. */
     public static final String PROPERTY = "nightjar.seed";
 
     private Seeds() {}
 
-    /** Returns the seed from {@value #PROPERTY}, or a random one. */
+    /** Returns the seed from {@value #PROPERTY}, or 1, so that every build tests the same inputs. */
     public static long seed() {
-        Long configured = Long.getLong(PROPERTY);
-        return configured != null ? configured : ThreadLocalRandom.current().nextLong(1_000_000_000L);
+        return Long.getLong(PROPERTY, 1);
     }
 
     /** Returns a generator whose sequence is determined by {@code seed} and {@code stream}. */

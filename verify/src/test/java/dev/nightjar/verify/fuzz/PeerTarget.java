@@ -241,7 +241,7 @@ final class PeerTarget implements FuzzTarget {
             connection.expect(hash, "\"revision\":2");
         }
         expectResponse(follower, raftRequest(APPEND_ENTRIES, raft(AppendEntriesRequest.newBuilder())));
-        Await.poll(
+        Await.until(
                 "a heartbeat with a higher term to end the leadership",
                 CheckedConnection.TIMEOUT,
                 () -> follower.leadingTerm() == 0);

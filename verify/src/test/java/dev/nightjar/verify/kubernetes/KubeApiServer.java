@@ -112,7 +112,7 @@ final class KubeApiServer implements AutoCloseable {
     /** Waits until {@code /readyz}, which includes checks of the storage, succeeds. */
     void awaitReady() {
         try {
-            Await.poll(
+            Await.until(
                     "kube-apiserver is ready",
                     KubeClient.TIMEOUT,
                     () -> client.send("GET", "/readyz", "").statusCode() == 200);

@@ -211,7 +211,7 @@ class KubeApiServerTest {
                   openAPIV3Schema: {type: object, properties: {song: {type: string}}}
             """);
         String birds = "/apis/example.com/v1/namespaces/" + namespace + "/birds";
-        Await.poll(
+        Await.until(
                 "the resource is served",
                 KubeClient.TIMEOUT,
                 () -> kube.send("GET", birds, "").statusCode() == 200);
@@ -259,7 +259,7 @@ class KubeApiServerTest {
                 }
             });
             try {
-                Await.poll("writes are acknowledged", KubeClient.TIMEOUT, () -> acknowledged.size() >= 20);
+                Await.until("writes are acknowledged", KubeClient.TIMEOUT, () -> acknowledged.size() >= 20);
                 controlPlane.storage().kill();
                 controlPlane.storage().start();
             } finally {

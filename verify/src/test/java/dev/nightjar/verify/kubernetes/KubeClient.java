@@ -108,7 +108,7 @@ final class KubeClient implements AutoCloseable {
                 .timeout(TIMEOUT)
                 .build();
         AtomicReference<HttpResponse<T>> response = new AtomicReference<>();
-        Await.poll(request + " is not throttled", TIMEOUT, () -> {
+        Await.until(request + " is not throttled", TIMEOUT, () -> {
             response.set(exchange(request, handler));
             return response.get().statusCode() != 429;
         });

@@ -126,7 +126,8 @@ class LiveMigrationTest {
         source.put(key, "");
         RangeRequest request =
                 RangeRequest.newBuilder().setKey(ByteString.copyFromUtf8(key)).build();
-        Await.poll(key, MirrorRun.TIMEOUT, () -> destination.kv().range(request).getCount() == 1);
+        Await.until(
+                key, MirrorRun.TIMEOUT, () -> destination.kv().range(request).getCount() == 1);
     }
 
     private ProcessOutput startMirror() throws IOException {

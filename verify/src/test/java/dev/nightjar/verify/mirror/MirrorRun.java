@@ -81,7 +81,7 @@ final class MirrorRun implements AutoCloseable {
 
     private void await(String description, Predicate<String> expected) {
         try {
-            Await.poll(
+            Await.until(
                     description,
                     TIMEOUT,
                     () -> exitCode.isDone() || lines.stream().anyMatch(expected));
@@ -110,7 +110,7 @@ final class MirrorRun implements AutoCloseable {
     }
 
     int awaitExit() {
-        Await.poll("the exit of make-mirror", TIMEOUT, exitCode::isDone);
+        Await.until("the exit of make-mirror", TIMEOUT, exitCode::isDone);
         return exitCode.join();
     }
 

@@ -359,7 +359,7 @@ class MirrorTest {
                 assertThat(contents(own.api, prefix)).hasSize(8);
 
                 own.wipe(); // while the mirror runs and the source is idle
-                Await.poll(
+                Await.until(
                         "a new copy",
                         MirrorRun.TIMEOUT,
                         () -> range(own.api, prefix).size() == 3);

@@ -12,7 +12,6 @@ import dev.nightjar.api.v1.SubscribeRequest;
 import dev.nightjar.api.v1.SubscribeResponse;
 import dev.nightjar.api.v1.SubscriptionGrpc;
 import dev.nightjar.verify.driver.ApiClient;
-import dev.nightjar.verify.driver.Await;
 import io.grpc.ManagedChannel;
 import io.grpc.Status;
 import io.grpc.StatusException;
@@ -22,6 +21,7 @@ import java.time.Duration;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -96,15 +96,24 @@ final class Subscriber implements AutoCloseable {
 
     /** Reads until the stream is in the given phase. */
     void readUntil(StreamChecker.Phase phase) {
-        Await.until(phase + " in " + this, TIMEOUT, () -> read(TIMEOUT) && phase() == phase);
+        readUntil(phase.toString(), () -> phase() == phase);
     }
 
     /** Reads until the copy is consistent at {@code revision}. */
     void readUntil(long revision) {
-        Await.until(
-                "revision " + revision + " in " + this,
-                TIMEOUT,
-                () -> read(TIMEOUT) && phase() == StreamChecker.Phase.CONSISTENT && copy.resumeAfter() == revision);
+        readUntil(
+                "revision " + revision,
+                () -> phase() == StreamChecker.Phase.CONSISTENT && copy.resumeAfter() == revision);
+    }
+
+    /** Does not pause, because each read blocks until there is a response. */
+    private void readUntil(String description, BooleanSupplier condition) {
+        long deadlineNanos = System.nanoTime() + TIMEOUT.toNanos();
+        while (!read(TIMEOUT) || !condition.getAsBoolean()) {
+            if (System.nanoTime() - deadlineNanos > 0) {
+                throw new AssertionError("timed out waiting for " + description + " in " + this);
+            }
+        }
     }
 
     /** Reads and checks one response. Returns false if none arrives in time, or if the server ends the call. */

@@ -24,7 +24,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 @ExtendWith(LeakCheck.class)
 class MessageDeframerTest {
 
-    private static final long SEED = Long.getLong("nightjar.seed", System.nanoTime());
+    private static final long SEED = Long.getLong("nightjar.seed", 1);
     private static final int MAX_BODY_BYTES = 200_000;
 
     private static final class RandomListener implements MessageDeframer.Listener {

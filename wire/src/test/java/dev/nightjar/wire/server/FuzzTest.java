@@ -25,7 +25,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 @ExtendWith(LeakCheck.class)
 class FuzzTest {
 
-    private static final long SEED = Long.getLong("nightjar.seed", System.nanoTime());
+    private static final long SEED = Long.getLong("nightjar.seed", 1);
     private static final int ROUNDS = Integer.getInteger("nightjar.fuzz.rounds", 400);
 
     private final Random random = new Random(SEED);

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 
 class KeyHistoryTest {
 
-    private final long seed = Long.getLong("nightjar.seed", System.nanoTime());
+    private final long seed = Long.getLong("nightjar.seed", 1);
     private final Random random = new Random(seed);
     private final KeyHistory history = new KeyHistory();
 

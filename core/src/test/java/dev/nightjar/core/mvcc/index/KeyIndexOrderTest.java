@@ -20,7 +20,7 @@ class KeyIndexOrderTest {
 
     private static final int BLOCK = 100;
 
-    private final long seed = Long.getLong("nightjar.seed", System.nanoTime());
+    private final long seed = Long.getLong("nightjar.seed", 1);
     private final Random random = new Random(seed);
 
     /** A page that is exactly full of keys with no heap bytes has no space for a prefix. */

@@ -22,7 +22,7 @@ import org.junit.jupiter.api.Test;
 
 class KeyIndexTest {
 
-    private final long seed = Long.getLong("nightjar.seed", System.nanoTime());
+    private final long seed = Long.getLong("nightjar.seed", 1);
     private final Random random = new Random(seed);
     private final KeyIndex index = new KeyIndex();
     private final TreeMap<byte[], Long> expected = new TreeMap<>(Arrays::compareUnsigned);

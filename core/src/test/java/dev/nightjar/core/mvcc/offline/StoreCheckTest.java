@@ -38,7 +38,7 @@ class StoreCheckTest {
 
     private static final Path COPY = Path.of("/copy");
 
-    private final long seed = Long.getLong("nightjar.seed", System.nanoTime());
+    private final long seed = Long.getLong("nightjar.seed", 1);
     private final FaultyFileSystem files = new FaultyFileSystem();
 
     @Test

@@ -34,7 +34,7 @@ class RecoveryTest {
 
     private static final int TORN_SEGMENT_BYTES = 2048;
 
-    private final long seed = Long.getLong("nightjar.seed", System.nanoTime());
+    private final long seed = Long.getLong("nightjar.seed", 1);
     private final FaultyFileSystem files = new FaultyFileSystem();
 
     @Test

@@ -12,6 +12,7 @@ import dev.nightjar.core.apply.CommandCodec;
 import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.mvcc.ResponseBudget;
+import dev.nightjar.server.Polling;
 import dev.nightjar.server.node.TestNodes;
 import dev.nightjar.server.node.proposal.ProposalBatch.ProposalClass;
 import java.time.Duration;
@@ -397,9 +398,7 @@ final class ProposalBatcherTest {
         shared.expire(0);
         shared.close();
         submitted.await();
-        while (shared.pendingWrites() > 0) {
-            Thread.onSpinWait();
-        }
+        Polling.await().until(() -> shared.pendingWrites() <= 0);
         log.shutdown();
         assertThat(log.awaitTermination(60, TimeUnit.SECONDS)).isTrue();
         for (ExecutorService eventLoop : loops) {

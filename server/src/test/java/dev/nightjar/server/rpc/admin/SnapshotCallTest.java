@@ -16,6 +16,7 @@ import dev.nightjar.core.backup.StoreBackup;
 import dev.nightjar.core.bbolt.Database;
 import dev.nightjar.core.lease.LeaseTable;
 import dev.nightjar.core.mvcc.MvccStore;
+import dev.nightjar.server.Polling;
 import dev.nightjar.server.TestStore;
 import dev.nightjar.server.rpc.ChunkedResponse;
 import dev.nightjar.server.rpc.FakeCall;
@@ -116,9 +117,7 @@ final class SnapshotCallTest {
     /** Runs all remaining steps. */
     private void finish() throws Exception {
         while (fake.finalStatus == null) {
-            while (loop.submit(work::isEmpty).get()) {
-                Thread.onSpinWait();
-            }
+            Polling.await().until(() -> !loop.submit(work::isEmpty).get());
             step();
         }
     }
@@ -186,9 +185,7 @@ final class SnapshotCallTest {
     }
 
     private void awaitEnd() throws Exception {
-        while (loop.submit(() -> fake.finalStatus == null).get()) {
-            Thread.onSpinWait();
-        }
+        Polling.await().until(() -> loop.submit(() -> fake.finalStatus != null).get());
     }
 
     @Test

@@ -11,6 +11,7 @@ import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.RangeCursor;
 import dev.nightjar.core.mvcc.RangeQuery;
 import dev.nightjar.core.mvcc.ResponseBudget;
+import dev.nightjar.server.Polling;
 import dev.nightjar.server.TestStore;
 import dev.nightjar.server.rpc.ChunkedResponse;
 import dev.nightjar.server.rpc.FakeCall;
@@ -160,9 +161,7 @@ final class ChunkedResponseTest {
                         .get())
                 .isTrue();
         compactPast();
-        while (loop.submit(() -> fake.finalStatus == null).get()) {
-            Thread.onSpinWait();
-        }
+        Polling.await().until(() -> loop.submit(() -> fake.finalStatus != null).get());
         assertThat(fake.finalStatus).isEqualTo(ChunkedResponse.TOO_SLOW);
         assertThat(TestStore.compact(store)).isTrue();
     }
@@ -193,9 +192,7 @@ final class ChunkedResponseTest {
         assertThat(loop.schedule(reads::isEmpty, 100, TimeUnit.MILLISECONDS).get())
                 .isTrue();
         readersBusy = false;
-        while (loop.submit(reads::isEmpty).get()) {
-            Thread.onSpinWait();
-        }
+        Polling.await().until(() -> !loop.submit(reads::isEmpty).get());
         while (fake.finalStatus == null) {
             read();
         }

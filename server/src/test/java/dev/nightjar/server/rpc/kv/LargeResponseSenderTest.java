@@ -30,6 +30,7 @@ import dev.nightjar.core.mvcc.ResponseBudget;
 import dev.nightjar.core.watch.WatchObserver;
 import dev.nightjar.core.watch.WatchableStore;
 import dev.nightjar.core.watch.model.WatchLimits;
+import dev.nightjar.server.Polling;
 import dev.nightjar.server.TestStore;
 import dev.nightjar.server.rpc.FakeCall;
 import dev.nightjar.server.rpc.HeaderWriter;
@@ -154,9 +155,7 @@ final class LargeResponseSenderTest {
     }
 
     private void awaitEnd() throws Exception {
-        while (onLoop(() -> fake.finalStatus == null)) {
-            Thread.onSpinWait();
-        }
+        Polling.await().until(() -> onLoop(() -> fake.finalStatus != null));
         assertThat(released).isTrue();
     }
 

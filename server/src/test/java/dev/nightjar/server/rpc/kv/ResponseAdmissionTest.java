@@ -7,6 +7,7 @@ package dev.nightjar.server.rpc.kv;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.core.ApiError;
+import dev.nightjar.server.Polling;
 import dev.nightjar.server.rpc.Errors;
 import dev.nightjar.server.rpc.FakeCall;
 import dev.nightjar.server.rpc.UnaryCall;
@@ -103,9 +104,7 @@ final class ResponseAdmissionTest {
         request("b", 10);
         assertThat(admitted).containsExactly("a");
         fake.hasMemory = true;
-        while (loop.submit(() -> admitted.size() == 1).get()) {
-            Thread.onSpinWait();
-        }
+        Polling.await().until(() -> loop.submit(() -> admitted.size() > 1).get());
         assertThat(admitted).containsExactly("a", "b");
     }
 

@@ -137,7 +137,7 @@ class JwtTokenProviderTest {
         char[] token = tokens.issue("u", 7, "").toCharArray();
         assertThat(tokens.verify(new String(token) + "=", 9)).isNull();
         assertThat(tokens.verify(new String(token) + "==", 9)).isNull();
-        long seed = Long.getLong("nightjar.seed", System.nanoTime());
+        long seed = Long.getLong("nightjar.seed", 1);
         Random random = new Random(seed);
         for (int i = 0; i < 500; i++) {
             char[] changed = token.clone();

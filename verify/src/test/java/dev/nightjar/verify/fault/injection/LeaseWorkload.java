@@ -257,7 +257,7 @@ final class LeaseWorkload implements AutoCloseable {
             holder.get();
         }
         try (ApiClient api = new ApiClient(cluster.endpoint(cluster.running().getFirst()))) {
-            Await.poll(
+            Await.until(
                     "the expiry of all leases",
                     EXPIRY_TIMEOUT,
                     () -> api.lease().leaseLeases(LeaseLeasesRequest.getDefaultInstance()).getLeasesList().stream()

@@ -64,7 +64,7 @@ record Operator(TestedCluster cluster, RandomGenerator random) {
         List<Integer> voters = cluster.voters();
         join(voters, cluster.nextPeerUrl(), true, cluster::join);
         remove(victim, cluster.otherVoters(victim));
-        Await.poll("the exit of removed member " + victim, TIMEOUT, () -> cluster.isRemoved(victim));
+        Await.until("the exit of removed member " + victim, TIMEOUT, () -> cluster.isRemoved(victim));
     }
 
     /** Removes the victim, wipes it, and adds it again at the same address. */
@@ -107,7 +107,7 @@ record Operator(TestedCluster cluster, RandomGenerator random) {
         cluster.kill(upToDate);
         cluster.wipe(victim);
         Future<Boolean> staleServes = cluster.start(stale);
-        Await.poll("the peer port of member " + stale, TIMEOUT, () -> servesPeers(stale));
+        Await.until("the peer port of member " + stale, TIMEOUT, () -> servesPeers(stale));
         Future<Boolean> wipedServes = startWiped(victim, others);
         // Long enough for the two to elect a leader.
         boolean servesEarly =
@@ -140,7 +140,7 @@ record Operator(TestedCluster cluster, RandomGenerator random) {
         ByteString value = ByteString.copyFromUtf8("a value that is unique: " + random.nextLong());
         List<Integer> others = cluster.otherVoters(victim);
         retry(others.getFirst(), "a write", api -> api.put(key, value));
-        Await.poll("the value in the victim's files", TIMEOUT, () -> hasPersisted(victim, key, value));
+        Await.until("the value in the victim's files", TIMEOUT, () -> hasPersisted(victim, key, value));
         StoreCorruptor.flipBit(cluster.dataDirectory(victim), value.toByteArray(), random);
         if (random.nextBoolean()) {
             assertNotServed(victim, key, value);
@@ -180,7 +180,7 @@ record Operator(TestedCluster cluster, RandomGenerator random) {
     /** Sends the victim a put that exceeds the quota. Every member must report the alarm until it is disarmed. */
     void exceedQuota(int victim) {
         PutRequest put = ApiClient.putRequest("too large", ByteString.copyFrom(new byte[QUOTA_BYTES]));
-        Await.poll(
+        Await.until(
                 "the rejection of a put beyond the quota",
                 TIMEOUT,
                 () -> call(victim, api -> {

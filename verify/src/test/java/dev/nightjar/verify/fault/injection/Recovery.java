@@ -61,7 +61,7 @@ record Recovery(TestedCluster cluster) {
         try (ApiClient api = new ApiClient(cluster.endpoint(healthy.getFirst()))) {
             long[] lease = {0};
             Await.untilSuccess("a lease of the healthy majority", FAILOVER_TIMEOUT, () -> lease[0] = api.grant(1));
-            Await.poll(
+            Await.until(
                     "the expiry of a lease of the healthy majority", FAILOVER_TIMEOUT, () -> isExpired(api, lease[0]));
         }
     }
