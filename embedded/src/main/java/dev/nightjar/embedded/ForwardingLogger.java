@@ -46,8 +46,8 @@ final class ForwardingLogger extends LegacyAbstractLogger implements LoggingEven
         library = !own.matches();
         this.name = library ? name : "dev.nightjar." + own.group(1);
         host = new HostLogger(this.name);
-        // These warn that a new member has no snapshot, and twice a second that a member is down.
-        boolean noisy = name.endsWith(".LocalSnapshotStorage") || name.endsWith(".jraft.core.Replicator");
+        // Warns twice a second that a member is down.
+        boolean noisy = name.endsWith(".jraft.core.Replicator");
         threshold = noisy ? Level.ERROR : Level.WARN;
     }
 

@@ -12,6 +12,7 @@ import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
@@ -140,9 +141,11 @@ public final class LocalDisk {
     }
 
     void onRename(Path from, Path to) {
-        UnsyncedChanges changes = files.remove(from);
-        if (changes != null) {
-            files.put(to, changes);
+        for (Path file : List.copyOf(files.keySet())) {
+            UnsyncedChanges changes = file.startsWith(from) ? files.remove(file) : null; // a directory moves its files
+            if (changes != null) {
+                files.put(to.resolve(from.relativize(file)), changes);
+            }
         }
     }
 

@@ -61,6 +61,19 @@ class LocalDiskTest {
     }
 
     @Test
+    void power_loss_rolls_back_files_in_a_renamed_directory() throws IOException {
+        FileSystem log = files.log(failure -> false);
+        log.createDirectories(directory.resolve("old"));
+        try (FileHandle file = log.open(directory.resolve("old/file"), OpenMode.CREATE_NEW)) {
+            file.writeFully(bytes("unsynced"), 0);
+        }
+        log.rename(directory.resolve("old"), directory.resolve("new"));
+        disk.cutPower();
+        disk.restorePower();
+        assertThat(directory.resolve("new/file")).isEmptyFile();
+    }
+
+    @Test
     void full_disk_allows_overwrites_and_reuse_of_freed_space() throws IOException {
         FileSystem log = files.log(failure -> false);
         Files.writeString(directory.resolve("reserve"), "12345");

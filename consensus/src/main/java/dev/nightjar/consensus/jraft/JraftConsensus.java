@@ -202,7 +202,7 @@ public final class JraftConsensus implements Consensus {
         var logStorage = new LogStorageAdapter(
                 log, loaded.configurations(), stateMachine::recordFailure, membership, durableIndex, appliedInLog);
         options = new JraftOptions(config, sender, executor);
-        var snapshots = new SnapshotDirectory(config, options.getRaftOptions(), transport, delegate);
+        var snapshots = new SnapshotDirectory(config, transport, delegate);
         options.setServiceFactory(new JraftOptions.StorageFactory(logStorage, vote, snapshots));
         options.setFsm(stateMachine);
         activities = List.of(logStorage.activity(), vote.activity(), stateMachine.activity());

@@ -75,7 +75,6 @@ final class JraftOptions extends NodeOptions implements PeerRpcFactory.Options {
 
         RaftOptions raft = sender.raftOptions();
         raft.setSync(config.fsync());
-        raft.setSyncMeta(config.fsync()); // JRaft does not sync snapshot metadata by default
         raft.setMaxAppendBufferSize(MAX_GROUP_COMMIT_BYTES);
         // JRaft never splits a batch, so with the default a group commit could exceed its limit by 32 large entries.
         raft.setApplyBatch(1);

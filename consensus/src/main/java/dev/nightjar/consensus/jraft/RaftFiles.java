@@ -10,7 +10,6 @@ import com.alipay.sofa.jraft.entity.LogId;
 import com.alipay.sofa.jraft.entity.PeerId;
 import com.alipay.sofa.jraft.entity.RaftOutter.SnapshotMeta;
 import dev.nightjar.common.fs.FileSystem;
-import dev.nightjar.common.fs.OwnerOnlyFiles;
 import dev.nightjar.common.fs.ReadOnlyFileSystem;
 import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.LogCheck;
@@ -55,13 +54,14 @@ public final class RaftFiles {
      */
     public static void bootstrap(ConsensusConfig config, InitialState state) throws IOException {
         Path snapshot = SnapshotFiles.path(config.snapshotDirectory(), BOOTSTRAP_INDEX);
-        OwnerOnlyFiles.createDirectories(snapshot);
+        FileSystem files = config.environment().fileSystem();
+        files.createDirectories(snapshot);
         state.save(snapshot);
         SnapshotMeta.Builder meta =
                 SnapshotMeta.newBuilder().setLastIncludedIndex(BOOTSTRAP_INDEX).setLastIncludedTerm(BOOTSTRAP_TERM);
         config.initialVoters()
                 .forEach(voter -> meta.addPeers(PeerIds.peerOf(voter).toString()));
-        SnapshotDirectory.writeInitialMetadata(snapshot, meta.build());
+        SnapshotFiles.writeMetadata(files, snapshot, meta.build());
 
         if (!openVote(config).setTermAndVotedFor(BOOTSTRAP_TERM, PeerId.emptyPeer())) {
             throw new IOException("cannot write the vote file in " + config.snapshotDirectory());
@@ -69,8 +69,8 @@ public final class RaftFiles {
         try (SegmentedLog log = openLog(config)) {
             log.reset(BOOTSTRAP_INDEX + 1);
         }
-        FileSystem.real().syncDirectory(config.logDirectory());
-        FileSystem.real().syncDirectory(config.snapshotDirectory());
+        files.syncDirectory(config.logDirectory());
+        files.syncDirectory(config.snapshotDirectory());
     }
 
     /**

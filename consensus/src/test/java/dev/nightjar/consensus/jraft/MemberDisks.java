@@ -14,7 +14,9 @@ import dev.nightjar.consensus.StateMachine;
 import dev.nightjar.consensus.Transport;
 import dev.nightjar.consensus.log.FaultyLogFileSystem;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Random;
 
 /** The fault-injecting file systems of one member: one for the log and one for the vote file. */
@@ -27,11 +29,32 @@ public final class MemberDisks {
         return JraftConsensus.start(mount(config, log, vote), stateMachine, transport);
     }
 
-    /** Returns a configuration whose log is on {@code log} and whose vote file is on {@code vote}. */
+    /** Returns a configuration whose log is on {@code log} and whose vote file is on {@code vote}. Snapshots are real files. */
     static ConsensusConfig mount(ConsensusConfig config, FileSystem log, FileSystem vote) {
         FileSystem files = new ForwardingFileSystem(log) {
             private FileSystem mountOf(Path path) {
-                return path.startsWith(config.snapshotDirectory()) ? vote : log;
+                if (!path.startsWith(config.snapshotDirectory())) {
+                    return log;
+                }
+                String name = config.snapshotDirectory().relativize(path).toString();
+                return name.matches("(temp|incoming|snapshot_).*") ? FileSystem.real() : vote;
+            }
+
+            @Override
+            public List<String> list(Path directory) throws IOException {
+                return directory.startsWith(config.snapshotDirectory())
+                        ? FileSystem.real().list(Files.createDirectories(directory))
+                        : log.list(directory);
+            }
+
+            @Override
+            public void createDirectories(Path directory) throws IOException {
+                mountOf(directory).createDirectories(directory);
+            }
+
+            @Override
+            public void delete(Path path) throws IOException {
+                mountOf(path).delete(path);
             }
 
             @Override

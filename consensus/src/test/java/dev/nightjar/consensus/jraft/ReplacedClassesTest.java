@@ -9,7 +9,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.alipay.sofa.jraft.NodeManager;
 import com.alipay.sofa.jraft.core.NodeImpl;
 import com.alipay.sofa.jraft.util.ByteBufferCollector;
-import dev.nightjar.consensus.jraft.rpc.PeerMessages;
 import java.lang.classfile.ClassFile;
 import java.lang.classfile.ClassModel;
 import java.lang.classfile.constantpool.FieldRefEntry;
@@ -65,8 +64,7 @@ class ReplacedClassesTest {
     }
 
     @Test
-    void buffers_fit_a_snapshot_chunk_and_are_not_cached() {
-        assertThat(ByteBufferCollector.allocate().capacity()).isEqualTo(PeerMessages.MAX_CHUNK_BYTES);
+    void buffers_are_not_cached() {
         assertThat(ByteBufferCollector.allocateByRecyclers(1).recycle()).isFalse();
     }
 

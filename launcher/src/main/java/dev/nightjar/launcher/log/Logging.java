@@ -110,9 +110,6 @@ public final class Logging {
         Level library = config.level() == LogLevel.DEBUG ? Level.INFO : Level.WARN;
         context.getLogger("io.netty").setLevel(stricter(root.getLevel(), library));
         context.getLogger("com.alipay.sofa").setLevel(stricter(root.getLevel(), library));
-        // Warns on every first start that there is no snapshot yet.
-        context.getLogger("com.alipay.sofa.jraft.storage.snapshot.local.LocalSnapshotStorage")
-                .setLevel(Level.ERROR);
         // Warns twice per second about an unreachable member, which the peer transport already reports once.
         context.getLogger("com.alipay.sofa.jraft.core.Replicator").setLevel(Level.ERROR);
         // Repeatedly logs errors about an unreachable collector, which the trace exporter already reports.

@@ -15,12 +15,8 @@ import org.jspecify.annotations.Nullable;
 @NullMarked
 public final class SystemPropertyUtil {
     private static final Map<String, Integer> SETTINGS = Map.of(
-            // Fits a snapshot chunk. The default buffer grows by 1 KiB at a time and is copied each time.
-            "jraft.byte_buf.size",
-            896 << 10,
             // No thread-local caches: each thread would keep up to 256 buffers of up to 4 MiB.
-            "jraft.recyclers.maxCapacityPerThread",
-            0);
+            "jraft.recyclers.maxCapacityPerThread", 0);
 
     private SystemPropertyUtil() {}
 

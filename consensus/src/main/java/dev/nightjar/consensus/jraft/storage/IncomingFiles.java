@@ -4,20 +4,18 @@
  */
 package dev.nightjar.consensus.jraft.storage;
 
-import dev.nightjar.common.fs.OwnerOnlyFiles;
+import dev.nightjar.common.fs.FileHandle;
+import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.common.fs.FileSystem.OpenMode;
 import dev.nightjar.consensus.jraft.rpc.PeerMessages;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.nio.channels.FileChannel;
-import java.nio.file.DirectoryStream;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
-import java.nio.file.StandardOpenOption;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.UUID;
+import java.util.regex.Pattern;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -36,8 +34,9 @@ final class IncomingFiles {
     private static final String PARTIAL_SUFFIX = ".part";
 
     /** Matches the names of complete and partial downloads. */
-    private static final String GLOB = "????????-????-????-????-????????????{," + PARTIAL_SUFFIX + "}";
+    private static final Pattern NAME = Pattern.compile(".{8}(-.{4}){3}-.{12}(" + Pattern.quote(PARTIAL_SUFFIX) + ")?");
 
+    private final FileSystem fileSystem;
     private final Path directory;
     private final boolean fsync;
 
@@ -56,7 +55,8 @@ final class IncomingFiles {
         ByteBuffer read(String name, long offset) throws IOException;
     }
 
-    IncomingFiles(Path snapshotDirectory, boolean fsync) {
+    IncomingFiles(FileSystem fileSystem, Path snapshotDirectory, boolean fsync) {
+        this.fileSystem = fileSystem;
         this.directory = snapshotDirectory.resolve(DIRECTORY);
         this.fsync = fsync;
     }
@@ -68,7 +68,7 @@ final class IncomingFiles {
      * @throws IOException on an I/O error, or if there is not enough free space
      */
     long prepare(List<RemoteFile> files) throws IOException {
-        OwnerOnlyFiles.createDirectories(directory);
+        fileSystem.createDirectories(directory);
         Set<Path> kept = new HashSet<>();
         long missingBytes = 0;
         for (RemoteFile file : files) {
@@ -77,8 +77,8 @@ final class IncomingFiles {
             missingBytes += file.bytes - downloadedBytes(file);
         }
         deleteAllExcept(kept);
-        long freeBytes = directory.toFile().getUsableSpace(); // 0 may mean unknown
-        if (freeBytes != 0 && freeBytes < missingBytes) {
+        long freeBytes = fileSystem.usableBytes(directory);
+        if (freeBytes < missingBytes) {
             clear();
             throw new IOException("not enough free space for the snapshot: " + missingBytes + " bytes needed, "
                     + freeBytes + " available");
@@ -88,12 +88,12 @@ final class IncomingFiles {
 
     /** Downloads the missing part of a file and returns its local path. The file must not be modified. */
     Path download(RemoteFile file, Source source) throws IOException {
-        if (Files.exists(completePath(file))) {
+        if (fileSystem.exists(completePath(file))) {
             return completePath(file);
         }
         long offset = downloadedBytes(file);
-        try (FileChannel out =
-                OwnerOnlyFiles.open(partialPath(file), StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
+        try (FileHandle out =
+                fileSystem.open(partialPath(file), offset == 0 ? OpenMode.OVERWRITE : OpenMode.READ_WRITE)) {
             while (offset < file.bytes) {
                 ByteBuffer chunk = source.read(file.name, offset);
                 if (!chunk.hasRemaining() || chunk.remaining() > file.bytes - offset) {
@@ -102,18 +102,17 @@ final class IncomingFiles {
                 offset = write(chunk, out, offset);
             }
         }
-        return Files.move(partialPath(file), completePath(file), StandardCopyOption.ATOMIC_MOVE);
+        fileSystem.rename(partialPath(file), completePath(file));
+        return completePath(file);
     }
 
     /** Writes and syncs a chunk, and returns its end offset. */
-    private long write(ByteBuffer chunk, FileChannel out, long offset) throws IOException {
+    private long write(ByteBuffer chunk, FileHandle out, long offset) throws IOException {
         try {
-            long end = offset;
-            while (chunk.hasRemaining()) {
-                end += out.write(chunk, end);
-            }
+            long end = offset + chunk.remaining();
+            out.writeFully(chunk, offset);
             if (fsync) {
-                out.force(false);
+                out.sync();
             }
             return end;
         } catch (IOException e) {
@@ -125,9 +124,9 @@ final class IncomingFiles {
     /** Deletes all files. A failure is only logged, because leftovers merely waste space. */
     void clear() {
         try {
-            if (Files.exists(directory)) {
+            if (fileSystem.exists(directory)) {
                 deleteAllExcept(Set.of());
-                Files.delete(directory);
+                fileSystem.delete(directory);
             }
         } catch (IOException e) {
             LOG.warn("failed to delete downloaded snapshot files: {}", e.toString());
@@ -135,19 +134,23 @@ final class IncomingFiles {
     }
 
     private void deleteAllExcept(Set<Path> kept) throws IOException {
-        try (DirectoryStream<Path> downloads = Files.newDirectoryStream(directory, GLOB)) {
-            for (Path download : downloads) {
-                if (!kept.contains(download)) {
-                    Files.delete(download);
-                }
+        for (String name : fileSystem.list(directory)) {
+            if (NAME.matcher(name).matches() && !kept.contains(directory.resolve(name))) {
+                fileSystem.delete(directory.resolve(name));
             }
         }
     }
 
-    private long downloadedBytes(RemoteFile file) {
-        return Files.exists(completePath(file))
-                ? file.bytes
-                : Math.max(0, partialPath(file).toFile().length() - PeerMessages.MAX_CHUNK_BYTES);
+    private long downloadedBytes(RemoteFile file) throws IOException {
+        if (fileSystem.exists(completePath(file))) {
+            return file.bytes;
+        }
+        if (!fileSystem.exists(partialPath(file))) {
+            return 0;
+        }
+        try (FileHandle partial = fileSystem.open(partialPath(file), OpenMode.READ)) {
+            return Math.max(0, partial.size() - PeerMessages.MAX_CHUNK_BYTES);
+        }
     }
 
     private Path completePath(RemoteFile file) {

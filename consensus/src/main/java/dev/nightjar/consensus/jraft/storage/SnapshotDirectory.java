@@ -8,33 +8,29 @@ import com.alipay.sofa.jraft.entity.RaftOutter.SnapshotMeta;
 import com.alipay.sofa.jraft.error.RaftError;
 import com.alipay.sofa.jraft.option.RaftOptions;
 import com.alipay.sofa.jraft.option.SnapshotCopierOptions;
+import com.alipay.sofa.jraft.storage.SnapshotStorage;
+import com.alipay.sofa.jraft.storage.SnapshotThrottle;
 import com.alipay.sofa.jraft.storage.snapshot.Snapshot;
 import com.alipay.sofa.jraft.storage.snapshot.SnapshotCopier;
 import com.alipay.sofa.jraft.storage.snapshot.SnapshotReader;
 import com.alipay.sofa.jraft.storage.snapshot.SnapshotWriter;
 import com.alipay.sofa.jraft.storage.snapshot.local.LocalSnapshotMetaTable;
-import com.alipay.sofa.jraft.storage.snapshot.local.LocalSnapshotStorage;
 import com.alipay.sofa.jraft.storage.snapshot.local.LocalSnapshotWriter;
 import com.alipay.sofa.jraft.util.Utils;
 import dev.nightjar.common.fs.FileSystem;
-import dev.nightjar.common.fs.OwnerOnlyFiles;
 import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.ConsensusException;
+import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.Proposal.ProposalFailure;
 import dev.nightjar.consensus.StateMachine;
 import dev.nightjar.consensus.Transport;
 import dev.nightjar.consensus.jraft.storage.IncomingFiles.RemoteFile;
 import dev.nightjar.consensus.log.StateFile;
 import java.io.IOException;
-import java.io.UncheckedIOException;
-import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
-import java.nio.file.StandardOpenOption;
 import java.time.Duration;
-import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -44,35 +40,34 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.LongSupplier;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * JRaft's snapshot storage, with workarounds for the following JRaft behavior:
+ * Stores Raft snapshots in JRaft's format. A snapshot is written to a temporary directory, synced and renamed. It is
+ * deleted once there is a newer one and its last reader is closed.
+ *
+ * <p>This replaces JRaft's storage, which bypasses the member's {@link FileSystem} and has these faults:
  *
  * <ul>
  *   <li>It stops the node if it cannot create a snapshot or write its metadata, for example on a full disk. Here only
  *       the snapshot fails.
  *   <li>Its copier restarts every download from the beginning, ignores failed fsyncs, and stops the node if the leader
  *       cannot read a file. {@link Download} replaces it.
- *   <li>It never closes the reader of a downloaded snapshot, which keeps that snapshot on disk until the next restart.
- *   <li>It creates directories and metadata files with the process's umask. {@link Writer} creates them first, for the
- *       owner only.
  *   <li>It does not start if it cannot parse a name that begins like a snapshot's, or cannot delete an obsolete
- *       snapshot. {@link #init} renames those first.
+ *       snapshot. {@link #init} renames those.
  * </ul>
  *
  * <p>Thread-safe, given that JRaft saves, downloads or loads one snapshot at a time.
  */
-public final class SnapshotDirectory extends LocalSnapshotStorage {
+public final class SnapshotDirectory implements SnapshotStorage {
     private static final Logger LOG = LoggerFactory.getLogger(SnapshotDirectory.class);
 
-    /** JRaft's name for an unfinished snapshot, which it deletes on startup. */
+    /** An unfinished snapshot, which is deleted on startup. */
     private static final String TEMP_DIRECTORY = "temp";
 
-    /** Hides a file from JRaft. */
+    /** Marks an entry whose name must be freed for a snapshot. */
     private static final String IGNORED_PREFIX = "ignored-";
 
     /** Delays the report of a failed download, because the leader retries immediately. */
@@ -83,53 +78,38 @@ public final class SnapshotDirectory extends LocalSnapshotStorage {
 
     private final Path directory;
     private final FileSystem fileSystem;
-    private final RaftOptions raftOptions;
+    private final MemberId self;
     private final Transport transport;
     private final LongSupplier nanoClock;
     private final IncomingFiles incoming;
     private final StateMachine stateMachine;
 
-    /** The reader of the last downloaded snapshot, which is closed when the next snapshot is created. */
+    /** JRaft never closes the reader of a downloaded snapshot, so that is done when the next one is created. */
     private final AtomicReference<@Nullable SnapshotReader> downloaded = new AtomicReference<>();
 
+    /** The references to each snapshot by index: its open readers, plus one for the latest. Guarded by this. */
+    private final Map<Long, Integer> references = new HashMap<>();
+
+    /** 0 if there is no snapshot. Writes are guarded by this, which is never held during I/O. */
+    private volatile long latestIndex;
+
     /** @param stateMachine validates downloaded snapshots */
-    public SnapshotDirectory(
-            ConsensusConfig config, RaftOptions raftOptions, Transport transport, StateMachine stateMachine) {
-        super(config.snapshotDirectory().toString(), null, raftOptions);
+    public SnapshotDirectory(ConsensusConfig config, Transport transport, StateMachine stateMachine) {
         this.directory = config.snapshotDirectory();
         this.fileSystem = config.environment().fileSystem();
-        this.raftOptions = raftOptions;
+        this.self = config.self();
         this.transport = transport;
         this.stateMachine = stateMachine;
         this.nanoClock = config.environment().nanoClock();
-        this.incoming = new IncomingFiles(directory, config.fsync());
-    }
-
-    /** Completes the snapshot with which a new cluster starts, whose files are already in {@code snapshot}. */
-    public static void writeInitialMetadata(Path snapshot, SnapshotMeta meta) throws IOException {
-        writeMetadata(new Writer(snapshot, null, new RaftOptions()), meta);
-        FileSystem.real().syncDirectory(snapshot);
+        this.incoming = new IncomingFiles(fileSystem, directory, config.fsync());
     }
 
     /**
-     * Syncs a new snapshot's directories and writes its metadata, including the list of files. If this were left to
-     * JRaft, a failure would either stop the node or go unnoticed.
+     * Completes a snapshot that {@link #create} started. This is separate from closing the writer, because JRaft stops
+     * the node if that fails.
      */
     public static void writeMetadata(SnapshotWriter writer, SnapshotMeta meta) throws IOException {
-        Path snapshot = Path.of(writer.getPath());
-        try (Stream<Path> paths = Files.walk(snapshot)) {
-            for (Path path : paths.toList()) {
-                if (Files.isDirectory(path)) {
-                    FileSystem.real().syncDirectory(path);
-                } else if (!Files.isHidden(path) // left by other software, such as .DS_Store
-                        && !writer.addFile(snapshot.relativize(path).toString(), SnapshotFiles.describe(path, meta))) {
-                    throw new IOException("cannot add " + path + " to the snapshot");
-                }
-            }
-        }
-        if (!writer.saveMeta(meta) || !((LocalSnapshotWriter) writer).sync()) {
-            throw new IOException("cannot write to " + snapshot);
-        }
+        ((Writer) writer).writeMetadata(meta);
     }
 
     /** Returns whether a member creates an entry of this name in its snapshot directory. */
@@ -143,46 +123,84 @@ public final class SnapshotDirectory extends LocalSnapshotStorage {
     @Override
     public boolean init(@Nullable Void unused) {
         try {
-            OwnerOnlyFiles.createDirectories(directory);
             List<Path> snapshots = SnapshotFiles.list(directory);
-            try (DirectoryStream<Path> entries =
-                    Files.newDirectoryStream(directory, Snapshot.JRAFT_SNAPSHOT_PREFIX + "*")) {
-                for (Path entry : entries) {
-                    if (!snapshots.contains(entry)) {
-                        setAside(entry, "the name is reserved for Raft snapshots");
-                    } else if (!entry.equals(snapshots.getLast())) {
+            if (snapshots.size() > 1) {
+                fileSystem.syncDirectory(directory); // the member may have been killed right after the last rename
+            }
+            for (String name : fileSystem.list(directory)) {
+                Path entry = directory.resolve(name);
+                if (snapshots.contains(entry)) {
+                    if (!entry.equals(snapshots.getLast())) {
                         discard(entry);
                     }
+                } else if (name.startsWith(Snapshot.JRAFT_SNAPSHOT_PREFIX)) {
+                    setAside(entry, "the name is reserved for Raft snapshots");
                 }
             }
             discard(directory.resolve(TEMP_DIRECTORY));
+            setLatest(SnapshotFiles.latestIndex(directory));
+            return true;
         } catch (IOException e) {
             LOG.atError().addKeyValue("error", e.toString()).log("failed to clean up the snapshot directory");
             return false;
         }
-        return super.init(null);
+    }
+
+    private void setLatest(long index) {
+        long previous;
+        synchronized (this) {
+            previous = latestIndex;
+            latestIndex = index;
+            references.merge(index, 1, Integer::sum);
+        }
+        if (previous > 0) {
+            release(previous);
+        }
+    }
+
+    /** Drops a reference to a snapshot, and deletes the snapshot if it was the last. */
+    private void release(long index) {
+        synchronized (this) {
+            if (references.computeIfPresent(index, (_, count) -> count == 1 ? null : count - 1) != null) {
+                return;
+            }
+        }
+        deleteQuietly(SnapshotFiles.path(directory, index));
+    }
+
+    /** A failure is only logged, because the next startup deletes what is left. */
+    private void deleteQuietly(Path snapshot) {
+        try {
+            delete(snapshot);
+        } catch (IOException e) {
+            LOG.atWarn().addKeyValue("error", e.toString()).log("failed to delete an unused Raft snapshot");
+        }
+    }
+
+    private void delete(Path path) throws IOException {
+        if (Files.isDirectory(path, LinkOption.NOFOLLOW_LINKS)) {
+            for (String name : fileSystem.list(path)) {
+                delete(path.resolve(name));
+            }
+        }
+        fileSystem.deleteIfExists(path);
     }
 
     /** Deletes an obsolete or unfinished snapshot if it exists, or renames it if that fails. */
-    private static void discard(Path snapshot) throws IOException {
-        if (!Files.exists(snapshot)) {
-            return;
-        }
-        try (Stream<Path> paths = Files.walk(snapshot)) {
-            for (Path path : paths.sorted(Comparator.reverseOrder()).toList()) {
-                Files.delete(path);
-            }
-        } catch (IOException | UncheckedIOException e) {
+    private void discard(Path snapshot) throws IOException {
+        try {
+            delete(snapshot);
+        } catch (IOException e) {
             setAside(snapshot, "cannot delete it: " + e);
         }
     }
 
-    private static void setAside(Path path, String reason) throws IOException {
+    private void setAside(Path path, String reason) throws IOException {
         Path target = path;
         do {
             target = target.resolveSibling(IGNORED_PREFIX + target.getFileName());
         } while (Files.exists(target, LinkOption.NOFOLLOW_LINKS));
-        Files.move(path, target);
+        fileSystem.rename(path, target);
         LOG.atWarn()
                 .addKeyValue("from", path)
                 .addKeyValue("to", target)
@@ -201,17 +219,34 @@ public final class SnapshotDirectory extends LocalSnapshotStorage {
         }
     }
 
-    /** Opens the latest snapshot, without the warning that JRaft logs if there is none. */
+    /** Opens the latest snapshot. Returns null if there is none or its metadata is unreadable. */
     @Override
     public @Nullable SnapshotReader open() {
-        return getLastSnapshotIndex() == 0 ? null : super.open();
+        long index;
+        synchronized (this) {
+            index = latestIndex;
+            if (index == 0) {
+                return null;
+            }
+            references.merge(index, 1, Integer::sum);
+        }
+        try {
+            return new OpenSnapshot(fileSystem, SnapshotFiles.path(directory, index), self, () -> release(index));
+        } catch (IOException e) {
+            LOG.atError().addKeyValue("error", e.toString()).log("failed to open the Raft snapshot");
+            release(index);
+            return null;
+        }
     }
 
-    private SnapshotWriter newWriter() throws IOException {
+    private Writer newWriter() throws IOException {
         Utils.closeQuietly(downloaded.getAndSet(null));
+        Path temporary = directory.resolve(TEMP_DIRECTORY);
         try {
-            return Writer.create(directory.resolve(TEMP_DIRECTORY), this, raftOptions);
-        } catch (IOException | UncheckedIOException e) {
+            discard(temporary);
+            fileSystem.createDirectories(temporary);
+            return new Writer(temporary);
+        } catch (IOException e) {
             throw new IOException("cannot write to " + directory + ": " + e.getMessage(), e);
         }
     }
@@ -227,21 +262,34 @@ public final class SnapshotDirectory extends LocalSnapshotStorage {
         }
     }
 
+    @Override
+    public SnapshotReader copyFrom(String uri, SnapshotCopierOptions options) {
+        throw new UnsupportedOperationException("JRaft only calls startToCopyFrom");
+    }
+
+    @Override
+    public boolean setFilterBeforeCopyRemote() {
+        return false;
+    }
+
+    @Override
+    public void setSnapshotThrottle(SnapshotThrottle throttle) {
+        throw new UnsupportedOperationException("RequestReceiver throttles transfers");
+    }
+
+    @Override
+    public void shutdown() {}
+
     /** Validates downloaded files and makes them the latest snapshot, under the given names. */
     private void install(SnapshotMeta meta, Map<String, Path> files) throws IOException {
-        try (SnapshotWriter writer = newWriter()) {
-            writer.setError(RaftError.ECANCELED, "not complete"); // makes close() delete the snapshot
+        try (Writer writer = newWriter()) {
             for (Map.Entry<String, Path> file : files.entrySet()) {
                 Path target = Path.of(writer.getPath(), file.getKey());
-                OwnerOnlyFiles.createDirectories(Objects.requireNonNull(target.getParent()));
+                fileSystem.createDirectories(Objects.requireNonNull(target.getParent()));
                 linkOrMove(file.getValue(), target);
             }
             validate(Path.of(writer.getPath()));
-            writeMetadata(writer, meta);
-            writer.reset();
-        }
-        if (getLastSnapshotIndex() != meta.getLastIncludedIndex()) { // close() does not throw for every failure
-            throw new IOException("cannot write to " + directory);
+            writer.writeMetadata(meta);
         }
     }
 
@@ -251,7 +299,7 @@ public final class SnapshotDirectory extends LocalSnapshotStorage {
             fileSystem.link(target, download);
         } catch (IOException e) {
             LOG.debug("cannot create a hard link; moving the downloaded file: {}", e.toString());
-            Files.move(download, target, StandardCopyOption.ATOMIC_MOVE);
+            fileSystem.rename(download, target);
         }
     }
 
@@ -359,35 +407,35 @@ public final class SnapshotDirectory extends LocalSnapshotStorage {
         }
     }
 
-    /** Writes a snapshot whose directory and metadata are accessible only to the owner. */
-    static final class Writer extends LocalSnapshotWriter {
-        private volatile boolean synced;
+    /** An unfinished snapshot. Closing it makes it the latest one if it is complete, and otherwise deletes it. */
+    private final class Writer extends LocalSnapshotWriter {
 
-        private Writer(Path directory, @Nullable LocalSnapshotStorage storage, RaftOptions options) {
-            super(directory.toString(), storage, options);
+        private final Path temporary;
+
+        /** 0 until the metadata is durable. */
+        private volatile long index;
+
+        Writer(Path temporary) {
+            super(temporary.toString(), null, new RaftOptions());
+            this.temporary = temporary;
         }
 
-        /** Starts a snapshot in a directory, deleting the remains of an unfinished one. */
-        static Writer create(Path directory, LocalSnapshotStorage storage, RaftOptions options) throws IOException {
-            discard(directory);
-            OwnerOnlyFiles.createDirectories(directory);
-            return new Writer(directory, storage, options);
+        void writeMetadata(SnapshotMeta meta) throws IOException {
+            SnapshotFiles.writeMetadata(fileSystem, temporary, meta);
+            index = meta.getLastIncludedIndex();
         }
 
-        /**
-         * Writes the metadata only once. JRaft syncs again on close, and would stop the node if the disk were full by
-         * then.
-         */
         @Override
-        public boolean sync() throws IOException {
-            if (!synced) {
-                // Create the temporary file that JRaft writes the metadata to and then renames.
-                Path temporary = Path.of(getPath(), JRAFT_SNAPSHOT_META_FILE + ".tmp");
-                OwnerOnlyFiles.open(temporary, StandardOpenOption.CREATE, StandardOpenOption.WRITE)
-                        .close();
-                synced = super.sync();
+        public void close(boolean keepDataOnError) throws IOException {
+            if (!isOk() || index <= latestIndex) {
+                deleteQuietly(temporary);
+                return;
             }
-            return synced;
+            Path target = SnapshotFiles.path(directory, index);
+            discard(target); // left by an attempt whose last sync failed
+            fileSystem.rename(temporary, target);
+            fileSystem.syncDirectory(directory);
+            setLatest(index);
         }
     }
 }

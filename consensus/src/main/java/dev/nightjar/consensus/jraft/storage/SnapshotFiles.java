@@ -5,20 +5,24 @@
 package dev.nightjar.consensus.jraft.storage;
 
 import com.alipay.sofa.jraft.entity.LocalFileMetaOutter.LocalFileMeta;
+import com.alipay.sofa.jraft.entity.LocalStorageOutter.LocalSnapshotPbMeta;
 import com.alipay.sofa.jraft.entity.RaftOutter.SnapshotMeta;
 import com.alipay.sofa.jraft.option.RaftOptions;
 import com.alipay.sofa.jraft.storage.snapshot.Snapshot;
 import com.alipay.sofa.jraft.storage.snapshot.local.LocalSnapshotMetaTable;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnknownFieldSet;
+import dev.nightjar.common.fs.FileHandle;
 import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.consensus.LostStateException;
 import dev.nightjar.consensus.jraft.rpc.PeerMessages;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.BasicFileAttributes;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.SortedSet;
 import java.util.TreeSet;
@@ -39,6 +43,44 @@ public final class SnapshotFiles {
     private static final Pattern NAME = Pattern.compile(Snapshot.JRAFT_SNAPSHOT_PREFIX + "[1-9][0-9]{0,17}");
 
     private SnapshotFiles() {}
+
+    /** Completes a snapshot whose files are synced: writes its metadata and file list, and syncs its directories. */
+    public static void writeMetadata(FileSystem fileSystem, Path snapshot, SnapshotMeta meta) throws IOException {
+        LocalSnapshotPbMeta.Builder table = LocalSnapshotPbMeta.newBuilder().setMeta(meta);
+        List<Path> directories = new ArrayList<>(List.of(snapshot));
+        for (int i = 0; i < directories.size(); i++) {
+            for (String name : fileSystem.list(directories.get(i))) {
+                Path path = directories.get(i).resolve(name);
+                if (Files.isDirectory(path)) {
+                    directories.add(path);
+                } else if (!Files.isHidden(path)) { // left by other software, such as .DS_Store
+                    table.addFilesBuilder()
+                            .setName(snapshot.relativize(path).toString())
+                            .setMeta(describe(path, meta));
+                }
+            }
+        }
+        Path metaFile = snapshot.resolve(Snapshot.JRAFT_SNAPSHOT_META_FILE);
+        try (FileHandle file = fileSystem.open(metaFile, FileSystem.OpenMode.OVERWRITE)) {
+            file.writeFully(encode(table.build()), 0);
+            file.sync();
+        }
+        for (Path directory : directories) {
+            fileSystem.syncDirectory(directory);
+        }
+    }
+
+    /** Returns JRaft's file format: the type name and the message, each preceded by its length. */
+    private static ByteBuffer encode(LocalSnapshotPbMeta table) {
+        byte[] type = LocalSnapshotPbMeta.getDescriptor().getFullName().getBytes(StandardCharsets.US_ASCII);
+        byte[] message = table.toByteArray();
+        return ByteBuffer.allocate(2 * Integer.BYTES + type.length + message.length)
+                .putInt(type.length)
+                .put(type)
+                .putInt(message.length)
+                .put(message)
+                .flip();
+    }
 
     /**
      * Returns the metadata of a snapshot file:
@@ -138,7 +180,8 @@ public final class SnapshotFiles {
         return indexes;
     }
 
-    private static LocalSnapshotMetaTable read(Path metaFile, long index) throws IOException {
+    /** Parses a metadata file without verifying it. */
+    static LocalSnapshotMetaTable readMetadata(Path metaFile) throws IOException {
         LocalSnapshotMetaTable table = new LocalSnapshotMetaTable(new RaftOptions());
         boolean read;
         try {
@@ -149,6 +192,11 @@ public final class SnapshotFiles {
         if (!read) {
             throw new IOException(metaFile + ": the snapshot metadata is missing or damaged");
         }
+        return table;
+    }
+
+    private static LocalSnapshotMetaTable read(Path metaFile, long index) throws IOException {
+        LocalSnapshotMetaTable table = readMetadata(metaFile);
         if (!table.hasMeta() || table.getMeta().getLastIncludedIndex() != index) {
             throw new IOException(metaFile + ": the snapshot metadata is damaged: expected index " + index);
         }

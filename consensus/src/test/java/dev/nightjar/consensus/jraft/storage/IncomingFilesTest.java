@@ -7,6 +7,7 @@ package dev.nightjar.consensus.jraft.storage;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.consensus.jraft.rpc.PeerMessages;
 import dev.nightjar.consensus.jraft.storage.IncomingFiles.RemoteFile;
 import java.io.IOException;
@@ -34,7 +35,7 @@ final class IncomingFilesTest {
     IncomingFilesTest(@TempDir Path snapshots) throws IOException {
         new Random(1).nextBytes(content);
         directory = snapshots.resolve("incoming");
-        incoming = new IncomingFiles(snapshots, true);
+        incoming = new IncomingFiles(FileSystem.real(), snapshots, true);
         assertThat(incoming.prepare(List.of(file))).isEqualTo(content.length);
     }
 
