@@ -49,9 +49,17 @@ public record ClusterSettings(
         return new ClusterSettings(ports, directory, copy);
     }
 
-    /** The client port and peer port of a member, both on the loopback interface. */
-    public record MemberPorts(int clientPort, int peerPort) {
+    /**
+     * The ports of a member, all on the loopback interface.
+     *
+     * @param advertisedPeerPort the port that peers connect to; differs from {@code peerPort} behind a proxy
+     */
+    public record MemberPorts(int clientPort, int peerPort, int advertisedPeerPort) {
         private static final ReservedPorts PORTS = new ReservedPorts();
+
+        public MemberPorts(int clientPort, int peerPort) {
+            this(clientPort, peerPort, peerPort);
+        }
 
         /** Returns two free ports, which stay reserved until this JVM ends. */
         public static MemberPorts free() {
@@ -59,7 +67,7 @@ public record ClusterSettings(
         }
 
         public String peerUrl() {
-            return "http://127.0.0.1:" + peerPort;
+            return "http://127.0.0.1:" + advertisedPeerPort;
         }
 
         public String clientUrl() {
@@ -83,7 +91,7 @@ public record ClusterSettings(
                 "data-dir", dataDirectory.toString(),
                 "listen-client-urls", client,
                 "advertise-client-urls", client,
-                "listen-peer-urls", peer,
+                "listen-peer-urls", withTlsScheme("peer-cert-file", "http://127.0.0.1:" + memberPorts.peerPort()),
                 "initial-advertise-peer-urls", peer,
                 "initial-cluster", withTlsScheme("peer-cert-file", initialCluster),
                 "initial-cluster-state", state));

@@ -4,12 +4,14 @@
  */
 package dev.nightjar.verify.driver;
 
+import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -25,25 +27,43 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
- * TCP proxies between cluster members that can cut or delay each direction separately. Data sent over a cut link is
- * buffered and delivered after healing, as TCP retransmission would do. Thread-safe.
+ * TCP proxies between cluster members that can cut, delay or throttle each direction separately. Data sent over a cut
+ * link is buffered and delivered after healing, as TCP retransmission would do. Thread-safe.
  *
  * <pre>
- * m0 --> proxy for m2 --> m2       All peers reach m2 through one port. The sender is
- * m1 --> proxy for m2 --> m2       identified by the process that owns the client socket.
+ * m0 --> proxy for m2 --> m2       All peers reach m2 through one port. The sender is identified by the process
+ * m1 --> proxy for m2 --> m2       that owns the client socket or, within one JVM, by its request headers.
  * </pre>
  */
 public final class PeerLinks implements AutoCloseable {
+    /** The sender of an HTTP request from a member in this JVM, which does not identify itself. */
+    public static final int UNKNOWN_SENDER = -1;
+
+    /** A throttled link queues what it can transmit in this time, like a router's buffer. */
+    public static final Duration MAX_QUEUE_DELAY = Duration.ofMillis(100);
+
+    private static final int MAX_CHUNK_BYTES = 64 << 10;
+
+    /** Netty does not Huffman-encode short headers. The byte after the name is the length of the value. */
+    private static final Pattern SENDER_HEADER =
+            Pattern.compile("nightjar-peer-urls.http://127\\.0\\.0\\.1:(\\d+)", Pattern.DOTALL);
+
     /** Beyond this the sender sees backpressure. */
     private static final int MAX_CHUNKS_IN_FLIGHT = 256;
 
     private final List<ServerSocket> listeners = new ArrayList<>();
     private final Set<Socket> sockets = ConcurrentHashMap.newKeySet();
 
+    private final Map<Integer, Integer> membersByProxyPort = new ConcurrentHashMap<>();
+
+    /** Empty if the members run in this JVM. */
     private final List<ServerUnderTest> members = new CopyOnWriteArrayList<>();
 
     /**
@@ -53,9 +73,39 @@ public final class PeerLinks implements AutoCloseable {
 
     private final Map<Direction, Duration> delays = new ConcurrentHashMap<>();
 
+    /** The members whose peer port is blocked. Cleared under this object's monitor. */
+    private final Set<Integer> blockedPorts = ConcurrentHashMap.newKeySet();
+
+    private final Map<Direction, Bottleneck> bottlenecks = new ConcurrentHashMap<>();
+
     private record Direction(int from, int to) {}
 
-    PeerLinks() {}
+    /** One direction of a connection to the peer port of {@code acceptor}. */
+    private record Flow(Direction direction, int acceptor) {}
+
+    /** A FIFO queue that drains at a fixed rate. */
+    private static final class Bottleneck {
+        private static final int PACKET_BYTES = 1500;
+
+        private final long bytesPerSecond;
+        private long emptyAtNanos = System.nanoTime();
+
+        Bottleneck(long bitsPerSecond) {
+            bytesPerSecond = bitsPerSecond / Byte.SIZE;
+        }
+
+        /** Connections take turns in chunks of 10 ms. */
+        int chunkBytes() {
+            return Math.clamp(bytesPerSecond / 100, PACKET_BYTES, MAX_CHUNK_BYTES);
+        }
+
+        /** Queues a chunk and returns the time at which it has been transmitted. */
+        synchronized long enqueue(int bytes) {
+            long now = System.nanoTime();
+            emptyAtNanos = now + Math.max(0, emptyAtNanos - now) + TimeUnit.SECONDS.toNanos(bytes) / bytesPerSecond;
+            return emptyAtNanos;
+        }
+    }
 
     /** Returns whether connections can be attributed to processes on this machine. */
     static boolean isSupported() {
@@ -63,10 +113,12 @@ public final class PeerLinks implements AutoCloseable {
     }
 
     /** Opens a proxy to a member that listens on {@code peerPort} and returns the proxy's port. */
-    synchronized int openProxy(int member, int peerPort) {
+    public synchronized int openProxy(int member, int peerPort) {
         try {
             ServerSocket listener = new ServerSocket(Ports.free(), 50, InetAddress.getLoopbackAddress());
+            listener.setReceiveBufferSize(2 * MAX_CHUNK_BYTES); // autotuning would hide megabytes from the sender
             listeners.add(listener);
+            membersByProxyPort.put(listener.getLocalPort(), member);
             Thread.ofVirtual().name("peer-link-" + member).start(() -> accept(listener, member, peerPort));
             return listener.getLocalPort();
         } catch (IOException e) {
@@ -74,7 +126,7 @@ public final class PeerLinks implements AutoCloseable {
         }
     }
 
-    /** Registers a member. Must be called in index order. */
+    /** Registers a member's process. Must be called in index order. */
     void add(ServerUnderTest member) {
         members.add(member);
     }
@@ -91,26 +143,38 @@ public final class PeerLinks implements AutoCloseable {
         delays.put(new Direction(from, to), delay);
     }
 
-    /** Removes all cuts and delays. */
+    /** Limits the bandwidth from one member to another. All their connections share it. */
+    public void throttle(int from, int to, long bitsPerSecond) {
+        bottlenecks.put(new Direction(from, to), new Bottleneck(bitsPerSecond));
+    }
+
+    /** Stalls new and existing connections to a member's peer port. Those that the member opens still work. */
+    public void blockPeerPort(int member) {
+        blockedPorts.add(member);
+    }
+
+    /** Removes all faults. */
     public synchronized void heal() {
         delays.clear();
+        bottlenecks.clear();
+        blockedPorts.clear();
         cut = Set.of();
         notifyAll();
     }
 
-    private boolean isCut(Direction direction) {
-        return cut.contains(direction);
+    private boolean isCut(Flow flow) {
+        return cut.contains(flow.direction) || blockedPorts.contains(flow.acceptor);
     }
 
-    private void awaitUncut(Direction direction) {
-        if (isCut(direction)) {
-            awaitHealing(direction);
+    private void awaitUncut(Flow flow) {
+        if (isCut(flow)) {
+            awaitHealing(flow);
         }
     }
 
-    private synchronized void awaitHealing(Direction direction) {
+    private synchronized void awaitHealing(Flow flow) {
         try {
-            while (isCut(direction)) {
+            while (isCut(flow)) {
                 wait();
             }
         } catch (InterruptedException e) {
@@ -133,67 +197,108 @@ public final class PeerLinks implements AutoCloseable {
 
     /** A TCP handshake needs both directions. If either is cut, the connection stalls and is reset after healing. */
     private void connect(Socket client, int to, int peerPort) {
-        int from = senderOf(client);
-        Direction forward = new Direction(from, to);
-        Direction backward = new Direction(to, from);
-        if (from < 0 || isCut(forward) || isCut(backward)) {
-            awaitUncut(forward);
-            awaitUncut(backward);
-            reset(client);
-            return;
-        }
-        try (client;
-                Socket server = new Socket(InetAddress.getLoopbackAddress(), peerPort)) {
-            sockets.add(server);
-            client.setTcpNoDelay(true);
-            server.setTcpNoDelay(true);
-            Thread backwardCopier = Thread.ofVirtual().start(() -> copy(server, client, backward));
-            copy(client, server, forward);
-            backwardCopier.join();
-            sockets.remove(server);
-        } catch (IOException e) {
-            reset(client); // the member is not listening
-        } catch (InterruptedException e) {
-            throw new IllegalStateException("peer link thread interrupted", e);
-        }
-        sockets.remove(client);
-    }
-
-    /** Returns the index of the member that opened the connection, or -1 if its process has exited. */
-    private int senderOf(Socket client) {
         try {
-            String socket = ProcessSockets.clientSocketName(client).orElse("");
-            for (int i = 0; i < members.size(); i++) {
-                if (members.get(i).isAlive()
-                        && ProcessSockets.hasSocket(members.get(i).pid(), socket)) {
-                    return i;
-                }
+            InputStream requests = new BufferedInputStream(client.getInputStream());
+            int from = members.isEmpty() ? peekSender(requests) : senderOf(client);
+            Flow forward = new Flow(new Direction(from, to), to);
+            Flow backward = new Flow(new Direction(to, from), to);
+            if (isCut(forward) || isCut(backward)) {
+                awaitUncut(forward);
+                awaitUncut(backward);
+                reset(client);
+                return;
+            }
+            parkUntil(System.nanoTime() + delayNanos(forward) + delayNanos(backward));
+            try (client;
+                    Socket server = new Socket(InetAddress.getLoopbackAddress(), peerPort)) {
+                sockets.add(server);
+                client.setTcpNoDelay(true);
+                server.setTcpNoDelay(true);
+                InputStream responses = server.getInputStream();
+                Thread backwardCopier = Thread.ofVirtual().start(() -> copy(responses, client, backward));
+                copy(requests, server, forward);
+                backwardCopier.join();
+                sockets.remove(server);
             }
         } catch (IOException e) {
-            // The process has just exited.
+            reset(client); // the sender has gone, or the member is not listening
+        } catch (InterruptedException e) {
+            throw new IllegalStateException("peer link thread interrupted", e);
+        } finally {
+            sockets.remove(client);
         }
-        return -1;
+    }
+
+    /** Returns the member that a plaintext connection names as its sender, without consuming any input. */
+    private int peekSender(InputStream in) throws IOException {
+        byte[] start = new byte[4096];
+        in.mark(start.length);
+        int length = 0;
+        while (true) {
+            int count = in.read(start, length, start.length - length);
+            if (count <= 0) {
+                throw new IOException("the connection names no sender");
+            }
+            length += count;
+            String text = new String(start, 0, length, StandardCharsets.ISO_8859_1);
+            Matcher header = SENDER_HEADER.matcher(text);
+            if (header.find()) {
+                in.reset();
+                return membersByProxyPort.getOrDefault(Integer.parseInt(header.group(1)), UNKNOWN_SENDER);
+            }
+            if (text.contains(" HTTP/1.1\r\n")) {
+                in.reset();
+                return UNKNOWN_SENDER;
+            }
+        }
+    }
+
+    /** Returns the member whose process opened the connection. */
+    private int senderOf(Socket client) throws IOException {
+        String socket = ProcessSockets.clientSocketName(client).orElse("");
+        for (int i = 0; i < members.size(); i++) {
+            if (members.get(i).isAlive()
+                    && ProcessSockets.hasSocket(members.get(i).pid(), socket)) {
+                return i;
+            }
+        }
+        throw new IOException("the sender has exited");
     }
 
     /** Copies one direction of a connection, including its end or its reset. */
-    private void copy(Socket from, Socket to, Direction direction) {
-        byte[] buffer = new byte[64 << 10];
+    private void copy(InputStream in, Socket to, Flow flow) {
+        byte[] buffer = new byte[MAX_CHUNK_BYTES];
         Semaphore chunksInFlight = new Semaphore(MAX_CHUNKS_IN_FLIGHT);
         try (ExecutorService writer =
                 Executors.newSingleThreadExecutor(Thread.ofVirtual().factory())) {
             try {
-                InputStream in = from.getInputStream();
                 for (int count = in.read(buffer); count >= 0; count = in.read(buffer)) {
-                    byte[] chunk = Arrays.copyOf(buffer, count);
-                    chunksInFlight.acquireUninterruptibly();
-                    writer.execute(
-                            delivery(direction, to, () -> to.getOutputStream().write(chunk)));
-                    writer.execute(chunksInFlight::release);
+                    Bottleneck bottleneck = bottlenecks.get(flow.direction);
+                    int chunkBytes = bottleneck == null ? count : bottleneck.chunkBytes();
+                    for (int offset = 0; offset < count; offset += chunkBytes) {
+                        byte[] chunk = Arrays.copyOfRange(buffer, offset, Math.min(count, offset + chunkBytes));
+                        chunksInFlight.acquireUninterruptibly();
+                        long sentNanos = bottleneck == null ? System.nanoTime() : bottleneck.enqueue(chunk.length);
+                        writer.execute(delivery(
+                                flow, sentNanos, to, () -> to.getOutputStream().write(chunk)));
+                        writer.execute(chunksInFlight::release);
+                        parkUntil(sentNanos - MAX_QUEUE_DELAY.toNanos());
+                    }
                 }
-                writer.execute(delivery(direction, to, to::shutdownOutput));
+                writer.execute(delivery(flow, System.nanoTime(), to, to::shutdownOutput));
             } catch (IOException e) {
-                writer.execute(delivery(direction, to, () -> reset(to)));
+                writer.execute(delivery(flow, System.nanoTime(), to, () -> reset(to)));
             }
+        }
+    }
+
+    private long delayNanos(Flow flow) {
+        return delays.getOrDefault(flow.direction, Duration.ZERO).toNanos();
+    }
+
+    private static void parkUntil(long dueNanos) {
+        while (dueNanos - System.nanoTime() > 0) {
+            LockSupport.parkNanos(dueNanos - System.nanoTime());
         }
     }
 
@@ -202,17 +307,12 @@ public final class PeerLinks implements AutoCloseable {
         void run() throws IOException;
     }
 
-    /**
-     * Returns a task that runs the write once the link's delay, counted from now, has elapsed and the link is not cut.
-     */
-    private Runnable delivery(Direction direction, Socket to, Write write) {
-        long dueNanos = System.nanoTime()
-                + delays.getOrDefault(direction, Duration.ZERO).toNanos();
+    /** Returns a task that runs the write once the link's delay has elapsed and the link is not cut. */
+    private Runnable delivery(Flow flow, long sentNanos, Socket to, Write write) {
+        long dueNanos = sentNanos + delayNanos(flow);
         return () -> {
-            while (dueNanos - System.nanoTime() > 0) {
-                LockSupport.parkNanos(dueNanos - System.nanoTime());
-            }
-            awaitUncut(direction);
+            parkUntil(dueNanos);
+            awaitUncut(flow);
             try {
                 write.run();
             } catch (IOException e) {
