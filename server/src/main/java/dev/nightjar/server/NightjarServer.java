@@ -13,7 +13,6 @@ import dev.nightjar.server.listener.ListenUrls;
 import dev.nightjar.server.listener.PeerListener;
 import dev.nightjar.server.metrics.Metrics;
 import dev.nightjar.server.node.Node;
-import dev.nightjar.server.peer.PeerConnections;
 import dev.nightjar.server.trace.Tracing;
 import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.inprocess.InProcessChannel;
@@ -47,7 +46,7 @@ public final class NightjarServer implements AutoCloseable {
     private final ServerConfig config;
     private final EventLoops loops;
     private final Node node;
-    private final PeerConnections peerConnections;
+    private final Runnable closePeerNetwork;
     private final PeerListener peerListener;
     private final ClientListener clientListener;
     private final WireServer metricsListener;
@@ -59,7 +58,7 @@ public final class NightjarServer implements AutoCloseable {
             ServerConfig config,
             EventLoops loops,
             Node node,
-            PeerConnections peerConnections,
+            Runnable closePeerNetwork,
             PeerListener peerListener,
             ClientListener clientListener,
             WireServer metricsListener,
@@ -67,7 +66,7 @@ public final class NightjarServer implements AutoCloseable {
         this.config = config;
         this.loops = loops;
         this.node = node;
-        this.peerConnections = peerConnections;
+        this.closePeerNetwork = closePeerNetwork;
         this.peerListener = peerListener;
         this.clientListener = clientListener;
         this.metricsListener = metricsListener;
@@ -195,7 +194,7 @@ public final class NightjarServer implements AutoCloseable {
                 transferLeadership.run();
                 peerListener.close();
                 node.close();
-                peerConnections.close(); // Raft needs its outgoing connections until the node has closed
+                closePeerNetwork.run(); // Raft needs its outgoing connections until the node has closed
                 loops.close();
             });
         } finally {

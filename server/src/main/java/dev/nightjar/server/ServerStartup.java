@@ -126,13 +126,15 @@ final class ServerStartup {
         // Start the node and connect it to its peers.
         EventLoops loops = environment.loops().get();
         rollback.push(loops::close);
+        EventLoops peerLoop = loops.newDedicatedLoop("nightjar-peer-loop");
+        rollback.push(peerLoop::close);
         PeerAddressBook addresses =
                 new PeerAddressBook(bootstrap.members(), config.peer().advertiseUrls());
         PeerConnections connections =
-                PeerListener.newConnections(config, bootstrap.identity(), addresses, loops, metrics);
+                PeerListener.newConnections(config, bootstrap.identity(), addresses, peerLoop, metrics);
         rollback.push(connections::close);
         Node node = startNode(bootstrap, loops, connections, addresses, tokens);
-        PeerListener peers = servePeers(node, loops, connections);
+        PeerListener peers = servePeers(node, peerLoop, connections);
 
         // Serve metrics and health checks while waiting for a quorum.
         NodeMetrics.bind(metrics, node, config.features());
@@ -159,8 +161,12 @@ final class ServerStartup {
         HttpHandler http = clientHandler(node, monitoring, services.gateway());
         ClientListener clients = ClientListener.open(config, loops, budget, services, http);
         maybeDefragment(node);
+        Runnable closePeerNetwork = () -> {
+            connections.close();
+            peerLoop.close();
+        };
         NightjarServer server =
-                new NightjarServer(config, loops, node, connections, peers, clients, metricsListener, tracing);
+                new NightjarServer(config, loops, node, closePeerNetwork, peers, clients, metricsListener, tracing);
         rollback.clear();
         rollback.push(server::abort);
 

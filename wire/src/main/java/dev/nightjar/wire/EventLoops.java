@@ -46,6 +46,8 @@ import java.util.concurrent.atomic.AtomicInteger;
 /** A fixed group of single-threaded event loops, on native epoll if available and on NIO otherwise. Thread-safe. */
 public final class EventLoops implements AutoCloseable {
 
+    private static final String THREAD_NAME = "nightjar-loop";
+
     /** An upper bound that is not reached in practice, because tasks on an event loop do not block. */
     private static final long CLOSE_TIMEOUT_SECONDS = 5;
 
@@ -61,10 +63,10 @@ public final class EventLoops implements AutoCloseable {
     private final List<Thread> threads = new CopyOnWriteArrayList<>();
     private final List<Thread> blockingThreads = new CopyOnWriteArrayList<>();
 
-    private EventLoops(int loops, boolean epoll) {
+    private EventLoops(int loops, boolean epoll, String name) {
         this.epoll = epoll;
         group = new Group(
-                loops, newThreadFactory(), epoll ? HalfCloseEpollHandler.newFactory() : NioIoHandler.newFactory());
+                loops, newThreadFactory(name), epoll ? HalfCloseEpollHandler.newFactory() : NioIoHandler.newFactory());
         List<EventLoop> members = new ArrayList<>();
         for (EventExecutor member : group) {
             members.add((EventLoop) member);
@@ -92,12 +94,17 @@ public final class EventLoops implements AutoCloseable {
      * @param loops the number of threads, at least 1
      */
     public static EventLoops create(int loops) {
-        return new EventLoops(loops, canUseEpoll());
+        return new EventLoops(loops, canUseEpoll(), THREAD_NAME);
     }
 
     /** Creates event loops on NIO even if epoll is available. */
     public static EventLoops createNio(int loops) {
-        return new EventLoops(loops, false);
+        return new EventLoops(loops, false, THREAD_NAME);
+    }
+
+    /** Creates an independent group of one event loop with the same transport. The caller must close it. */
+    public EventLoops newDedicatedLoop(String threadName) {
+        return new EventLoops(1, epoll, threadName);
     }
 
     /** Returns the event loops in a fixed order. */
@@ -186,10 +193,10 @@ public final class EventLoops implements AutoCloseable {
         }
     }
 
-    private ThreadFactory newThreadFactory() {
+    private ThreadFactory newThreadFactory(String name) {
         var next = new AtomicInteger();
         return task -> {
-            var thread = new FastThreadLocalThread(task, "nightjar-loop-" + next.getAndIncrement());
+            var thread = new FastThreadLocalThread(task, name + "-" + next.getAndIncrement());
             thread.setDaemon(true);
             threads.add(thread);
             return thread;

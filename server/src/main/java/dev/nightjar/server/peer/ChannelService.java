@@ -13,7 +13,6 @@ import dev.nightjar.wire.RawHandler;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
-import io.netty.buffer.ByteBufUtil;
 import io.netty.handler.codec.http2.Http2Headers;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -21,15 +20,15 @@ import java.nio.ByteBuffer;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * The receiving side of one channel: accepts streams from peers and passes their requests to the channel's handler.
- * Thread-safe.
+ * The handler may be set from any thread; everything else runs on the peer event loop.
  *
  * <p>A peer has at most one stream. When it reconnects, requests of its abandoned stream may still be buffered here, so
  * that stream is closed before the new one is accepted. This keeps requests in order across reconnects.
@@ -37,25 +36,27 @@ import org.slf4j.LoggerFactory;
 final class ChannelService implements RawHandler {
     private static final Logger LOG = LoggerFactory.getLogger(ChannelService.class);
 
-    /** Reading pauses while a stream's requests in progress exceed this. The sender may have a larger heap. */
-    private static final long MAX_PENDING_BYTES =
-            Math.min(64L << 20, Runtime.getRuntime().maxMemory() / 16);
-
     /** The flow-control window, which limits the bytes per round trip. */
-    private static final int WINDOW_BYTES = (int) Math.min(16L << 20, MAX_PENDING_BYTES / 2);
-
-    private static final Status REPLACED = Status.ABORTED.withDescription("replaced by a newer stream");
+    private static final int WINDOW_BYTES = (int) Math.min(16L << 20, PeerStream.MAX_PENDING_BYTES / 2);
 
     private final long clusterId;
     private final MemberId self;
     private final AddressBook addressBook;
     private final PeerObserver observer;
+    private final Function<MemberId, PeerLink> links;
     private final LogRateLimiter mismatchLog = new LogRateLimiter(System::nanoTime);
     private final LogRateLimiter failureLog = new LogRateLimiter(System::nanoTime);
     private final Map<MemberId, InboundStream> streams = new ConcurrentHashMap<>();
     private volatile PeerHandler handler = rejectingHandler("this member is not serving requests yet");
 
-    ChannelService(long clusterId, MemberId self, AddressBook addressBook, PeerObserver observer) {
+    /** @param links returns the link to a member on this channel, which may use the member's stream */
+    ChannelService(
+            long clusterId,
+            MemberId self,
+            AddressBook addressBook,
+            PeerObserver observer,
+            Function<MemberId, PeerLink> links) {
+        this.links = links;
         this.clusterId = clusterId;
         this.self = self;
         this.addressBook = addressBook;
@@ -88,12 +89,13 @@ final class ChannelService implements RawHandler {
             CompletableFuture<Void> verified = verify(handshake, call, peer, PeerProtocol.readHello(headers));
             call.markAuthenticated();
             addressBook.recordAdvertisedUrls(peer, PeerProtocol.readUrls(headers));
-            var stream = new InboundStream(call, peer);
+            var stream = new InboundStream(call, peer, links.apply(peer), PeerProtocol.offersDuplex(headers));
             InboundStream previous = streams.put(peer, stream);
-            stream.acceptAfter(
-                    previous == null ? CompletableFuture.completedFuture(null) : previous.closeReplaced(),
-                    verified,
-                    handshake.hello());
+            if (previous != null) {
+                previous.disconnect("replaced by a newer stream");
+            }
+            ByteBuffer hello = handshake.hello();
+            var _ = verified.thenRunAsync(() -> stream.accept(hello), call.eventLoop());
             return stream;
         } catch (RejectedException e) {
             reject(call, e.getMessage());
@@ -142,7 +144,7 @@ final class ChannelService implements RawHandler {
     void rejectRemovedMembers() {
         streams.forEach((peer, stream) -> {
             if (addressBook.isRemoved(peer)) {
-                stream.call.eventLoop().execute(() -> stream.abort(PeerProtocol.MEMBER_REMOVED));
+                stream.abort(PeerProtocol.MEMBER_REMOVED);
             }
         });
     }
@@ -152,7 +154,15 @@ final class ChannelService implements RawHandler {
         return Optional.ofNullable(streams.get(peer)).map(stream -> stream.remoteAddress);
     }
 
-    private CompletableFuture<ByteBuffer> handle(MemberId peer, ByteBuffer request) {
+    boolean hasStream(MemberId peer) {
+        return streams.containsKey(peer);
+    }
+
+    /** Handles a request, which may also have arrived on a connection that this member has dialed. */
+    CompletableFuture<ByteBuffer> handle(MemberId peer, ByteBuffer request) {
+        if (addressBook.isRemoved(peer)) {
+            return CompletableFuture.failedFuture(new RejectedException(PeerProtocol.MEMBER_REMOVED));
+        }
         try {
             return handler.handle(peer, request);
         } catch (RuntimeException e) {
@@ -163,122 +173,77 @@ final class ChannelService implements RawHandler {
         }
     }
 
-    private static String describe(@Nullable Throwable failure) {
-        Throwable cause =
-                failure instanceof CompletionException && failure.getCause() != null ? failure.getCause() : failure;
-        return cause == null ? "no response" : String.valueOf(cause.getMessage());
-    }
-
-    /**
-     * The stream of one peer. Reading pauses while too many requests are in progress or the peer does not read the
-     * responses. Confined to the call's event loop.
-     */
-    private final class InboundStream implements RawCall.Listener {
+    /** A stream that a peer has dialed. */
+    private final class InboundStream extends PeerStream implements RawCall.Listener {
         private final RawCall call;
-        private final MemberId peer;
-        private final PeerObserver.Traffic traffic;
+        private final PeerLink link;
+        private final boolean duplexOffered;
 
         /** Null for a Unix socket. */
         private final @Nullable InetAddress remoteAddress;
 
-        private CompletableFuture<Void> predecessorsClosed = CompletableFuture.completedFuture(null);
-        private int pendingRequests;
-        private long pendingBytes;
-        private boolean closed;
-
-        InboundStream(RawCall call, MemberId peer) {
+        InboundStream(RawCall call, MemberId peer, PeerLink link, boolean duplexOffered) {
+            super(peer, false, call.eventLoop(), observer.forPeer(peer), ChannelService.this::handle, link);
             this.call = call;
-            this.peer = peer;
-            this.traffic = observer.forPeer(peer);
+            this.link = link;
+            this.duplexOffered = duplexOffered;
             this.remoteAddress = call.remoteAddress() instanceof InetSocketAddress inet ? inet.getAddress() : null;
         }
 
-        /** Accepts the stream once the peer's previous stream is closed and the handshake is complete. */
-        void acceptAfter(CompletableFuture<Void> previousClosed, CompletableFuture<Void> verified, ByteBuffer hello) {
-            predecessorsClosed = previousClosed;
-            var _ = previousClosed.runAfterBoth(verified, () -> call.eventLoop().execute(() -> accept(hello)));
-        }
-
-        private void accept(ByteBuffer hello) {
-            if (!closed) {
+        void accept(ByteBuffer hello) {
+            if (!isClosed()) {
                 call.expandWindow(WINDOW_BYTES);
                 call.send(PeerProtocol.handshakeResponse(PeerProtocol.OK, System.currentTimeMillis(), hello));
+                if (duplexOffered) {
+                    call.send(PeerProtocol.signal(PeerProtocol.KEEPALIVE));
+                }
+                link.onAccepted(this);
             }
         }
 
-        /**
-         * Closes this stream in favor of a newer one. The future completes when neither it nor an earlier one can
-         * deliver another request. Thread-safe.
-         */
-        CompletableFuture<Void> closeReplaced() {
-            Runnable close = () -> {
-                if (!closed) {
-                    markClosed();
-                    call.finish(REPLACED, new Metadata());
-                }
-            };
-            return CompletableFuture.runAsync(close, call.eventLoop()).thenCompose(_ -> predecessorsClosed);
+        @Override
+        void write(ByteBuf frame) {
+            call.send(frame);
+        }
+
+        @Override
+        long queuedBytes() {
+            return call.queuedBytes();
+        }
+
+        @Override
+        void setAutoRead(boolean enabled) {
+            call.setAutoRead(enabled);
+        }
+
+        @Override
+        void disconnect(String reason) {
+            markClosed();
+            call.finish(Status.ABORTED.withDescription(reason), new Metadata());
         }
 
         void abort(@Nullable String reason) {
-            if (!closed) {
+            if (!isClosed()) {
                 traffic.onReceiveFailure();
                 markClosed();
                 reject(call, reason);
             }
         }
 
-        private void markClosed() {
-            closed = true;
+        @Override
+        void markClosed() {
+            super.markClosed();
             streams.remove(peer, this);
+            link.onAcceptedClosed(this);
         }
 
         @Override
         public void onMessage(ByteBuf message) {
-            traffic.onReceived(message.readableBytes());
             if (addressBook.isRemoved(peer)) {
                 abort(PeerProtocol.MEMBER_REMOVED);
-                return;
+            } else {
+                receive(message);
             }
-            if (message.readableBytes() < Long.BYTES) {
-                abort("malformed request of " + message.readableBytes() + " bytes");
-                return;
-            }
-            long id = message.readLong();
-            byte[] request = ByteBufUtil.getBytes(message);
-            pendingRequests++;
-            pendingBytes += request.length;
-            updateBackpressure();
-            var _ = handle(peer, ByteBuffer.wrap(request))
-                    .whenComplete((response, failure) ->
-                            call.eventLoop().execute(() -> respond(id, request.length, response, failure)));
-        }
-
-        private void respond(long id, int requestBytes, @Nullable ByteBuffer response, @Nullable Throwable failure) {
-            pendingRequests--;
-            pendingBytes -= requestBytes;
-            if (closed) {
-                return;
-            }
-            ByteBuf frame = response == null
-                    ? PeerProtocol.rejection(id, describe(failure))
-                    : PeerProtocol.response(id, PeerProtocol.OK, response);
-            traffic.onSent(frame.readableBytes());
-            call.send(frame);
-            updateBackpressure();
-        }
-
-        private void updateBackpressure() {
-            if (!closed) {
-                call.setAutoRead(pendingRequests < PeerLink.MAX_REQUESTS
-                        && pendingBytes < MAX_PENDING_BYTES
-                        && call.isWritable());
-            }
-        }
-
-        @Override
-        public void onWritable() {
-            updateBackpressure();
         }
 
         @Override

@@ -7,7 +7,7 @@ package dev.nightjar.server.peer;
 /**
  * The classes of peer traffic. Each has its own connection, which avoids head-of-line blocking between them.
  *
- * <p>The constants' names are part of the wire protocol.
+ * <p>The constants' names and order are part of the wire protocol.
  */
 public enum PeerChannel {
     /** Raft log entries and commit notifications. */

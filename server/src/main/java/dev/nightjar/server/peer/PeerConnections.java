@@ -14,9 +14,9 @@ import io.netty.handler.ssl.SslContext;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.EnumMap;
-import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
@@ -33,25 +33,23 @@ import java.util.function.Supplier;
  * </pre>
  *
  * <p>The control channel to every member is kept open, so that an election does not wait for a connection and its state
- * shows which members are reachable. The other channels connect on first use.
+ * shows which members are reachable. The other channels connect on first use. All connections share one event loop,
+ * which serves no clients, so that their work cannot delay heartbeats.
  */
 public final class PeerConnections implements PeerNetwork {
-
-    /** The interval at which missing control connections are opened and those of removed members are closed. */
-    private static final long RECONCILE_INTERVAL_MILLIS = 500;
 
     /** Concurrent calls per inbound connection. A member makes one, and an HTTP client a few. */
     private static final int MAX_CALLS_PER_CONNECTION = 100;
 
     private final MemberId self;
     private final AddressBook addressBook;
-    private final EventLoops eventLoops;
+    private final EventLoop eventLoop;
     private final Duration pingInterval;
     private final PeerDialer dialer;
     private final PeerObserver observer;
     private final Map<PeerChannel, ChannelService> services = new EnumMap<>(PeerChannel.class);
-    private final Map<LinkKey, PeerLink> links = new ConcurrentHashMap<>();
-    private final Future<?> reconcileTask;
+    private final Map<MemberId, RemotePeer> peers = new ConcurrentHashMap<>();
+    private final Future<?> tickTask;
     private volatile boolean closed;
     private volatile boolean localMemberRemoved;
     private volatile Consumer<MemberId> exitListener = _ -> {};
@@ -66,14 +64,18 @@ public final class PeerConnections implements PeerNetwork {
         public void onPeerExit(MemberId member) {
             exitListener.accept(member);
         }
-    };
 
-    private record LinkKey(MemberId member, PeerChannel channel) {}
+        @Override
+        public void onDialRequest(MemberId member, PeerChannel channel) {
+            link(member, channel).dial();
+        }
+    };
 
     /**
      * Creates the network and starts connecting to the members in {@code addressBook}.
      *
      * @param clusterId the cluster that peers must belong to
+     * @param eventLoops the peer event loop, on which the peer port must run too
      * @param deadPeerTimeout how long a peer may be silent before its connection is considered dead
      * @param lookupExecutor runs blocking DNS lookups
      * @param tls supplies the TLS context for each new connection to a secure URL
@@ -87,18 +89,25 @@ public final class PeerConnections implements PeerNetwork {
             Executor lookupExecutor,
             Supplier<SslContext> tls,
             PeerObserver observer) {
+        if (eventLoops.all().size() != 1) {
+            throw new IllegalArgumentException("the peer network needs exactly one event loop");
+        }
         this.self = self;
         this.addressBook = addressBook;
-        this.eventLoops = eventLoops;
+        this.eventLoop = eventLoops.all().getFirst();
         this.observer = observer;
         // Duration.dividedBy initializes BigDecimal, which would add 30 ms to startup.
         this.pingInterval = Duration.ofMillis(deadPeerTimeout.toMillis() / 2);
         var client = new StreamClient(
                 eventLoops,
                 lookupExecutor,
-                new StreamClient.Limits(PeerProtocol.MAX_MESSAGE_BYTES, deadPeerTimeout, pingInterval));
+                new StreamClient.Limits(
+                        PeerProtocol.MAX_MESSAGE_BYTES,
+                        deadPeerTimeout,
+                        Duration.ofMillis(deadPeerTimeout.toMillis() / StreamClient.KEEPALIVE_INTERVALS)));
         for (PeerChannel channel : PeerChannel.values()) {
-            services.put(channel, new ChannelService(clusterId, self, addressBook, observer));
+            services.put(
+                    channel, new ChannelService(clusterId, self, addressBook, observer, peer -> link(peer, channel)));
         }
         dialer = new PeerDialer(
                 new PeerProtocol.Sender(clusterId, self),
@@ -106,10 +115,7 @@ public final class PeerConnections implements PeerNetwork {
                 client,
                 tls,
                 service(PeerChannel.CONTROL)::addressOf);
-        reconcileTask = eventLoops
-                .all()
-                .getFirst()
-                .scheduleAtFixedRate(this::reconcile, 0, RECONCILE_INTERVAL_MILLIS, TimeUnit.MILLISECONDS);
+        tickTask = eventLoop.scheduleWithFixedDelay(this::tick, 0, RemotePeer.TICK_MILLIS, TimeUnit.MILLISECONDS);
     }
 
     /**
@@ -133,33 +139,34 @@ public final class PeerConnections implements PeerNetwork {
         return port;
     }
 
-    private void reconcile() {
-        for (MemberId member : addressBook.members().keySet()) {
+    /** Opens the missing control connections, and closes those of removed members. */
+    private void tick() {
+        Set<MemberId> members = addressBook.members().keySet();
+        for (MemberId member : members) {
             if (!member.equals(self)) {
-                link(member, PeerChannel.CONTROL).open();
+                link(member, PeerChannel.CONTROL).dial();
             }
         }
         services.values().forEach(ChannelService::rejectRemovedMembers);
-        links.forEach((key, link) -> {
-            if (addressBook.urls(key.member()).isEmpty() && links.remove(key, link)) {
-                link.close();
+        peers.forEach((member, peer) -> {
+            if (members.contains(member)
+                    || !addressBook.urls(member).isEmpty()
+                    || services.values().stream().anyMatch(service -> service.hasStream(member))) {
+                peer.tick();
+            } else {
+                peers.remove(member);
+                peer.close();
             }
         });
     }
 
     private PeerLink link(MemberId member, PeerChannel channel) {
-        return links.computeIfAbsent(new LinkKey(member, channel), key -> {
-            // Keep snapshot traffic off the event loop that serves the member's latency-sensitive channels.
-            List<EventLoop> all = eventLoops.all();
-            int index = member.hashCode() + (channel == PeerChannel.FILES ? 1 : 0);
-            return new PeerLink(
-                    dialer,
-                    member,
-                    channel,
-                    all.get(Math.floorMod(index, all.size())),
-                    observer.forPeer(member),
-                    linkListener);
-        });
+        return peers.computeIfAbsent(member, this::newPeer).link(channel);
+    }
+
+    private RemotePeer newPeer(MemberId member) {
+        return new RemotePeer(channel ->
+                new PeerLink(dialer, member, channel, eventLoop, observer, service(channel)::handle, linkListener));
     }
 
     @Override
@@ -181,8 +188,8 @@ public final class PeerConnections implements PeerNetwork {
 
     @Override
     public long connectedSinceNanos(MemberId member) {
-        PeerLink link = links.get(new LinkKey(member, PeerChannel.CONTROL));
-        return link == null ? 0 : link.openSinceNanos();
+        RemotePeer peer = peers.get(member);
+        return peer == null ? 0 : peer.link(PeerChannel.CONTROL).openSinceNanos();
     }
 
     @Override
@@ -198,13 +205,12 @@ public final class PeerConnections implements PeerNetwork {
     @Override
     public void close() {
         closed = true;
-        reconcileTask.cancel(false);
+        tickTask.cancel(false);
         services.values().forEach(ChannelService::close);
-        links.values().forEach(PeerLink::close);
-        for (EventLoop eventLoop : eventLoops.all()) {
-            // Wait for handlers that are still running on the event loop.
-            if (!eventLoop.inEventLoop() && !eventLoop.isShuttingDown()) {
-                eventLoop.submit(() -> {}).awaitUninterruptibly();
+        if (!eventLoop.isShuttingDown()) {
+            var linksClosed = eventLoop.submit(() -> peers.values().forEach(RemotePeer::close));
+            if (!eventLoop.inEventLoop()) {
+                linksClosed.awaitUninterruptibly(); // also waits for a handler that is still running
             }
         }
     }

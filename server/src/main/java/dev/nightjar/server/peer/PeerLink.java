@@ -7,6 +7,7 @@ package dev.nightjar.server.peer;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.Transport;
 import dev.nightjar.server.peer.PeerException.Reason;
+import dev.nightjar.server.peer.PeerNetwork.PeerHandler;
 import dev.nightjar.wire.client.ClientStream;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
@@ -20,6 +21,7 @@ import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -28,23 +30,22 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The outbound connection to one member on one channel, with its pending requests. The package-private methods are
- * thread-safe; the state is confined to the event loop.
+ * This member's requests to one peer on one channel, and the connections that can carry them. {@link #send} and {@link
+ * #openSinceNanos} are thread-safe; everything else is confined to the peer event loop.
  *
- * <pre>
- * CLOSED -- send() or open() --> OPENING -- handshake done --> OPEN
- *    ^------------ rejected or broken --'------------------------'
- * </pre>
+ * <p>Requests normally use a connection that this member dials. Reconnects use exponential backoff, during which requests
+ * fail immediately. If dialing does not succeed although the peer is connected, the link <em>falls back</em>: it asks the
+ * peer to dial, and uses the accepted connection until its own works again.
  *
- * <p>Reconnects use exponential backoff, during which requests fail immediately.
+ * <p>A request times out only while the link makes no progress: no part of a message arrives at either end, and the
+ * oldest request gets no response.
  */
-final class PeerLink implements ClientStream.Listener {
-
+final class PeerLink implements PeerStream.Listener {
     /** The limit on pending requests; several times what JRaft keeps in flight. */
     static final int MAX_REQUESTS = 1024;
 
-    /** New requests are rejected while more than this is waiting to be written. One request may overshoot it. */
-    static final long MAX_UNSENT_BYTES = 64L << 20;
+    /** New requests are rejected while more than this is pending or unsent. One request may overshoot it. */
+    private static final long MAX_BYTES = 64L << 20;
 
     private static final long MIN_BACKOFF_NANOS = TimeUnit.MILLISECONDS.toNanos(25);
 
@@ -54,23 +55,21 @@ final class PeerLink implements ClientStream.Listener {
     /** After this many consecutive failures, the link reconnects only on demand. */
     private static final int MAX_EXIT_PROBES = 5;
 
-    /** Receives what the connection reveals about the membership. Called on the event loop. */
+    /** Receives the events that concern more than one link. */
     interface Listener {
         /** Called when the peer reports that the local member has been removed from the cluster. */
         void onLocalMemberRemoved();
 
         /** Called when the peer's process has exited. */
         void onPeerExit(MemberId member);
-    }
 
-    private enum State {
-        CLOSED,
-        OPENING,
-        OPEN
+        /** Called when the peer asks this member to dial a channel. */
+        void onDialRequest(MemberId member, PeerChannel channel);
     }
 
     private static final class Request {
         final int bytes;
+        final long timeoutNanos;
         final CompletableFuture<ByteBuffer> response = new CompletableFuture<>();
 
         @Nullable
@@ -80,13 +79,10 @@ final class PeerLink implements ClientStream.Listener {
         @Nullable
         ByteBuffer body;
 
-        Request(ByteBuffer body) {
+        Request(ByteBuffer body, Duration timeout) {
             this.body = body;
-            bytes = PeerProtocol.requestBytes(body);
-        }
-
-        boolean isSent() {
-            return body == null;
+            bytes = body.remaining();
+            timeoutNanos = timeout.toNanos();
         }
     }
 
@@ -94,62 +90,72 @@ final class PeerLink implements ClientStream.Listener {
     private final MemberId target;
     private final PeerChannel channel;
     private final EventLoop eventLoop;
+    private final PeerObserver observer;
     private final PeerObserver.Traffic traffic;
+    private final PeerHandler handler;
     private final PeerStatus status;
     private final Listener listener;
     private final AtomicInteger pendingRequests = new AtomicInteger();
-    private final AtomicLong unsentBytes = new AtomicLong();
+    private final AtomicLong pendingBytes = new AtomicLong();
 
-    /** Pending requests by ID, in submission order. */
+    /** Pending requests by ID, in submission order. All were written to {@link #current}, or none if that is null. */
     private final Map<Long, Request> requests = new LinkedHashMap<>();
 
-    private State state = State.CLOSED;
-    private @Nullable ClientStream stream;
+    private @Nullable DialedStream dialed;
+    private @Nullable PeerStream accepted;
+    private @Nullable PeerStream current;
     private long lastRequestId;
+    private long lastProgressNanos = System.nanoTime();
     private int consecutiveFailures;
     private long backoffEndNanos = System.nanoTime();
     private PeerException lastFailure = new PeerException(Reason.UNREACHABLE, "not connected yet", null);
     private boolean closedPermanently;
 
+    /** For how many ticks dialing has had no response from a connected peer, or -1 if the link is not trying. */
+    private int dialingTicks = -1;
+
     /** Set once the control channel has connected, until a refused connection shows that the peer has exited. */
     private boolean detectingExit;
 
+    /** @param handler handles the requests that the peer sends on a connection that this member has dialed */
     PeerLink(
             PeerDialer dialer,
             MemberId target,
             PeerChannel channel,
             EventLoop eventLoop,
-            PeerObserver.Traffic traffic,
+            PeerObserver observer,
+            PeerHandler handler,
             Listener listener) {
         this.dialer = dialer;
         this.target = target;
         this.channel = channel;
         this.eventLoop = eventLoop;
-        this.traffic = traffic;
+        this.observer = observer;
+        this.handler = handler;
         this.listener = listener;
+        traffic = observer.forPeer(target);
         status = new PeerStatus(target, channel, traffic);
     }
-
-    // ---- called on any thread
 
     long openSinceNanos() {
         return status.activeSinceNanos();
     }
 
+    // ---- Requests
+
     CompletableFuture<ByteBuffer> send(ByteBuffer body, Duration timeout) {
         if (body.remaining() > Transport.MAX_MESSAGE_BYTES) {
             return unreachable("a request of " + body.remaining() + " bytes is too large");
         }
-        if (pendingRequests.incrementAndGet() > MAX_REQUESTS || unsentBytes.get() > MAX_UNSENT_BYTES) {
+        if (pendingRequests.incrementAndGet() > MAX_REQUESTS || pendingBytes.get() > MAX_BYTES) {
             pendingRequests.decrementAndGet();
             traffic.onSendFailure();
-            status.logOverload();
-            return unreachable("too many requests to member " + target + " are pending");
+            return CompletableFuture.failedFuture(overloaded());
         }
-        var request = new Request(body);
-        unsentBytes.addAndGet(request.bytes);
+        var request = new Request(body, timeout);
+        pendingBytes.addAndGet(request.bytes);
         try {
-            eventLoop.execute(() -> enqueue(request, timeout));
+            eventLoop.execute(() -> enqueue(request));
         } catch (RejectedExecutionException e) {
             return unreachable("the network is closed");
         }
@@ -160,187 +166,67 @@ final class PeerLink implements ClientStream.Listener {
         return CompletableFuture.failedFuture(new PeerException(Reason.UNREACHABLE, reason, null));
     }
 
-    /** Connects asynchronously, unless the link is already connected or is backing off. */
-    void open() {
-        eventLoop.execute(() -> {
-            status.logState();
-            dialIfClosed();
-        });
+    private PeerException overloaded() {
+        status.logOverload();
+        return new PeerException(Reason.UNREACHABLE, "too many requests to member " + target + " are pending", null);
     }
 
-    /** Closes the link permanently. */
-    void close() {
-        if (eventLoop.isShuttingDown()) {
-            return;
-        }
-        eventLoop.execute(() -> {
-            closedPermanently = true;
-            ClientStream current = stream;
-            if (current != null) {
-                current.close();
-            }
-        });
-    }
-
-    // ---- called on the event loop
-
-    private void enqueue(Request request, Duration timeout) {
-        long id = ++lastRequestId;
-        requests.put(id, request);
-        request.deadline = eventLoop.schedule(() -> expire(id), timeout.toNanos(), TimeUnit.NANOSECONDS);
-        switch (state) {
-            case OPEN -> write(id, request);
-            case OPENING -> {} // written by activate()
-            case CLOSED -> {
-                if (canDial()) {
-                    dial();
-                } else {
-                    failAll();
-                }
-            }
-        }
-    }
-
-    private boolean canDial() {
-        return !closedPermanently && System.nanoTime() - backoffEndNanos >= 0;
-    }
-
-    private void dialIfClosed() {
-        if (state == State.CLOSED && canDial()) {
-            dial();
-        }
-    }
-
-    private void dial() {
-        state = State.OPENING;
-        try {
-            stream = dialer.dial(target, channel, consecutiveFailures, eventLoop, this);
-        } catch (NoRouteToHostException | RuntimeException e) { // e.g. a secure URL without a TLS configuration
-            onClosed(Status.UNAVAILABLE.withDescription(e.getMessage()));
+    private void enqueue(Request request) {
+        dial();
+        selectStream();
+        if (!canConnect()) {
+            fail(request, lastFailure);
+        } else if (current != null && current.queuedBytes() > MAX_BYTES) { // requests that timed out are still queued
+            fail(request, overloaded());
+        } else {
+            long id = ++lastRequestId;
+            requests.put(id, request);
+            expireAfter(request.timeoutNanos, id, request);
+            write(id, request);
         }
     }
 
     private void write(long id, Request request) {
-        ClientStream current = stream;
         ByteBuffer body = request.body;
         if (current != null && body != null) {
             request.body = null;
-            traffic.onSent(request.bytes);
-            current.send(PeerProtocol.request(id, body));
+            current.sendRequest(id, body);
         }
     }
 
     @Override
-    public void onSent(int bytes) {
-        unsentBytes.addAndGet(-bytes);
-    }
-
-    @Override
-    public void onRoundTrip(long nanos) {
-        if (channel == PeerChannel.CONTROL) { // on other channels, pings queue behind large messages
-            traffic.onRoundTrip(nanos);
-        }
-    }
-
-    @Override
-    public void onMessage(ByteBuf message) {
-        traffic.onReceived(message.readableBytes());
-        long id = message.readLong();
-        byte responseStatus = message.readByte();
-        if (state == State.OPENING) {
-            if (message.readableBytes() >= Long.BYTES) {
-                status.checkClockDrift(message.readLong());
-            }
-            verify(ByteBuffer.wrap(ByteBufUtil.getBytes(message)), responseStatus == PeerProtocol.OK);
-            return;
-        }
-        Request request = requests.remove(id);
-        if (request == null) {
+    public void onResponse(PeerStream stream, long id, boolean ok, ByteBuf body) {
+        if (!stream.equals(current) || !requests.containsKey(id)) {
             return; // the request has timed out
         }
+        if (id == requests.keySet().iterator().next()) {
+            onProgress();
+        }
+        Request request = Objects.requireNonNull(requests.remove(id));
         release(request);
-        if (responseStatus == PeerProtocol.OK) {
-            request.response.complete(ByteBuffer.wrap(ByteBufUtil.getBytes(message)));
+        if (ok) {
+            request.response.complete(ByteBuffer.wrap(ByteBufUtil.getBytes(body)));
         } else {
-            String reason = message.toString(StandardCharsets.UTF_8);
+            String reason = body.toString(StandardCharsets.UTF_8);
             request.response.completeExceptionally(new PeerException(Reason.REFUSED, reason, null));
         }
     }
 
-    private void verify(ByteBuffer hello, boolean accepted) {
-        ClientStream current = stream;
-        if (current == null) {
-            return;
-        }
-        try {
-            CompletableFuture<Void> verified = dialer.handshake().verify(target, hello, accepted);
-            if (accepted) { // otherwise the peer closes the stream with the reason
-                var _ = verified.thenRunAsync(() -> activate(current), eventLoop);
-            }
-        } catch (PeerException e) {
-            current.close(); // the handshake has logged the reason
-        }
-    }
-
-    @SuppressWarnings("ReferenceEquality") // the stream may have been replaced meanwhile
-    private void activate(ClientStream verified) {
-        if (stream != verified || state != State.OPENING) {
-            return;
-        }
-        state = State.OPEN;
-        consecutiveFailures = 0;
-        detectingExit = channel == PeerChannel.CONTROL; // one channel is enough to detect an exit
-        status.activate();
-        // Iterate over a copy: a write may fail and close the link.
-        List.copyOf(requests.entrySet()).forEach(entry -> write(entry.getKey(), entry.getValue()));
-    }
-
     @Override
-    public void onClosed(Status reason) {
-        String errorText = errorText(reason);
-        boolean refused = reason.getCode() == Status.Code.FAILED_PRECONDITION;
-        lastFailure = new PeerException(refused ? Reason.REFUSED : Reason.UNREACHABLE, errorText, reason.getCause());
-        state = State.CLOSED;
-        stream = null;
-        long backoffNanos = Math.min(MAX_BACKOFF_NANOS, MIN_BACKOFF_NANOS << Math.min(consecutiveFailures, 10));
-        backoffEndNanos = System.nanoTime() + backoffNanos;
-        consecutiveFailures++;
-        if (refused && errorText.equals(PeerProtocol.MEMBER_REMOVED)) {
-            listener.onLocalMemberRemoved();
-        }
-        detectExit(errorText, backoffNanos);
-        if (!closedPermanently) {
-            status.deactivate(errorText);
-        }
-        failAll();
+    public void onProgress() {
+        lastProgressNanos = System.nanoTime();
     }
 
-    /**
-     * Reconnects promptly after a disconnect to find out whether the peer's process has exited, which allows an early
-     * election. The port of an exited process refuses connections, whereas a failed host or network times out.
-     */
-    private void detectExit(String error, long backoffNanos) {
-        if (detectingExit && error.contains("Connection refused")) {
-            detectingExit = false;
-            listener.onPeerExit(target);
-        } else if (detectingExit && consecutiveFailures < MAX_EXIT_PROBES && !closedPermanently) {
-            var _ = eventLoop.schedule(this::dialIfClosed, backoffNanos, TimeUnit.NANOSECONDS);
-        }
+    private void expireAfter(long delayNanos, long id, Request request) {
+        request.deadline = eventLoop.schedule(() -> expire(id, request), delayNanos, TimeUnit.NANOSECONDS);
     }
 
-    /** Returns the error text, with the JDK's alert for a rejected certificate mapped to the message that etcd logs. */
-    private static String errorText(Status reason) {
-        String errorText = String.valueOf(reason.getDescription());
-        return errorText.contains("Received fatal alert: certificate_unknown")
-                        || errorText.contains("Received fatal alert: bad_certificate")
-                ? "remote error: tls: bad certificate"
-                : errorText;
-    }
-
-    private void expire(long id) {
-        Request request = requests.remove(id);
-        if (request != null) {
-            fail(request, new PeerException(Reason.UNREACHABLE, "timed out connecting to member " + target, null));
+    private void expire(long id, Request request) {
+        long remainingNanos = request.timeoutNanos - (System.nanoTime() - lastProgressNanos);
+        if (remainingNanos > 0) {
+            expireAfter(remainingNanos, id, request);
+        } else if (requests.remove(id) != null) {
+            fail(request, new PeerException(Reason.UNREACHABLE, "timed out waiting for member " + target, null));
         }
     }
 
@@ -355,16 +241,274 @@ final class PeerLink implements ClientStream.Listener {
         release(request);
         traffic.onSendFailure();
         request.response.completeExceptionally(
-                request.isSent() ? new PeerException(Reason.LOST, "no response from member " + target, cause) : cause);
+                request.body == null
+                        ? new PeerException(Reason.LOST, "no response from member " + target, cause)
+                        : cause);
     }
 
     private void release(Request request) {
         pendingRequests.decrementAndGet();
-        if (!request.isSent()) {
-            unsentBytes.addAndGet(-request.bytes);
-        }
+        pendingBytes.addAndGet(-request.bytes);
         if (request.deadline != null) {
             request.deadline.cancel(false);
+        }
+    }
+
+    // ---- Connections
+
+    /** Returns the open stream that this member has dialed, or the one that it has accepted, or null. */
+    @Nullable
+    PeerStream stream(boolean ownDial) {
+        if (ownDial) {
+            return dialed != null && dialed.open ? dialed : null;
+        }
+        return accepted;
+    }
+
+    /** Returns whether requests are waiting for the peer to dial. */
+    boolean needsPeerToDial() {
+        return isFallingBack() && accepted == null && !requests.isEmpty();
+    }
+
+    private boolean isFallingBack() {
+        return dialingTicks >= RemotePeer.TICKS_TO_FALL_BACK && !closedPermanently;
+    }
+
+    /** Returns whether there is a connection, or one is expected. */
+    private boolean canConnect() {
+        return current != null || dialed != null || isFallingBack();
+    }
+
+    /** Chooses the stream for new requests. To keep their order, it changes only while none is in flight. */
+    private void selectStream() {
+        if (current != null && !requests.isEmpty()) {
+            return;
+        }
+        PeerStream previous = current;
+        current = stream(true);
+        if (current == null && isFallingBack() && accepted != null && accepted.isDuplex()) {
+            current = accepted;
+        }
+        if (current != null && previous == null) {
+            onProgress();
+            status.activate();
+            // Iterate over a copy: a write may fail and close the stream.
+            new LinkedHashMap<>(requests).forEach(this::write);
+        }
+    }
+
+    /** Replaces a stream that has closed, and fails the requests that were lost with it or have no prospect of one. */
+    private void recover() {
+        if (current != null && current.isClosed()) {
+            current = null;
+            failAll();
+        }
+        selectStream();
+        if (current == null && (consecutiveFailures > 0 || openSinceNanos() != 0) && !closedPermanently) {
+            status.deactivate(String.valueOf(lastFailure.getMessage()));
+        }
+        if (!canConnect()) {
+            failAll();
+        }
+    }
+
+    /** @param peerConnected whether the peer can be asked to dial */
+    void tick(boolean peerConnected) {
+        if (!peerConnected) {
+            dialingTicks = -1;
+        } else if (dialingTicks >= 0 || (dialed != null && !dialed.responded)) {
+            dialingTicks = Math.min(dialingTicks + 1, RemotePeer.TICKS_TO_FALL_BACK);
+        }
+        recover();
+        status.logState();
+        if (current != null && stream(true) == null && consecutiveFailures > 0) {
+            status.logFallback(String.valueOf(lastFailure.getMessage()));
+        }
+    }
+
+    /** Falls back at once, because the connections that this member dials have stopped working. */
+    void fallBack() {
+        dialingTicks = RemotePeer.TICKS_TO_FALL_BACK;
+    }
+
+    void onAccepted(PeerStream stream) {
+        accepted = stream;
+    }
+
+    void onAcceptedClosed(PeerStream stream) {
+        if (stream.equals(accepted)) {
+            accepted = null;
+            recover();
+            detectExit();
+        }
+    }
+
+    @Override
+    public void onDuplex() {
+        selectStream();
+    }
+
+    @Override
+    public void onDialRequest(PeerChannel requested) {
+        listener.onDialRequest(target, requested);
+    }
+
+    /** Connects, unless the link has already dialed or is backing off. */
+    void dial() {
+        if (dialed != null || closedPermanently || System.nanoTime() - backoffEndNanos < 0) {
+            return;
+        }
+        dialingTicks = Math.max(0, dialingTicks);
+        DialedStream stream = new DialedStream();
+        dialed = stream;
+        try {
+            stream.connection = dialer.dial(target, channel, consecutiveFailures, eventLoop, stream);
+        } catch (NoRouteToHostException | RuntimeException e) { // e.g. a secure URL without a TLS configuration
+            stream.onClosed(Status.UNAVAILABLE.withDescription(e.getMessage()));
+        }
+    }
+
+    /** Closes the link permanently. */
+    void close() {
+        closedPermanently = true;
+        if (dialed != null) {
+            dialed.disconnect("closed locally");
+        }
+        current = null;
+        failAll();
+    }
+
+    private void onDialedClosed(Status reason) {
+        String errorText = errorText(reason);
+        boolean refused = reason.getCode() == Status.Code.FAILED_PRECONDITION;
+        lastFailure = new PeerException(refused ? Reason.REFUSED : Reason.UNREACHABLE, errorText, reason.getCause());
+        dialed = null;
+        long backoffNanos = Math.min(MAX_BACKOFF_NANOS, MIN_BACKOFF_NANOS << Math.min(consecutiveFailures, 10));
+        backoffEndNanos = System.nanoTime() + backoffNanos;
+        consecutiveFailures++;
+        if (refused) {
+            dialingTicks = -1;
+        }
+        if (refused && errorText.equals(PeerProtocol.MEMBER_REMOVED)) {
+            listener.onLocalMemberRemoved();
+        }
+        detectExit();
+        if (detectingExit && consecutiveFailures < MAX_EXIT_PROBES && !closedPermanently) {
+            var _ = eventLoop.schedule(this::dial, backoffNanos, TimeUnit.NANOSECONDS);
+        }
+        recover();
+    }
+
+    /**
+     * Reports that the peer's process has exited, which allows an early election: its connections have closed, and its
+     * port refuses new ones. A failed host or network times out instead.
+     */
+    private void detectExit() {
+        boolean refused = consecutiveFailures > 0
+                && String.valueOf(lastFailure.getMessage()).contains("Connection refused");
+        if (detectingExit && refused && accepted == null) {
+            detectingExit = false;
+            listener.onPeerExit(target);
+        }
+    }
+
+    /** Returns the error text, with the JDK's alert for a rejected certificate mapped to the message that etcd logs. */
+    private static String errorText(Status reason) {
+        String errorText = String.valueOf(reason.getDescription());
+        return errorText.contains("Received fatal alert: certificate_unknown")
+                        || errorText.contains("Received fatal alert: bad_certificate")
+                ? "remote error: tls: bad certificate"
+                : errorText;
+    }
+
+    /** A stream that this member has dialed. It is open once both ends have verified each other. */
+    private final class DialedStream extends PeerStream implements ClientStream.Listener {
+        private @Nullable ClientStream connection;
+        private long queuedBytes;
+        private boolean responded;
+        private boolean open;
+
+        DialedStream() {
+            super(target, true, eventLoop, observer.forPeer(target), handler, PeerLink.this);
+        }
+
+        @Override
+        void write(ByteBuf frame) {
+            queuedBytes += frame.readableBytes();
+            Objects.requireNonNull(connection).send(frame);
+        }
+
+        @Override
+        long queuedBytes() {
+            return queuedBytes;
+        }
+
+        @Override
+        void setAutoRead(boolean enabled) {
+            Objects.requireNonNull(connection).setAutoRead(enabled);
+        }
+
+        @Override
+        void disconnect(String reason) {
+            onClosed(Status.UNAVAILABLE.withDescription(reason));
+            Objects.requireNonNull(connection).close();
+        }
+
+        @Override
+        public void onSent(int bytes) {
+            queuedBytes -= bytes;
+        }
+
+        @Override
+        public void onRoundTrip(long nanos) {
+            if (channel == PeerChannel.CONTROL) { // on other channels, pings queue behind large messages
+                traffic.onRoundTrip(nanos);
+            }
+        }
+
+        @Override
+        public void onMessage(ByteBuf message) {
+            if (!responded) {
+                responded = true;
+                dialingTicks = -1;
+                verify(message);
+            } else if (open || message.getLong(message.readerIndex()) == 0) { // only a signal may arrive early
+                receive(message);
+            }
+        }
+
+        private void verify(ByteBuf response) {
+            traffic.onReceived(response.readableBytes());
+            boolean ok = response.skipBytes(Long.BYTES).readByte() == PeerProtocol.OK;
+            if (response.readableBytes() >= Long.BYTES) {
+                status.checkClockDrift(response.readLong());
+            }
+            try {
+                var verified = dialer.handshake().verify(target, ByteBuffer.wrap(ByteBufUtil.getBytes(response)), ok);
+                if (ok) { // otherwise the peer closes the stream with the reason
+                    var _ = verified.thenRunAsync(this::activate, eventLoop);
+                }
+            } catch (PeerException e) {
+                disconnect(String.valueOf(e.getMessage()));
+            }
+        }
+
+        private void activate() {
+            if (!isClosed()) {
+                open = true;
+                consecutiveFailures = 0;
+                detectingExit = channel == PeerChannel.CONTROL; // one channel is enough to detect an exit
+                signal(PeerProtocol.KEEPALIVE);
+                selectStream();
+            }
+        }
+
+        @Override
+        public void onClosed(Status reason) {
+            if (!isClosed()) {
+                markClosed();
+                onDialedClosed(reason);
+            }
         }
     }
 }

@@ -14,9 +14,11 @@ import java.util.function.Consumer;
 public interface PeerNetwork extends AutoCloseable {
 
     /**
-     * Sends a request. Requests to one member on one channel are delivered in order, but may be lost.
+     * Sends a request. Requests to one member on one channel are delivered in order. One that has been
+     * reported as lost may still be delivered later.
      *
-     * @param timeout how long to wait for the response
+     * @param timeout how long the channel may make no progress; the transfer of this request, of earlier ones and of the
+     *     response may take longer
      * @return completes with the response, or exceptionally with a {@link PeerException}
      */
     CompletableFuture<ByteBuffer> send(MemberId target, PeerChannel channel, ByteBuffer request, Duration timeout);

@@ -30,10 +30,24 @@ import java.util.Map;
  *
  * <p>The first response has ID 0 and accepts or rejects the stream. Its body is the receiver's wall clock in
  * milliseconds (8 bytes) followed by its {@link Handshake#hello}.
+ *
+ * <p>Both ends can send requests on a <em>duplex</em> stream: the dialer's have positive IDs, and the acceptor's negative
+ * ones. A message with ID 0 and one more byte is a signal, which has no response. The dialer offers duplex mode in a
+ * header, the acceptor agrees with its first signal, and the dialer's first signal says that it is ready for requests.
+ * Version 0.1.0 does neither.
  */
 final class PeerProtocol {
     static final byte OK = 0;
     static final byte REJECTED = 1;
+
+    /** The signal that only shows that the connection works. */
+    static final int KEEPALIVE = 0;
+
+    /** The signal that more of an incomplete message has arrived. */
+    static final int PROGRESS = 1;
+
+    /** With the ordinal of a channel added, the signal that asks the peer to dial that channel. */
+    static final int DIAL = 16;
 
     /** Senders match this text to detect their own removal. */
     static final String MEMBER_REMOVED = "the member has been permanently removed from the cluster";
@@ -49,6 +63,7 @@ final class PeerProtocol {
     private static final String TO_HEADER = "nightjar-to";
     private static final String URLS_HEADER = "nightjar-peer-urls";
     private static final String HELLO_HEADER = "nightjar-hello";
+    private static final String DUPLEX_HEADER = "nightjar-duplex";
 
     private static final int GRPC_PREFIX_BYTES = 5;
     private static final int RESPONSE_HEADER_BYTES = Long.BYTES + 1;
@@ -88,12 +103,20 @@ final class PeerProtocol {
                 .decode(Base64.getEncoder().encode(hello))
                 .toString();
         return Map.of(
-                VERSION_HEADER, VERSION,
-                CLUSTER_HEADER, Long.toHexString(sender.clusterId),
-                FROM_HEADER, sender.member.toString(),
-                TO_HEADER, target.toString(),
-                URLS_HEADER, ServerUrl.join(urls),
-                HELLO_HEADER, encodedHello);
+                VERSION_HEADER,
+                VERSION,
+                CLUSTER_HEADER,
+                Long.toHexString(sender.clusterId),
+                FROM_HEADER,
+                sender.member.toString(),
+                TO_HEADER,
+                target.toString(),
+                URLS_HEADER,
+                ServerUrl.join(urls),
+                DUPLEX_HEADER,
+                "1",
+                HELLO_HEADER,
+                encodedHello);
     }
 
     /**
@@ -139,13 +162,16 @@ final class PeerProtocol {
         }
     }
 
+    static boolean offersDuplex(Http2Headers headers) {
+        return headers.contains(DUPLEX_HEADER);
+    }
+
     private static String header(Http2Headers headers, String name) {
         return headers.get(name, "").toString();
     }
 
-    /** Returns the encoded size of a request with this body. */
-    static int requestBytes(ByteBuffer body) {
-        return GRPC_PREFIX_BYTES + Long.BYTES + body.remaining();
+    static ByteBuf signal(int signal) {
+        return response(0, (byte) signal, ByteBuffer.allocate(0));
     }
 
     static ByteBuf request(long id, ByteBuffer body) {

@@ -48,7 +48,9 @@ public final class PeerQueries {
          */
         REPLICA_CONVERSION(12),
         /** Whether the member knows read replicas; older versions reject the query. */
-        REPLICA_SUPPORT(13);
+        REPLICA_SUPPORT(13),
+        /** Whether writes are pending and none is being committed. */
+        COMMIT_STALL(20);
 
         private final int number;
 

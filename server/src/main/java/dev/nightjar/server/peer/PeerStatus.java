@@ -49,7 +49,9 @@ final class PeerStatus {
     }
 
     void activate() {
-        activeSinceNanos = System.nanoTime() | 1; // never 0, which means disconnected
+        if (activeSinceNanos == 0) {
+            activeSinceNanos = System.nanoTime() | 1; // never 0, which means disconnected
+        }
         state = ACTIVE;
         logState();
     }
@@ -96,6 +98,16 @@ final class PeerStatus {
                     .addKeyValue("remote-peer-id", peer.toString())
                     .addKeyValue("clock-drift", drift)
                     .log("prober found high clock drift");
+        }
+    }
+
+    /** Logs that the peer is reachable only through the connections that it opens. */
+    void logFallback(String error) {
+        if (isControlChannel && rateLimiter.tryAcquire("fallback")) {
+            LOG.atWarn()
+                    .addKeyValue("remote-peer-id", peer.toString())
+                    .addKeyValue("error", error)
+                    .log("cannot connect to the peer URL of a running member; using its connections to this member");
         }
     }
 

@@ -8,7 +8,8 @@
  * {@link dev.nightjar.server.peer.AddressBook}.
  *
  * <p>Start reading at {@link dev.nightjar.server.peer.PeerNetwork}. {@link dev.nightjar.server.peer.PeerConnections}
- * implements it, with {@code PeerLink} on the sending side and {@code ChannelService} on the receiving side.
+ * implements it, with a {@code PeerLink} for each member and channel. {@code ChannelService} accepts connections, and
+ * {@code PeerStream} is one end of a connection.
  */
 @NullMarked
 package dev.nightjar.server.peer;

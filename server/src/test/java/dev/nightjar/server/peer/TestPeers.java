@@ -29,7 +29,7 @@ public final class TestPeers implements AddressBook, AutoCloseable {
     public static final long CLUSTER = 0xc1;
     private static final int MAX_CONNECTIONS = 1000;
 
-    public final EventLoops loops = EventLoops.create(2);
+    public final EventLoops loops = EventLoops.create(1);
     public final Map<MemberId, List<ServerUrl>> urls = new ConcurrentHashMap<>();
     final Set<MemberId> removed = ConcurrentHashMap.newKeySet();
     volatile boolean starting;

@@ -16,6 +16,9 @@ public interface ClientStream {
      */
     void send(ByteBuf framedMessage);
 
+    /** Pauses (false) or resumes (true) reading from the socket. A long pause causes a keepalive timeout. */
+    void setAutoRead(boolean enabled);
+
     /** Closes the call and its connection, and notifies the listener unless the call has already ended. */
     void close();
 
@@ -24,6 +27,9 @@ public interface ClientStream {
 
         /** Called with a complete message without its prefix. Copy or retain the buffer to use it later. */
         void onMessage(ByteBuf message);
+
+        /** Called when data has arrived that ends in an incomplete message. */
+        default void onPartialMessage() {}
 
         /**
          * Called when bytes, including prefixes, were written to the socket or discarded; may follow {@link #onClosed}.

@@ -47,8 +47,6 @@ final class Http2ClientHandler extends Http2ConnectionHandler implements ClientS
     private static final Status OPEN_TIMEOUT = Status.UNAVAILABLE.withDescription("timed out opening the stream");
     private static final Status CLOSED_LOCALLY = Status.UNAVAILABLE.withDescription("closed locally");
 
-    private static final long PING_PAYLOAD = 0x7468_6572_653f_3f3fL;
-
     /** Bounds the bytes in flight. A large window costs no memory, because messages are delivered on arrival. */
     private static final int WINDOW_BYTES = 16 << 20;
 
@@ -64,9 +62,8 @@ final class Http2ClientHandler extends Http2ConnectionHandler implements ClientS
     private @Nullable ChannelHandlerContext context;
     private @Nullable Future<?> pingTimer;
     private int streamId;
-    private boolean headersReceived;
-    private boolean readSinceLastPing;
-    private long pingSentNanos;
+    private boolean responded;
+    private int pingsSinceLastRead;
     private boolean flushScheduled;
     private boolean closed;
 
@@ -116,24 +113,21 @@ final class Http2ClientHandler extends Http2ConnectionHandler implements ClientS
         encoder().writeHeaders(ctx, streamId, requestHeaders, 0, false, ctx.newPromise());
         sendPending();
         flush(ctx);
-        readSinceLastPing = true;
         long nanos = limits.pingInterval().toNanos();
-        pingTimer = ctx.executor().scheduleAtFixedRate(() -> ping(ctx), nanos, nanos, TimeUnit.NANOSECONDS);
+        pingTimer = ctx.executor().scheduleWithFixedDelay(() -> ping(ctx), nanos, nanos, TimeUnit.NANOSECONDS);
     }
 
     private void ping(ChannelHandlerContext ctx) {
-        if (!readSinceLastPing) {
+        if (++pingsSinceLastRead >= StreamClient.KEEPALIVE_INTERVALS) {
             closeWith(KEEPALIVE_TIMEOUT);
             return;
         }
-        readSinceLastPing = false;
-        pingSentNanos = System.nanoTime();
-        encoder().writePing(ctx, false, PING_PAYLOAD, ctx.newPromise());
+        encoder().writePing(ctx, false, System.nanoTime(), ctx.newPromise());
         flush(ctx);
     }
 
     void onOpenTimeout() {
-        if (!headersReceived) {
+        if (!responded) {
             closeWith(OPEN_TIMEOUT);
         }
     }
@@ -229,8 +223,16 @@ final class Http2ClientHandler extends Http2ConnectionHandler implements ClientS
     // ---- Inbound
 
     @Override
+    public void setAutoRead(boolean enabled) {
+        if (context != null) {
+            context.channel().config().setAutoRead(enabled);
+        }
+    }
+
+    @Override
     public void channelRead(ChannelHandlerContext ctx, Object msg) throws Exception {
-        readSinceLastPing = true;
+        pingsSinceLastRead = 0;
+        responded = true;
         super.channelRead(ctx, msg);
     }
 
@@ -269,8 +271,6 @@ final class Http2ClientHandler extends Http2ConnectionHandler implements ClientS
                 boolean endOfStream) {
             if (endOfStream || headers.contains(GrpcHeaders.STATUS) || !"200".contentEquals(headers.status())) {
                 closeWith(statusOf(headers));
-            } else {
-                headersReceived = true;
             }
         }
 
@@ -278,6 +278,9 @@ final class Http2ClientHandler extends Http2ConnectionHandler implements ClientS
         public int onDataRead(ChannelHandlerContext ctx, int stream, ByteBuf data, int padding, boolean endOfStream) {
             int bytes = data.readableBytes() + padding;
             deframer.deframe(data);
+            if (deframer.pendingBytes() > 0) {
+                listener.onPartialMessage();
+            }
             if (endOfStream) {
                 closeWith(CONNECTION_CLOSED);
             }
@@ -286,9 +289,7 @@ final class Http2ClientHandler extends Http2ConnectionHandler implements ClientS
 
         @Override
         public void onPingAckRead(ChannelHandlerContext ctx, long data) {
-            if (data == PING_PAYLOAD) {
-                listener.onRoundTrip(System.nanoTime() - pingSentNanos);
-            }
+            listener.onRoundTrip(System.nanoTime() - data);
         }
 
         @Override

@@ -35,6 +35,9 @@ import org.jspecify.annotations.Nullable;
 @SuppressWarnings("FutureReturnValueIgnored") // connection failures are reported to the call's listener
 public final class StreamClient {
 
+    /** A call fails when nothing has been received for at most this many ping intervals. */
+    public static final int KEEPALIVE_INTERVALS = 5;
+
     /** Buffers enough between the flow controller and the socket to saturate a fast network. */
     private static final WriteBufferWaterMark WRITE_WATER_MARK = new WriteBufferWaterMark(64 * 1024, 512 * 1024);
 
@@ -44,8 +47,8 @@ public final class StreamClient {
 
     /**
      * @param maxMessageBytes the maximum size of an inbound message
-     * @param openTimeout the time allowed for connecting and receiving the response headers
-     * @param pingInterval the interval between pings; the call fails if nothing is received for a whole interval
+     * @param openTimeout the time allowed for connecting and receiving the server's first HTTP/2 frame
+     * @param pingInterval the interval between pings
      */
     public record Limits(int maxMessageBytes, Duration openTimeout, Duration pingInterval) {}
 
