@@ -41,6 +41,11 @@ public interface Consensus extends AutoCloseable {
      */
     CompletableFuture<Long> snapshot();
 
+    /** Returns whether a proposal has been accepted, and has neither been applied nor failed. */
+    default boolean hasPendingProposals() {
+        return false;
+    }
+
     /** Returns the activities that this member needs to make progress: log writes, vote writes and apply. */
     default List<Activity> activities() {
         return List.of();

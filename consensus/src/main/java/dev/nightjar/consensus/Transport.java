@@ -18,6 +18,9 @@ public interface Transport extends AutoCloseable {
     /** The maximum size of a request or response. A transport rejects a larger message without buffering it. */
     int MAX_MESSAGE_BYTES = 160 << 20;
 
+    /** The timeout of most requests. It is a last resort, for a peer that stays connected but never responds. */
+    Duration STALL_TIMEOUT = Duration.ofSeconds(30);
+
     /** Returns a transport on which every request fails, for a member without peers. */
     static Transport none() {
         return new Transport() {
@@ -41,7 +44,10 @@ public interface Transport extends AutoCloseable {
 
     /**
      * Sends a request. The future fails if the target is unreachable, rejects the request or times out; the request may
-     * still have been delivered. The caller owns the response buffer.
+     * still have been delivered. The loss of a request or response must be reported without waiting for the timeout.
+     * The caller owns the response buffer.
+     *
+     * @param timeout how long the channel may make no progress; the transfer itself may take longer
      */
     CompletableFuture<ByteBuffer> send(MemberId target, Channel channel, ByteBuffer request, Duration timeout);
 

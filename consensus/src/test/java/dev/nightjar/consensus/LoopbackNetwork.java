@@ -25,9 +25,11 @@ import java.util.function.BiPredicate;
 
 /**
  * An in-process network with fault injection. Each direction between two members can be cut or delayed. A cut link
- * silently drops requests and responses.
+ * drops requests and responses, which the sender learns after a delay, as from a keepalive timeout.
  */
 final class LoopbackNetwork implements AutoCloseable {
+    private static final long LOSS_DETECTION_MILLIS = 400;
+
     private final Map<MemberId, Port> ports = new ConcurrentHashMap<>();
     private final Set<Link> cut = new HashSet<>();
     private final Map<Link, Duration> delays = new ConcurrentHashMap<>();
@@ -117,10 +119,15 @@ final class LoopbackNetwork implements AutoCloseable {
         return cut.contains(link);
     }
 
+    private static void drop(CompletableFuture<ByteBuffer> response) {
+        var _ = response.orTimeout(LOSS_DETECTION_MILLIS, TimeUnit.MILLISECONDS);
+    }
+
     /** Runs the delivery, subject to the link's cut or delay. */
-    private void deliver(MemberId from, MemberId to, Runnable delivery) {
+    private void deliver(MemberId from, MemberId to, CompletableFuture<ByteBuffer> response, Runnable delivery) {
         Link link = new Link(from, to);
         if (isCut(link)) {
+            drop(response);
             return;
         }
         Duration delay = delays.get(link);
@@ -129,7 +136,9 @@ final class LoopbackNetwork implements AutoCloseable {
         } else {
             var _ = clock.schedule(
                     () -> {
-                        if (!isCut(link)) {
+                        if (isCut(link)) {
+                            drop(response);
+                        } else {
                             delivery.run();
                         }
                     },
@@ -145,6 +154,7 @@ final class LoopbackNetwork implements AutoCloseable {
 
     private final class Port implements Transport {
         private final MemberId self;
+        private final Set<CompletableFuture<ByteBuffer>> pending = ConcurrentHashMap.newKeySet();
         private volatile Receiver receiver =
                 (from, channel, request) -> CompletableFuture.failedFuture(new IllegalStateException("not started"));
 
@@ -170,17 +180,20 @@ final class LoopbackNetwork implements AutoCloseable {
                 var _ = response.thenAccept(bytes -> fileBytes.addAndGet(bytes.remaining()));
             }
             if (!passesFilter(target, request)) {
-                return response.orTimeout(timeout.toMillis(), TimeUnit.MILLISECONDS);
+                drop(response);
+                return response;
             }
-            deliver(self, target, () -> {
+            deliver(self, target, response, () -> {
                 Port port = ports.get(target);
                 if (port == null) {
                     response.completeExceptionally(new IllegalStateException("connection refused"));
                     return;
                 }
+                port.pending.add(response);
+                var _ = response.whenComplete((_, _) -> port.pending.remove(response));
                 var _ = port.receiver.receive(self, channel, request).whenComplete((bytes, failure) -> {
                     if (failure == null) {
-                        deliver(target, self, () -> response.complete(bytes));
+                        deliver(target, self, response, () -> response.complete(bytes));
                     } else {
                         response.completeExceptionally(failure);
                     }
@@ -192,6 +205,7 @@ final class LoopbackNetwork implements AutoCloseable {
         @Override
         public void close() {
             ports.remove(self, this);
+            pending.forEach(LoopbackNetwork::drop);
         }
     }
 }

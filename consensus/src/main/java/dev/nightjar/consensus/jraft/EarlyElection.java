@@ -26,7 +26,9 @@ import dev.nightjar.consensus.log.SegmentedLog;
 import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -49,7 +51,7 @@ final class EarlyElection {
     /** PreVotes are repeated because the peers detect the exit at slightly different times. */
     private static final int RETRY_MILLIS = 40;
 
-    /** The delay between one member's start and the next; several times the duration of an election. */
+    /** The delay between one member's start and the next. The measured round-trip time is added to it. */
     private static final long STAGGER_MILLIS = 300;
 
     private final NodeImpl node;
@@ -58,6 +60,7 @@ final class EarlyElection {
     private final Transport.Receiver receiver;
     private final SegmentedLog log;
     private final TaskRunner executor;
+    private final LongSupplier nanoClock;
     private final int timeoutMillis;
     private final int heartbeatMillis;
     private volatile boolean running;
@@ -69,15 +72,16 @@ final class EarlyElection {
             Transport.Receiver receiver,
             SegmentedLog log,
             TaskRunner executor,
-            ConsensusConfig.Timing timing) {
+            ConsensusConfig config) {
+        this.nanoClock = config.environment().nanoClock();
         this.node = node;
         this.stateMachine = stateMachine;
         this.membership = membership;
         this.receiver = receiver;
         this.log = log;
         this.executor = executor;
-        this.timeoutMillis = Math.toIntExact(timing.election().toMillis());
-        this.heartbeatMillis = Math.toIntExact(timing.heartbeat().toMillis());
+        this.timeoutMillis = Math.toIntExact(config.timing().election().toMillis());
+        this.heartbeatMillis = Math.toIntExact(config.timing().heartbeat().toMillis());
     }
 
     /** Called once JRaft is running. Campaigns if there is no leader yet. */
@@ -100,7 +104,7 @@ final class EarlyElection {
         if (member.equals(role.leader())) {
             LOG.debug("leader {} of term {} has exited", member, role.term());
             // JRaft rejects PreVotes for one election timeout after the leader's last message. Shortening the timeout
-            // lets this member grant them sooner. JRaft also uses it as the timeout of vote requests.
+            // lets this member grant them sooner.
             node.getOptions().setElectionTimeoutMs(heartbeatMillis);
             executor.executeAfter(timeoutMillis, this::restoreTimeout);
             campaign(
@@ -136,21 +140,20 @@ final class EarlyElection {
             return;
         }
         try {
-            requestPreVotes(initialRole.term(), last, candidates);
+            requestPreVotes(initialRole, last, candidates);
             executor.executeAfter(RETRY_MILLIS, () -> requestPreVotes(initialRole, candidates, attemptsLeft - 1));
         } catch (RejectedExecutionException e) {
             LOG.debug("JRaft has shut down", e);
         }
     }
 
-    private void requestPreVotes(long term, LogId last, List<PeerId> candidates) {
-        PreVoteRound round =
-                new PreVoteRound(term, membership.members().voters().size() / 2);
+    private void requestPreVotes(Role role, LogId last, List<PeerId> candidates) {
+        PreVoteRound round = new PreVoteRound(role, candidates.indexOf(node.getServerId()));
         RequestVoteRequest.Builder builder = RequestVoteRequest.newBuilder()
                 .setPreVote(true)
                 .setGroupId(node.getGroupId())
                 .setServerId(node.getServerId().toString())
-                .setTerm(term + 1)
+                .setTerm(role.term() + 1)
                 .setLastLogIndex(last.getIndex())
                 .setLastLogTerm(last.getTerm());
         for (PeerId peer : candidates) {
@@ -180,21 +183,29 @@ final class EarlyElection {
 
     /** Counts the grants of one round of PreVotes. */
     private final class PreVoteRound {
-        private final long term;
-        private final AtomicInteger missingGrants;
+        private final Role role;
+        private final int position;
+        private final long startNanos = nanoClock.getAsLong();
+        private final AtomicInteger missingGrants =
+                new AtomicInteger(membership.members().voters().size() / 2);
 
-        /** @param requiredGrants the number of grants required from other members */
-        PreVoteRound(long term, int requiredGrants) {
-            this.term = term;
-            missingGrants = new AtomicInteger(requiredGrants);
+        /** @param position the number of members that campaign before this one */
+        PreVoteRound(Role role, int position) {
+            this.role = role;
+            this.position = position;
         }
 
         RpcResponseClosureAdapter<RequestVoteResponse> newCallback() {
             return new RpcResponseClosureAdapter<>() {
                 @Override
                 public void run(Status status) {
-                    if (status.isOk() && getResponse().getGranted() && missingGrants.decrementAndGet() == 0) {
-                        startElection(term);
+                    // A peer in a later term grants the PreVote although an election has already started.
+                    boolean granted = status.isOk()
+                            && getResponse().getGranted()
+                            && getResponse().getTerm() <= role.term();
+                    if (granted && missingGrants.decrementAndGet() == 0) {
+                        long roundTripMillis = TimeUnit.NANOSECONDS.toMillis(nanoClock.getAsLong() - startNanos);
+                        executor.executeAfter(position * roundTripMillis, () -> startElection(role));
                     }
                 }
             };
@@ -202,14 +213,17 @@ final class EarlyElection {
     }
 
     /** Makes JRaft start an election by sending it a TimeoutNow request, as in a leadership transfer. */
-    private void startElection(long term) {
+    private void startElection(Role role) {
+        if (!running || !stateMachine.role().equals(role)) {
+            return;
+        }
         restoreTimeout();
         String self = node.getServerId().toString();
         TimeoutNowRequest request = TimeoutNowRequest.newBuilder()
                 .setGroupId(node.getGroupId())
                 .setServerId(self)
                 .setPeerId(self)
-                .setTerm(term)
+                .setTerm(role.term())
                 .build();
         var _ = receiver.receive(PeerIds.memberOf(node.getServerId()), Channel.CONTROL, PeerMessages.encode(request));
     }

@@ -121,7 +121,11 @@ public final class JraftConsensus implements Consensus {
         try (loader) {
             FileSystem files = config.environment().fileSystem();
             files.createDirectoriesDurably(config.snapshotDirectory());
-            VoteStorage vote = VoteStorage.open(files, config.snapshotDirectory(), config.fsync());
+            VoteStorage vote = VoteStorage.open(
+                    files,
+                    config.snapshotDirectory(),
+                    config.fsync(),
+                    config.environment().nanoClock());
             LoadedLog loaded = loader.finish();
             vote.check(loaded.log());
             SnapshotFiles.check(config.snapshotDirectory(), loaded.log().firstIndex());
@@ -133,7 +137,7 @@ public final class JraftConsensus implements Consensus {
             consensus =
                     new JraftConsensus(config, stateMachine, transport, vote, loaded, appliedInLog, loader.threads());
             loader.transferOwnership();
-            consensus.startNode();
+            consensus.startNode(vote);
             started = true;
             return consensus;
         } finally {
@@ -171,7 +175,8 @@ public final class JraftConsensus implements Consensus {
         node = new JraftNode(
                 "nightjar-" + LAST_GROUP_ID.incrementAndGet(),
                 PeerIds.peerOf(config.self()),
-                stateMachine::lastSnapshot);
+                stateMachine::lastSnapshot,
+                vote);
 
         var guard = new AppliedStateGuard(delegate::lastApplied, vote::getTerm, this::onConflict);
         sender = new RequestSender(
@@ -194,9 +199,9 @@ public final class JraftConsensus implements Consensus {
 
         Duration operationTimeout = election.plus(election);
         membership = new JraftMembership(node, log, executor, this::leader, sender.progress(), this::isStopped);
-        readBarriers = new ReadBarriers(node, stateMachine, membership, executor, this::isStopped, operationTimeout);
+        readBarriers = new ReadBarriers(node, stateMachine, membership, executor, this::isStopped, election);
         transfer = new LeadershipTransfer(node, executor, operationTimeout);
-        earlyElection = new EarlyElection(node, stateMachine, membership, receiver, log, executor, config.timing());
+        earlyElection = new EarlyElection(node, stateMachine, membership, receiver, log, executor, config);
 
         vote.setFailureListener(stateMachine::recordFailure);
         var logStorage = new LogStorageAdapter(
@@ -208,12 +213,13 @@ public final class JraftConsensus implements Consensus {
         activities = List.of(logStorage.activity(), vote.activity(), stateMachine.activity());
     }
 
-    private void startNode() throws IOException {
+    private void startNode(VoteStorage vote) throws IOException {
         JraftTasks.register(node.getGroupId(), executor);
         transport.start(receiver);
         boolean running;
         try {
-            running = ScopedValue.where(JraftTasks.OWNER, new JraftTasks.Owner(threads, executor))
+            running = ScopedValue.where(
+                            JraftTasks.OWNER, new JraftTasks.Owner(threads, executor, vote, sender.latency()))
                     .call(() -> node.init(options));
             initialized = true;
         } catch (RuntimeException e) {
@@ -229,6 +235,17 @@ public final class JraftConsensus implements Consensus {
         }
         receiver.open(node, this::tryHandleInline, earlyElection::onPeerExit);
         earlyElection.start();
+        retransmitHeartbeats();
+    }
+
+    private void retransmitHeartbeats() {
+        State state = node.getNodeState();
+        if (state == State.STATE_LEADER || state == State.STATE_TRANSFERRING) {
+            sender.retransmitHeartbeats();
+        }
+        if (!closed) {
+            executor.executeAfter(config.timing().election().toMillis() / 4, this::retransmitHeartbeats);
+        }
     }
 
     @Override
@@ -338,6 +355,11 @@ public final class JraftConsensus implements Consensus {
                 Math.max(stateMachine.committedIndex(), applied),
                 applied,
                 stateMachine.lastSnapshot().getIndex());
+    }
+
+    @Override
+    public boolean hasPendingProposals() {
+        return !window.isEmpty() || !urgentWindow.isEmpty();
     }
 
     @Override

@@ -20,6 +20,7 @@ import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteResponse;
 import com.alipay.sofa.jraft.util.RepeatedTimer;
 import com.google.protobuf.Message;
+import dev.nightjar.consensus.jraft.storage.VoteStorage;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.util.List;
@@ -60,11 +61,13 @@ final class JraftNode extends NodeImpl {
     }
 
     private final Supplier<LogId> lastSnapshot;
+    private final VoteStorage vote;
 
     /** @param lastSnapshot returns the ID of the last entry in the latest local snapshot */
-    JraftNode(String groupId, PeerId self, Supplier<LogId> lastSnapshot) {
+    JraftNode(String groupId, PeerId self, Supplier<LogId> lastSnapshot, VoteStorage vote) {
         super(groupId, self);
         this.lastSnapshot = lastSnapshot;
+        this.vote = vote;
     }
 
     /**
@@ -109,11 +112,12 @@ final class JraftNode extends NodeImpl {
         if (configuration == null) {
             return super.handlePreVoteRequest(request); // not initialized
         }
-        if (configuration.isEmpty()) {
-            // The log is empty too, so any candidate is up to date. A stale term is detected by the actual vote.
+        if (configuration.isEmpty() || isLeader(false)) {
+            // Without a configuration the log is empty, so any candidate is up to date. A stale term is detected by the
+            // actual vote. A leader always refuses; JRaft's grants PreVotes when its followers respond slowly.
             return RequestVoteResponse.newBuilder()
                     .setTerm(request.getTerm() - 1)
-                    .setGranted(getLeaderId() == null)
+                    .setGranted(configuration.isEmpty() && getLeaderId() == null)
                     .build();
         }
         List<PeerId> voters = configuration.listPeers();
@@ -161,9 +165,24 @@ final class JraftNode extends NodeImpl {
         }
     }
 
+    /** Ignores a response that arrives after this node has heard from a leader. JRaft would depose that leader. */
+    @Override
+    public void handlePreVoteResponse(PeerId peer, long term, RequestVoteResponse response) {
+        if (getLeaderId() == null) {
+            super.handlePreVoteResponse(peer, term, response);
+        }
+    }
+
     @Override
     public @Nullable Message handleAppendEntriesRequest(AppendEntriesRequest request, RpcRequestClosure done) {
+        persistTerm(request.getTerm());
         return super.handleAppendEntriesRequest(trimToSnapshot(request, lastSnapshot.get()), done);
+    }
+
+    private void persistTerm(long term) {
+        if (getNodeState().isActive() && !vote.persistTerm(term)) {
+            throw new IllegalStateException("term " + term + " was not persisted");
+        }
     }
 
     /** Removes the entries that the local snapshot covers from a request. */
@@ -191,6 +210,7 @@ final class JraftNode extends NodeImpl {
     /** Treats a snapshot that is not newer than the local one as a heartbeat, and reports it as installed. */
     @Override
     public @Nullable Message handleInstallSnapshot(InstallSnapshotRequest request, RpcRequestClosure done) {
+        persistTerm(request.getTerm());
         LogId snapshot = lastSnapshot.get();
         if (request.getMeta().getLastIncludedIndex() > snapshot.getIndex()) {
             return super.handleInstallSnapshot(request, done);

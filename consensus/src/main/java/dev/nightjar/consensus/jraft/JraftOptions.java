@@ -21,7 +21,6 @@ import dev.nightjar.common.SerialExecutor;
 import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.jraft.rpc.PeerIds;
 import dev.nightjar.consensus.jraft.rpc.PeerRpcFactory;
-import dev.nightjar.consensus.jraft.rpc.RequestReceiver;
 import dev.nightjar.consensus.jraft.rpc.RequestSender;
 import java.time.Duration;
 import java.util.Collections;
@@ -46,14 +45,15 @@ final class JraftOptions extends NodeOptions implements PeerRpcFactory.Options {
     /** More than a leader can leave uncommitted. {@code ApplyBacklog} explains why, and enforces the actual limit. */
     private static final long MAX_LOG_MEMORY_BYTES = 512L << 20;
 
-    /** Enough for 8 GB at 20 Mbit/s. A follower that dies during the transfer is detected by its connection closing. */
+    /** A follower that dies during the transfer is detected by its connection closing. A retry resumes the download. */
     private static final Duration INSTALL_SNAPSHOT_TIMEOUT = Duration.ofHours(1);
 
     private final RequestSender sender;
+    private final int electionMillis;
 
     JraftOptions(ConsensusConfig config, RequestSender sender, Executor executor) {
         this.sender = sender;
-        int electionMillis = Math.toIntExact(config.timing().election().toMillis());
+        electionMillis = Math.toIntExact(config.timing().election().toMillis());
         setElectionTimeoutMs(electionMillis);
         setInitialConf(new Configuration(
                 config.initialVoters().stream().map(PeerIds::peerOf).toList()));
@@ -69,9 +69,8 @@ final class JraftOptions extends NodeOptions implements PeerRpcFactory.Options {
         setSharedStepDownTimer(true);
         setSharedSnapshotTimer(true);
         setRpcProcessorThreadPoolSize(6); // runs vote and snapshot callbacks
-        setRpcDefaultTimeout(2 * electionMillis); // detects a lost append
         setRpcInstallSnapshotTimeout(Math.toIntExact(INSTALL_SNAPSHOT_TIMEOUT.toMillis()));
-        setAppendEntriesExecutors(new ReplicatorExecutors(executor, RequestReceiver.MAX_LOG_REQUESTS));
+        setAppendEntriesExecutors(new ReplicatorExecutors(executor));
 
         RaftOptions raft = sender.raftOptions();
         raft.setSync(config.fsync());
@@ -93,6 +92,16 @@ final class JraftOptions extends NodeOptions implements PeerRpcFactory.Options {
     @Override
     public RequestSender sender() {
         return sender;
+    }
+
+    /**
+     * Returns how long a leader keeps leading without acknowledgements from a quorum. JRaft counts from the time that a
+     * request was sent, so the latency is added. Reads do not rely on this lease.
+     */
+    @Override
+    public int getLeaderLeaseTimeoutMs() {
+        long allowanceMillis = TimeUnit.NANOSECONDS.toMillis(sender.latency().heartbeatAllowanceNanos());
+        return Math.toIntExact(electionMillis + electionMillis / 2 + allowanceMillis);
     }
 
     /** Supplies already opened storage to JRaft. */
@@ -120,11 +129,14 @@ final class JraftOptions extends NodeOptions implements PeerRpcFactory.Options {
         }
     }
 
-    /** Gives each replicator a serial executor on the member's threads. JRaft's default is a static thread pool. */
-    private record ReplicatorExecutors(Executor executor, int maxQueuedTasks) implements FixedThreadsExecutorGroup {
+    /**
+     * Gives each replicator a serial executor on the member's threads. JRaft's default is a static thread pool. The queue
+     * holds one task per request, which the transport limits; dropping one would stop the replicator for good.
+     */
+    private record ReplicatorExecutors(Executor executor) implements FixedThreadsExecutorGroup {
         @Override
         public SingleThreadExecutor next() {
-            return new ReplicatorExecutor(executor, maxQueuedTasks);
+            return new ReplicatorExecutor(executor);
         }
 
         @Override
@@ -149,8 +161,8 @@ final class JraftOptions extends NodeOptions implements PeerRpcFactory.Options {
     }
 
     private static final class ReplicatorExecutor extends SerialExecutor implements SingleThreadExecutor {
-        ReplicatorExecutor(Executor delegate, int maxQueuedTasks) {
-            super(delegate, maxQueuedTasks);
+        ReplicatorExecutor(Executor delegate) {
+            super(delegate);
         }
 
         @Override

@@ -6,6 +6,8 @@ package dev.nightjar.consensus.jraft;
 
 import dev.nightjar.common.TaskRunner;
 import dev.nightjar.common.ThreadTracker;
+import dev.nightjar.consensus.jraft.rpc.PeerLatency;
+import dev.nightjar.consensus.jraft.storage.VoteStorage;
 import java.util.ArrayDeque;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
@@ -37,8 +39,8 @@ public final class JraftTasks {
     private static final Executor NEW_THREAD =
             task -> Thread.ofPlatform().daemon().name("nightjar-raft-callback").start(task);
 
-    /** The threads of one member. */
-    record Owner(ThreadTracker threads, TaskRunner tasks) {}
+    /** The threads of one member, and the measurements that its election timers allow for. */
+    record Owner(ThreadTracker threads, TaskRunner tasks, VoteStorage vote, PeerLatency latency) {}
 
     private JraftTasks() {}
 

@@ -12,26 +12,32 @@ import com.alipay.sofa.jraft.util.timer.Timer;
 import com.alipay.sofa.jraft.util.timer.TimerTask;
 import dev.nightjar.common.TaskRunner;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Runs JRaft's timers on the {@link TaskRunner} of the member that is being initialized. JRaft's own timer wheels tick
  * every millisecond, and its timer tasks block for as long as the disk does. Loaded through JRaft's SPI.
+ *
+ * <p>The election timers count from the end of the member's last vote write, and a candidate also allows for the latency
+ * of its previous election. Otherwise slow disks or links would make every election time out.
  */
 @SPI(name = "nightjar", priority = 100)
 public final class JraftTimerFactory implements RaftTimerFactory {
 
     @Override
     public Timer getElectionTimer(boolean shared, String name) {
-        return new MemberTimer();
+        return new MemberTimer(JraftTasks.OWNER.get().vote()::idleNanos);
     }
 
     @Override
     public Timer getVoteTimer(boolean shared, String name) {
-        return new MemberTimer();
+        JraftTasks.Owner owner = JraftTasks.OWNER.get();
+        return new MemberTimer(() -> owner.vote().idleNanos() - owner.latency().voteNanos());
     }
 
     @Override
@@ -62,11 +68,21 @@ public final class JraftTimerFactory implements RaftTimerFactory {
     /** Schedules one-shot timeouts. {@link #stop} does nothing, because JRaft cancels its timeouts individually. */
     private static final class MemberTimer implements Timer {
         private final Scheduler scheduler = new MemberScheduler();
+        private final LongSupplier elapsedNanos;
+
+        MemberTimer() {
+            this(() -> Long.MAX_VALUE);
+        }
+
+        /** @param elapsedNanos a timeout that is due is postponed until this has reached its delay too */
+        MemberTimer(LongSupplier elapsedNanos) {
+            this.elapsedNanos = elapsedNanos;
+        }
 
         @Override
         public Timeout newTimeout(TimerTask task, long delay, TimeUnit unit) {
-            ScheduledTimeout timeout = new ScheduledTimeout(this, task);
-            timeout.future = scheduler.schedule(timeout, delay, unit);
+            ScheduledTimeout timeout = new ScheduledTimeout(this, task, unit.toNanos(delay));
+            timeout.schedule(timeout.delayNanos);
             return timeout;
         }
 
@@ -77,17 +93,35 @@ public final class JraftTimerFactory implements RaftTimerFactory {
     }
 
     private static final class ScheduledTimeout implements Timeout, Runnable {
-        private final Timer timer;
+        private final MemberTimer timer;
         private final TimerTask task;
+        private final long delayNanos;
+
+        /** Completed when the timeout expires, or cancelled. */
+        private final CompletableFuture<Boolean> expiry = new CompletableFuture<>();
+
         private volatile @Nullable Future<?> future;
 
-        ScheduledTimeout(Timer timer, TimerTask task) {
+        ScheduledTimeout(MemberTimer timer, TimerTask task, long delayNanos) {
             this.timer = timer;
             this.task = task;
+            this.delayNanos = delayNanos;
+        }
+
+        void schedule(long nanos) {
+            future = timer.scheduler.schedule(this, nanos, TimeUnit.NANOSECONDS);
         }
 
         @Override
         public void run() {
+            long remainingNanos = delayNanos - timer.elapsedNanos.getAsLong();
+            if (remainingNanos > 0 && !isCancelled()) {
+                schedule(remainingNanos);
+                return;
+            }
+            if (!expiry.complete(true)) {
+                return;
+            }
             try {
                 task.run(this);
             } catch (Exception e) {
@@ -108,20 +142,21 @@ public final class JraftTimerFactory implements RaftTimerFactory {
 
         @Override
         public boolean isExpired() {
-            Future<?> scheduled = future;
-            return scheduled != null && scheduled.isDone() && !scheduled.isCancelled();
+            return expiry.isDone() && !isCancelled();
         }
 
         @Override
         public boolean isCancelled() {
-            Future<?> scheduled = future;
-            return scheduled != null && scheduled.isCancelled();
+            return expiry.isCancelled();
         }
 
         @Override
         public boolean cancel() {
             Future<?> scheduled = future;
-            return scheduled != null && scheduled.cancel(false);
+            if (scheduled != null) {
+                scheduled.cancel(false);
+            }
+            return expiry.cancel(false);
         }
     }
 

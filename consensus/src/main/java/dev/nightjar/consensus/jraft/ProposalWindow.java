@@ -50,6 +50,10 @@ final class ProposalWindow {
         }
     }
 
+    synchronized boolean isEmpty() {
+        return count == 0;
+    }
+
     /** Waits until no proposal is in flight. Returns false on timeout. */
     synchronized boolean awaitEmpty(Duration timeout) throws InterruptedException {
         for (int i = 0; count > 0 && i < 10; i++) {

@@ -7,7 +7,6 @@ package dev.nightjar.consensus.jraft;
 import com.alipay.sofa.jraft.entity.EnumOutter.EntryType;
 import com.alipay.sofa.jraft.entity.LogEntry;
 import com.alipay.sofa.jraft.entity.LogId;
-import com.alipay.sofa.jraft.entity.PeerId;
 import com.alipay.sofa.jraft.entity.RaftOutter.SnapshotMeta;
 import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.common.fs.ReadOnlyFileSystem;
@@ -63,7 +62,7 @@ public final class RaftFiles {
                 .forEach(voter -> meta.addPeers(PeerIds.peerOf(voter).toString()));
         SnapshotFiles.writeMetadata(files, snapshot, meta.build());
 
-        if (!openVote(config).setTermAndVotedFor(BOOTSTRAP_TERM, PeerId.emptyPeer())) {
+        if (!openVote(config).persistTerm(BOOTSTRAP_TERM)) {
             throw new IOException("cannot write the vote file in " + config.snapshotDirectory());
         }
         try (SegmentedLog log = openLog(config)) {
@@ -110,7 +109,7 @@ public final class RaftFiles {
     private static VoteStorage openVote(ConsensusConfig config) throws IOException {
         FileSystem files = config.environment().fileSystem();
         files.createDirectoriesDurably(config.snapshotDirectory());
-        return VoteStorage.open(files, config.snapshotDirectory(), true);
+        return VoteStorage.open(files, config.snapshotDirectory(), true, () -> 0);
     }
 
     private static SegmentedLog openLog(ConsensusConfig config) throws IOException {
@@ -156,7 +155,8 @@ public final class RaftFiles {
      * @throws IOException if a file is missing or unreadable, or the vote file does not match the log
      */
     public static LogCheck checkLog(Path logDirectory, Path snapshotDirectory) throws IOException {
-        VoteStorage vote = VoteStorage.open(new ReadOnlyFileSystem(FileSystem.real()), snapshotDirectory, false);
+        VoteStorage vote =
+                VoteStorage.open(new ReadOnlyFileSystem(FileSystem.real()), snapshotDirectory, false, () -> 0);
         List<LogCheck.Repair> repairs = new ArrayList<>();
         try (SegmentedLog log = SegmentedLog.check(logDirectory, repairs::add)) {
             vote.check(log);

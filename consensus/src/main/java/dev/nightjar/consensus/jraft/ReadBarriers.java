@@ -35,6 +35,9 @@ final class ReadBarriers {
     /** A new leader must first commit an entry of its term, which takes about a round trip and an fsync. */
     private static final long RETRY_MILLIS = 10;
 
+    /** With two election timeouts added, a round outlasts its readers, so a slow round is never abandoned in vain. */
+    private static final Duration MIN_ROUND_TIMEOUT = Duration.ofSeconds(10);
+
     private final NodeImpl node;
     private final JraftStateMachine stateMachine;
     private final JraftMembership membership;
@@ -53,13 +56,13 @@ final class ReadBarriers {
             JraftMembership membership,
             TaskRunner executor,
             BooleanSupplier stopped,
-            Duration timeout) {
+            Duration electionTimeout) {
         this.node = node;
         this.stateMachine = stateMachine;
         this.membership = membership;
         this.executor = executor;
         this.stopped = stopped;
-        this.timeout = timeout;
+        this.timeout = MIN_ROUND_TIMEOUT.plus(electionTimeout).plus(electionTimeout);
     }
 
     /** Returns a barrier that covers all entries acknowledged before this call. */

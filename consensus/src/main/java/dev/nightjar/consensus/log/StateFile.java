@@ -23,6 +23,7 @@ public final class StateFile {
     private static final int MAGIC = 0x4e4a_5346; // "NJSF"
     private static final int VERSION = 1;
     private static final int HEADER_BYTES = 16;
+    private static final int SECTOR_BYTES = 512;
     private static final String TEMPORARY_SUFFIX = ".tmp";
 
     static final int MAX_CONTENT_BYTES = 4096;
@@ -73,14 +74,9 @@ public final class StateFile {
         return content;
     }
 
-    /** Replaces the content, durably if the file was created with {@code fsync}. */
+    /** Replaces the content, durably if the file was created with {@code fsync}. Takes two syncs. */
     public void write(byte[] content) throws IOException {
-        if (content.length > MAX_CONTENT_BYTES) {
-            throw new IllegalArgumentException("content too large: " + content.length + " bytes");
-        }
-        ByteBuffer bytes = ByteBuffer.allocate(HEADER_BYTES + content.length);
-        bytes.putInt(MAGIC).putInt(VERSION).putInt(content.length).putInt(checksum(content));
-        bytes.put(content).flip();
+        ByteBuffer bytes = encode(content);
         Path temporary = path.resolveSibling(path.getFileName() + TEMPORARY_SUFFIX);
         try (FileHandle file = files.open(temporary, OpenMode.OVERWRITE)) {
             files.writeWithRetry(file, bytes, 0);
@@ -92,6 +88,45 @@ public final class StateFile {
         if (fsync) {
             files.syncDirectory(path.resolveSibling(""));
         }
+    }
+
+    /**
+     * Like {@link #write}, but takes one sync if the length is unchanged and the file fits in a disk sector, which is
+     * written atomically. A file that another process left must be {@linkplain #sync synced} first.
+     */
+    public void overwrite(byte[] content) throws IOException {
+        ByteBuffer bytes = encode(content);
+        if (bytes.remaining() <= SECTOR_BYTES && files.exists(path)) {
+            try (FileHandle file = files.open(path, OpenMode.READ_WRITE)) {
+                if (file.size() == bytes.remaining()) {
+                    files.writeWithRetry(file, bytes, 0);
+                    if (fsync) {
+                        file.sync();
+                    }
+                    return;
+                }
+            }
+        }
+        write(content);
+    }
+
+    /** Makes the file durable as it is. A process that was killed may have written it without the sync. */
+    public void sync() throws IOException {
+        if (fsync) {
+            try (FileHandle file = files.open(path, OpenMode.READ_WRITE)) {
+                file.sync();
+            }
+            files.syncDirectory(path.resolveSibling(""));
+        }
+    }
+
+    private static ByteBuffer encode(byte[] content) {
+        if (content.length > MAX_CONTENT_BYTES) {
+            throw new IllegalArgumentException("content too large: " + content.length + " bytes");
+        }
+        ByteBuffer bytes = ByteBuffer.allocate(HEADER_BYTES + content.length);
+        bytes.putInt(MAGIC).putInt(VERSION).putInt(content.length).putInt(checksum(content));
+        return bytes.put(content).flip();
     }
 
     private static int checksum(byte[] content) {

@@ -20,9 +20,11 @@ import java.util.function.UnaryOperator;
 
 /**
  * An in-process peer network in which each direction of a link can be cut. Requests and responses on a cut link are
- * dropped silently.
+ * dropped, which the sender learns after a delay, as from a keepalive timeout.
  */
 public final class LoopbackNetwork {
+    private static final long LOSS_DETECTION_MILLIS = 400;
+
     private final Map<MemberId, Port> ports = new ConcurrentHashMap<>();
     private final Set<Link> cut = ConcurrentHashMap.newKeySet();
     private final Map<MemberId, UnaryOperator<ByteBuffer>> rewriters = new ConcurrentHashMap<>();
@@ -61,8 +63,10 @@ public final class LoopbackNetwork {
         rewriters.clear();
     }
 
-    private void deliver(MemberId from, MemberId to, Runnable arrival) {
-        if (!cut.contains(new Link(from, to))) {
+    private void deliver(MemberId from, MemberId to, CompletableFuture<ByteBuffer> response, Runnable arrival) {
+        if (cut.contains(new Link(from, to))) {
+            var _ = response.orTimeout(LOSS_DETECTION_MILLIS, TimeUnit.MILLISECONDS);
+        } else {
             arrival.run();
         }
     }
@@ -81,7 +85,7 @@ public final class LoopbackNetwork {
         public CompletableFuture<ByteBuffer> send(
                 MemberId target, PeerChannel channel, ByteBuffer request, Duration timeout) {
             CompletableFuture<ByteBuffer> response = new CompletableFuture<>();
-            deliver(self, target, () -> {
+            deliver(self, target, response, () -> {
                 Port port = ports.get(target);
                 if (port == null) {
                     response.completeExceptionally(failure(PeerException.Reason.UNREACHABLE));
@@ -93,7 +97,7 @@ public final class LoopbackNetwork {
                                 rewriters
                                         .getOrDefault(target, UnaryOperator.identity())
                                         .apply(request))
-                        .whenComplete((bytes, error) -> deliver(target, self, () -> {
+                        .whenComplete((bytes, error) -> deliver(target, self, response, () -> {
                             if (error == null) {
                                 response.complete(bytes);
                             } else {

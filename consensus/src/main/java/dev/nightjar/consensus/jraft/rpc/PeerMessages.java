@@ -106,9 +106,11 @@ public final class PeerMessages {
      * flight.
      */
     static Channel channelOf(Message request) {
-        boolean isHeartbeat =
-                request instanceof AppendEntriesRequest append && append.getEntriesCount() == 0 && !append.hasData();
-        return isHeartbeat ? Channel.CONTROL : Type.of(request).channel;
+        return isHeartbeat(request) ? Channel.CONTROL : Type.of(request).channel;
+    }
+
+    static boolean isHeartbeat(Message request) {
+        return request instanceof AppendEntriesRequest append && append.getEntriesCount() == 0 && !append.hasData();
     }
 
     /** Returns whether an encoded message has the AppendEntries type, without validating it. */

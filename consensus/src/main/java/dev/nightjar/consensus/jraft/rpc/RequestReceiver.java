@@ -55,7 +55,7 @@ public final class RequestReceiver implements Transport.Receiver {
     private static final Logger LOG = LoggerFactory.getLogger(RequestReceiver.class);
 
     /** Twice the number of messages that {@link SendWindow} allows in flight. */
-    public static final int MAX_LOG_REQUESTS = 512;
+    static final int MAX_LOG_REQUESTS = 512;
 
     /**
      * Senders are hashed onto a fixed number of queues, because a client of the peer port can claim any number of

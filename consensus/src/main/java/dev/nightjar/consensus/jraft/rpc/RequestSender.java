@@ -11,6 +11,7 @@ import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesResponse;
 import com.alipay.sofa.jraft.rpc.RpcRequests.InstallSnapshotRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.InstallSnapshotResponse;
+import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteRequest;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
 import dev.nightjar.common.SerialExecutor;
@@ -43,6 +44,9 @@ import org.slf4j.LoggerFactory;
  *
  * <p>Callbacks run on the executor that JRaft specifies, except that cheap ones run on the transport's thread.
  *
+ * <p>JRaft's short timeouts are replaced by {@link Transport#STALL_TIMEOUT}. A request is lost only with its connection,
+ * which the transport detects. Giving up earlier would discard a late response and send the same data again.
+ *
  * <p>If JRaft processes a rejected append after it has started sending a snapshot, it abandons the snapshot and never
  * sends another. Such a rejection is reported as an RPC error instead, after which JRaft probes again.
  *
@@ -67,6 +71,12 @@ public final class RequestSender {
     private final LongSupplier snapshotIndex;
     private final LongSupplier usableBytes;
     private final FollowerProgress progress;
+    private final PeerLatency latency;
+    private final long heartbeatNanos;
+
+    /** The newest heartbeat to each follower, until its response arrives. */
+    private final Map<MemberId, Call> heartbeatsInFlight = new ConcurrentHashMap<>();
+
     private final Map<MemberId, Transfer> snapshotsInFlight = new ConcurrentHashMap<>();
     private volatile Transport transport;
 
@@ -99,10 +109,12 @@ public final class RequestSender {
         Duration electionTimeout = config.timing().election();
         sendWindow = new SendWindow(config.limits().backlogBytes(), electionTimeout, learners);
         progress = new FollowerProgress(nanoClock, electionTimeout);
-        heartbeats = new HeartbeatMonitor(config.timing().heartbeat().toNanos(), nanoClock, observer);
+        latency = new PeerLatency(nanoClock, electionTimeout);
+        heartbeatNanos = config.timing().heartbeat().toNanos();
+        heartbeats = new HeartbeatMonitor(heartbeatNanos, nanoClock, observer);
         commitNotifier = new CommitNotifier(
                 (follower, notification) -> {
-                    var _ = PeerMessages.send(transport, follower, Channel.LOG, notification, electionTimeout);
+                    var _ = PeerMessages.send(transport, follower, Channel.LOG, notification, Transport.STALL_TIMEOUT);
                 },
                 heartbeatRound);
     }
@@ -114,6 +126,22 @@ public final class RequestSender {
 
     public FollowerProgress progress() {
         return progress;
+    }
+
+    public PeerLatency latency() {
+        return latency;
+    }
+
+    /**
+     * Retransmits the heartbeats whose responses are overdue. JRaft sends one per round trip, which on a slow link is too
+     * rare to keep a follower from campaigning. Called periodically while this member is the leader.
+     */
+    public void retransmitHeartbeats() {
+        for (Call call : heartbeatsInFlight.values()) {
+            if (nanoClock.getAsLong() - call.sentNanos >= heartbeatNanos) {
+                var _ = send(call.target, call.request, Transport.STALL_TIMEOUT);
+            }
+        }
     }
 
     /** Records that a member has requested a chunk of a snapshot. */
@@ -136,18 +164,32 @@ public final class RequestSender {
     void invoke(MemberId target, Message request, InvokeCallback callback, long timeoutMillis) {
         checkTransfer(target);
         Call call = new Call(target, request, callback);
-        CompletableFuture<ByteBuffer> response = filter.test(request)
-                ? PeerMessages.send(
-                        transport, target, PeerMessages.channelOf(request), request, Duration.ofMillis(timeoutMillis))
-                : CompletableFuture.failedFuture(new RemotingException("this member is not eligible to lead"));
+        Duration timeout = Duration.ofMillis(Math.max(timeoutMillis, Transport.STALL_TIMEOUT.toMillis()));
+        CompletableFuture<ByteBuffer> response = send(target, request, timeout);
         if (request instanceof InstallSnapshotRequest install) {
             snapshotsInFlight.put(target, new Transfer(call, install.getMeta().getLastIncludedIndex(), response));
             PeerMessages.observeSnapshotResponse(response, observer.onSnapshotSend(target));
         } else if (request instanceof AppendEntriesRequest append && append.getEntriesCount() > 0) {
             commitNotifier.onSent(target, append); // after the send, so that no notification overtakes the entries
+        } else if (PeerMessages.isHeartbeat(request)) {
+            heartbeatsInFlight.put(target, call);
         }
         var _ = response.whenComplete(call::onResponse);
         call.sendingThread = null;
+    }
+
+    private CompletableFuture<ByteBuffer> send(MemberId target, Message request, Duration timeout) {
+        if (!filter.test(request)) {
+            return CompletableFuture.failedFuture(new RemotingException("this member is not eligible to lead"));
+        }
+        long sentNanos = nanoClock.getAsLong();
+        var response = PeerMessages.send(transport, target, PeerMessages.channelOf(request), request, timeout);
+        if (PeerMessages.isHeartbeat(request)) {
+            var _ = response.thenRun(() -> latency.onHeartbeat(target, nanoClock.getAsLong() - sentNanos));
+        } else if (request instanceof RequestVoteRequest vote && !vote.getPreVote()) {
+            var _ = response.thenRun(() -> latency.onVote(nanoClock.getAsLong() - sentNanos));
+        }
+        return response;
     }
 
     /** Fails a transfer to a learner that must release its snapshot. Called for every request, including heartbeats. */
@@ -219,6 +261,7 @@ public final class RequestSender {
         }
 
         void onResponse(@Nullable ByteBuffer bytes, @Nullable Throwable failure) {
+            heartbeatsInFlight.remove(target, this);
             if (closed.getAsBoolean()) {
                 return; // a late response must not start a new thread
             }

@@ -21,7 +21,6 @@ import dev.nightjar.consensus.jraft.rpc.PeerMessages;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -45,9 +44,6 @@ import org.jspecify.annotations.Nullable;
  * {@link #cancel}.
  */
 final class RemoteSnapshot implements IncomingFiles.Source {
-    /** Enough for one chunk at 250 kbit/s. */
-    private static final Duration CHUNK_TIMEOUT = Duration.ofSeconds(30);
-
     /** JRaft's snapshot URI: the leader's {@linkplain PeerIds peer ID} and the ID of its open snapshot reader. */
     private static final Pattern URI_PATTERN = Pattern.compile("remote://(m[0-9a-f]{1,16}:1)/(\\d{1,19})");
 
@@ -181,9 +177,10 @@ final class RemoteSnapshot implements IncomingFiles.Source {
                 .setOffset(offset)
                 .setCount(PeerMessages.MAX_CHUNK_BYTES)
                 .build();
-        Duration timeout = Duration.ofMillis(CHUNK_TIMEOUT.toMillis() * (requested.size() + 1));
         requested.add(new Chunk(
-                name, offset, PeerMessages.send(transport, leader, Transport.Channel.FILES, request, timeout)));
+                name,
+                offset,
+                PeerMessages.send(transport, leader, Transport.Channel.FILES, request, Transport.STALL_TIMEOUT)));
     }
 
     /** Cancels the read in progress and all later ones. */

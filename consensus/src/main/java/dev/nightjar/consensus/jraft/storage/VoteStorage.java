@@ -21,35 +21,51 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.function.Consumer;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Persists Raft's hard state: the term (8 bytes) and the peer ID voted for (as text). Guarded by JRaft's node lock. A
- * failed write stops the member, which might otherwise vote twice in one term.
+ * Persists Raft's hard state: the term (8 bytes) and the peer ID voted for (as text). A failed write stops the member,
+ * which might otherwise vote twice in one term. Thread-safe.
+ *
+ * <p>A vote takes one sync. JRaft stores a new term and the vote separately, but a term needs to be durable only once
+ * this member votes in it or {@linkplain #persistTerm accepts its leader}. Forgetting any other term is the same as
+ * losing the message that announced it.
  */
 public final class VoteStorage implements RaftMetaStorage {
     static final String FILE = "vote";
 
+    /** Peer IDs are padded to this length with zeros before the port, so that the file can be overwritten in place. */
+    private static final int PEER_ID_CHARS = 19;
+
     private static final Logger LOG = LoggerFactory.getLogger(VoteStorage.class);
 
     private final StateFile file;
+    private final LongSupplier nanoClock;
     private final Activity writing = new Activity("vote write");
     private Consumer<Throwable> failureListener = _ -> {};
     private boolean fileExists;
     private volatile long term;
-    private PeerId votedFor = PeerId.emptyPeer();
-    private @Nullable NodeImpl node;
+    private volatile PeerId votedFor = PeerId.emptyPeer();
+    private volatile @Nullable NodeImpl node;
 
-    private VoteStorage(StateFile file) {
+    // Written under this object's monitor, which is held during a write.
+    private volatile long durableTerm;
+    private volatile long lastWriteEndNanos;
+
+    private VoteStorage(StateFile file, LongSupplier nanoClock) {
+        this.nanoClock = nanoClock;
+        this.lastWriteEndNanos = nanoClock.getAsLong();
         this.file = file;
     }
 
     /** Reads the vote file in a snapshot directory, if it exists. */
-    public static VoteStorage open(FileSystem files, Path snapshotDirectory, boolean fsync) throws IOException {
+    public static VoteStorage open(FileSystem files, Path snapshotDirectory, boolean fsync, LongSupplier nanoClock)
+            throws IOException {
         StateFile file = new StateFile(files, snapshotDirectory.resolve(FILE), fsync);
-        VoteStorage storage = new VoteStorage(file);
+        VoteStorage storage = new VoteStorage(file, nanoClock);
         byte @Nullable [] content = file.read();
         storage.fileExists = content != null;
         if (content != null) {
@@ -58,10 +74,12 @@ public final class VoteStorage implements RaftMetaStorage {
                 throw new IOException(file.describe() + " is too short");
             }
             storage.term = bytes.getLong();
+            storage.durableTerm = storage.term;
             String name = StandardCharsets.UTF_8.decode(bytes).toString();
             if (!storage.votedFor.parse(name)) {
                 throw new IOException(file.describe() + " has an invalid peer ID: " + name);
             }
+            file.sync();
         }
         return storage;
     }
@@ -123,13 +141,32 @@ public final class VoteStorage implements RaftMetaStorage {
 
     @Override
     public boolean setTermAndVotedFor(long newTerm, PeerId peer) {
-        byte[] name = peer.toString().getBytes(StandardCharsets.UTF_8);
-        writing.begin();
+        if (!peer.isEmpty() && !persist(newTerm, peer)) {
+            return false;
+        }
+        term = newTerm;
+        votedFor = peer.copy();
+        return true;
+    }
+
+    /**
+     * Makes a leader's term durable, unless it is already. Must be called before JRaft sees the leader's request.
+     *
+     * @return false if the write failed, which has stopped the node
+     */
+    public boolean persistTerm(long leaderTerm) {
+        return leaderTerm <= durableTerm || persist(leaderTerm, PeerId.emptyPeer());
+    }
+
+    /** Returns the time since the last write ended, or 0 during a write. */
+    public long idleNanos() {
+        return writing.step() == null ? nanoClock.getAsLong() - lastWriteEndNanos : 0;
+    }
+
+    private boolean persist(long newTerm, PeerId peer) {
         try {
-            file.write(ByteBuffer.allocate(Long.BYTES + name.length)
-                    .putLong(newTerm)
-                    .put(name)
-                    .array());
+            write(newTerm, peer);
+            return true;
         } catch (IOException e) {
             LOG.error("failed to persist the vote of term {}", newTerm, e);
             failureListener.accept(e);
@@ -138,11 +175,27 @@ public final class VoteStorage implements RaftMetaStorage {
                 running.onError(new RaftException(ErrorType.ERROR_TYPE_META, RaftError.EIO, "cannot write the vote"));
             }
             return false;
+        }
+    }
+
+    private synchronized void write(long newTerm, PeerId peer) throws IOException {
+        // A later term on disk rules out a second vote in this one, and a term alone must not erase its vote.
+        if (newTerm < durableTerm || (newTerm == durableTerm && peer.isEmpty())) {
+            return;
+        }
+        String id = peer.toString();
+        String padding = "0".repeat(Math.max(0, PEER_ID_CHARS - id.length()));
+        byte[] name = id.replace(":", ":" + padding).getBytes(StandardCharsets.UTF_8);
+        writing.begin();
+        try {
+            file.overwrite(ByteBuffer.allocate(Long.BYTES + name.length)
+                    .putLong(newTerm)
+                    .put(name)
+                    .array());
+            durableTerm = newTerm;
         } finally {
+            lastWriteEndNanos = nanoClock.getAsLong();
             writing.end();
         }
-        term = newTerm;
-        votedFor = peer.copy();
-        return true;
     }
 }
