@@ -8,6 +8,7 @@ import dev.nightjar.common.TaskRunner;
 import dev.nightjar.consensus.Consensus;
 import dev.nightjar.consensus.ConsensusStatus;
 import dev.nightjar.consensus.MemberId;
+import dev.nightjar.consensus.Transport;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.LeaseCommand.LeaseRenewals;
@@ -22,6 +23,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -36,7 +38,7 @@ import org.slf4j.LoggerFactory;
  *       does not depend on this member's disk or apply thread.
  *   <li>If that fails or times out, they are proposed like any write and complete when this member has applied them.
  *       This does not depend on the leader's disk or apply thread, survives an election, and works with an older
- *       leader.
+ *       leader. A late response of the first route still counts if it arrives first.
  * </ol>
  *
  * <p>The peer request is a list of lease IDs and the response a list of their TTLs, 8 bytes each.
@@ -74,7 +76,7 @@ public final class RenewalRouter {
     /**
      * Creates the router and starts to serve the requests of other members.
      *
-     * @param timeout the timeout of the first route
+     * @param timeout how long the first route may take until the second is tried too
      */
     public RenewalRouter(
             Lessor lessor,
@@ -97,13 +99,26 @@ public final class RenewalRouter {
         LeaseRenewer direct = new Batcher((leases, callback) -> sendToLeader(leases, eventLoop, callback), eventLoop);
         LeaseRenewer fallback =
                 new Batcher((leases, callback) -> proposer.submit(toWrite(leases, eventLoop, callback)), eventLoop);
-        return (leaseId, callback) -> direct.renew(leaseId, (ttlSeconds, error) -> {
-            if (error == null) {
-                callback.onComplete(ttlSeconds, null);
-            } else {
-                fallback.renew(leaseId, callback);
-            }
-        });
+        return hedge(direct, fallback);
+    }
+
+    /** Tries {@code fallback} when {@code direct} fails, which may still succeed afterwards. The first result counts. */
+    static LeaseRenewer hedge(LeaseRenewer direct, LeaseRenewer fallback) {
+        return (leaseId, callback) -> {
+            AtomicBoolean completed = new AtomicBoolean();
+            LeaseRenewer.Callback first = (ttlSeconds, error) -> {
+                if (!completed.getAndSet(true)) {
+                    callback.onComplete(ttlSeconds, error);
+                }
+            };
+            direct.renew(leaseId, (ttlSeconds, error) -> {
+                if (error == null) {
+                    first.onComplete(ttlSeconds, null);
+                } else {
+                    fallback.renew(leaseId, first);
+                }
+            });
+        };
     }
 
     private static PendingWrite toWrite(long[] leases, Executor eventLoop, Consumer<Result> callback) {
@@ -116,12 +131,19 @@ public final class RenewalRouter {
         MemberId leader = status.leader();
         CompletableFuture<long[]> ttls = leader == null || status.isLeader()
                 ? append(leases)
-                : queries.send(leader, PeerQueries.Topic.RENEWALS, encode(leases), timeout)
+                : queries.send(leader, PeerQueries.Topic.RENEWALS, encode(leases), Transport.STALL_TIMEOUT)
                         .thenApply(RenewalRouter::decode);
-        var _ = tasks.orTimeout(ttls, timeout).whenComplete((ttlSeconds, failure) -> {
-            boolean renewed = failure == null && ttlSeconds.length == leases.length;
-            Result result = renewed ? new Result.Renewed(ttlSeconds) : new Result.Failed(ApiError.NO_LEADER);
-            eventLoop.execute(() -> callback.accept(result));
+        CompletableFuture<Void> renewed = ttls.thenAccept(ttlSeconds -> {
+            if (ttlSeconds.length != leases.length) {
+                throw new IllegalStateException(
+                        "received " + ttlSeconds.length + " TTLs for " + leases.length + " leases");
+            }
+            eventLoop.execute(() -> callback.accept(new Result.Renewed(ttlSeconds)));
+        });
+        var _ = tasks.orTimeout(renewed.copy(), timeout).whenComplete((_, failure) -> {
+            if (failure != null) {
+                eventLoop.execute(() -> callback.accept(new Result.Failed(ApiError.NO_LEADER)));
+            }
         });
     }
 
@@ -175,7 +197,7 @@ public final class RenewalRouter {
 
         private record Renewal(long leaseId, Callback callback) {}
 
-        /** @param sender calls back on the event loop with {@link Result.Renewed} or {@link Result.Failed} */
+        /** @param sender calls back on the event loop with {@link Result.Renewed}, {@link Result.Failed} or both */
         Batcher(BiConsumer<long[], Consumer<Result>> sender, Executor eventLoop) {
             this.sender = sender;
             this.eventLoop = eventLoop;
@@ -195,14 +217,19 @@ public final class RenewalRouter {
             while (batch.size() < MAX_BATCH_LEASES && !waiting.isEmpty()) {
                 batch.add(waiting.remove());
             }
-            sender.accept(batch.stream().mapToLong(Renewal::leaseId).toArray(), result -> complete(batch, result));
+            AtomicBoolean inFlight = new AtomicBoolean(true);
+            sender.accept(batch.stream().mapToLong(Renewal::leaseId).toArray(), result -> {
+                if (inFlight.getAndSet(false)) {
+                    sending = !waiting.isEmpty();
+                    if (sending) {
+                        eventLoop.execute(this::send);
+                    }
+                }
+                complete(batch, result);
+            });
         }
 
-        private void complete(List<Renewal> batch, Result result) {
-            sending = !waiting.isEmpty();
-            if (sending) {
-                eventLoop.execute(this::send);
-            }
+        private static void complete(List<Renewal> batch, Result result) {
             ApiError error = result instanceof Result.Failed failed ? failed.error() : null;
             for (int i = 0; i < batch.size(); i++) {
                 try {

@@ -92,4 +92,17 @@ class RenewalRouterTest {
         sent(1, 2).succeed();
         assertThat(outcomes).containsExactly("2: 20");
     }
+
+    @Test
+    void late_response_completes_a_renewal_once_although_the_fallback_has_started() {
+        List<RenewalRouter.LeaseRenewer.Callback> fallbacks = new ArrayList<>();
+        RenewalRouter.hedge(batcher, (_, callback) -> fallbacks.add(callback))
+                .renew(1, (ttl, _) -> outcomes.add("1: " + ttl));
+        Batch slow = sent(1);
+        slow.callback().accept(new Result.Failed(ApiError.NO_LEADER));
+        assertThat(outcomes).isEmpty();
+        slow.succeed();
+        fallbacks.getFirst().onComplete(99, null);
+        assertThat(outcomes).containsExactly("1: 10");
+    }
 }
