@@ -28,7 +28,7 @@ public final class NodeHealth implements HealthSource {
     private final Semaphore waitingReads = new Semaphore(MAX_WAITING_READS);
 
     /** Reported while the limit is reached, so that a flood of checks cannot make a healthy member look unready. */
-    private volatile @Nullable ApiError lastReadError;
+    private volatile @Nullable String lastReadError;
 
     public NodeHealth(Node node) {
         this.node = node;
@@ -73,15 +73,16 @@ public final class NodeHealth implements HealthSource {
             return CompletableFuture.completedFuture(fault.reason()); // a read could block until its timeout
         }
         if (!waitingReads.tryAcquire()) {
-            return CompletableFuture.completedFuture(errorText(node.hasLeader() ? lastReadError : ApiError.NO_LEADER));
+            return CompletableFuture.completedFuture(node.hasLeader() ? lastReadError : ApiError.NO_LEADER.text());
         }
-        CompletableFuture<@Nullable String> result = new CompletableFuture<>();
-        node.afterReadBarrier(Runnable::run, error -> {
+        CompletableFuture<@Nullable String> barrier = new CompletableFuture<>();
+        node.afterReadBarrier(Runnable::run, error -> barrier.complete(errorText(error)));
+        return barrier.thenCombine(node.checkCommits(), (readError, commitError) -> {
+            String error = readError == null ? commitError : readError;
             lastReadError = error;
             waitingReads.release();
-            result.complete(errorText(error));
+            return error;
         });
-        return result;
     }
 
     private static @Nullable String errorText(@Nullable ApiError error) {

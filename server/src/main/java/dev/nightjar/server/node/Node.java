@@ -125,6 +125,7 @@ public final class Node implements AutoCloseable {
     private final Consensus consensus;
     private final IdentityCheck identityCheck;
     private final Watchdog watchdog;
+    private final CommitMonitor commits;
     private final ReadBarrier readBarrier;
     private final StoreQuota quota;
     private final Proposer proposer;
@@ -251,6 +252,7 @@ public final class Node implements AutoCloseable {
         proposer = new Proposer(pending, consensus, lessor::timestamp, network, tasks, ticker, timeouts, quota);
         leaseExpirer = new LeaseExpirer(lessor, System::nanoTime, proposer::submitAsLeader, ticker);
         renewals = new RenewalRouter(lessor, consensus, proposer, queries, tasks, election);
+        commits = new CommitMonitor(consensus, queries, this::isWaitingForCommits, election.plus(election));
         defragmenter = new Defragmenter(files, maintenance, consensus, proposer, ticker, tasks, observer);
 
         // Membership.
@@ -295,6 +297,7 @@ public final class Node implements AutoCloseable {
 
         long watchdogMillis = watchdog.interval().toMillis();
         repeat(threads.watchdog, watchdogMillis, watchdog::tick);
+        repeat(threads.watchdog, watchdogMillis, commits::tick);
         repeat(
                 ticker,
                 watchdogMillis,
@@ -573,6 +576,16 @@ public final class Node implements AutoCloseable {
     /** Returns why this member cannot write, or null if it can. */
     public @Nullable StorageFault storageFault() {
         return quota.isReplicaOutOfMemory() ? REPLICA_OUT_OF_MEMORY : watchdog.fault();
+    }
+
+    /** Completes with an error text if writes are pending and none is being committed, and otherwise with null. */
+    public CompletableFuture<@Nullable String> checkCommits() {
+        return commits.check();
+    }
+
+    /** A full disk is reported separately, in a way that probes can exclude. */
+    private boolean isWaitingForCommits() {
+        return !isDiskFull() && (consensus.hasPendingProposals() || proposer.pendingWrites() > 0);
     }
 
     /** See {@link WatchableStore#collectStats}. */
