@@ -85,6 +85,10 @@
 
     <errorprone.args>-XepDisableWarningsInGeneratedCode -XepExcludedPaths:.*/generated-sources/.* -Xep:ArrayRecordComponent:OFF -Xep:MissingSummary:OFF -Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=true -XepOpt:NullAway:CustomInitializerAnnotations=org.openjdk.jmh.annotations.Setup -XepOpt:NullAway:ExcludedFieldAnnotations=org.openjdk.jmh.annotations.Param</errorprone.args>
     <nightjar.test.args>--enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow</nightjar.test.args>
+
+    <!-- Most test JVMs exit before the optimizing compiler has paid for its CPU time. Turning it off also shrinks the
+         code cache, which the second option undoes. -->
+    <nightjar.test.jit>-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m</nightjar.test.jit>
   </properties>
 
   <dependencyManagement>
@@ -343,7 +347,8 @@
           <artifactId>maven-surefire-plugin</artifactId>
           <version>3.6.1</version>
           <configuration>
-            <argLine>${nightjar.test.args}</argLine>
+            <argLine>${nightjar.test.args} ${nightjar.test.jit}</argLine>
+            <runOrder>alphabetical</runOrder>
             <trimStackTrace>false</trimStackTrace>
             <excludedGroups>${nightjar.excludedTags}</excludedGroups>
             <systemPropertyVariables>

@@ -13,6 +13,11 @@
   <name>Nightjar consensus</name>
   <description>A replicated log of opaque commands, implemented with SOFAJRaft on our own log files and transport.</description>
 
+  <properties>
+    <!-- The slow tests mostly wait for elections and timeouts. -->
+    <forkCount>2</forkCount>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>dev.nightjar</groupId>

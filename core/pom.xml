@@ -13,6 +13,11 @@
   <name>Nightjar core</name>
   <description>The replicated state machine: MVCC store, watches, leases and auth. Contains no networking code.</description>
 
+  <properties>
+    <!-- The model tests are CPU-bound, and the limits on allocation assume optimized code. -->
+    <nightjar.test.jit/>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>dev.nightjar</groupId>

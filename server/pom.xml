@@ -13,6 +13,11 @@
   <name>Nightjar server</name>
   <description>The server as a library: RPC services, peers, configuration and metrics.</description>
 
+  <properties>
+    <!-- The slow tests mostly wait for elections and timeouts. -->
+    <forkCount>2</forkCount>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>dev.nightjar</groupId>

@@ -13,6 +13,11 @@
   <name>Nightjar test kit</name>
   <description>A cluster in one JVM with network and disk faults. Internal; users get it through nightjar-junit.</description>
 
+  <properties>
+    <!-- The slow tests mostly wait for elections and timeouts. -->
+    <forkCount>2</forkCount>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>dev.nightjar</groupId>

@@ -103,6 +103,14 @@
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-surefire-plugin</artifactId>
+        <configuration>
+          <argLine>${nightjar.test.args}</argLine>
+          <systemPropertyVariables>
+            <nightjar.version>${project.version}</nightjar.version>
+            <nightjar.maven.repository>${settings.localRepository}</nightjar.maven.repository>
+            <nightjar.maven.settings>${session.request.userSettingsFile}</nightjar.maven.settings>
+          </systemPropertyVariables>
+        </configuration>
         <executions>
           <execution>
             <id>default-test</id>
@@ -152,11 +160,6 @@
                 </goals>
                 <configuration>
                   <groups>packaged</groups>
-                  <systemPropertyVariables>
-                    <nightjar.version>${project.version}</nightjar.version>
-                    <nightjar.maven.repository>${settings.localRepository}</nightjar.maven.repository>
-                    <nightjar.maven.settings>${session.request.userSettingsFile}</nightjar.maven.settings>
-                  </systemPropertyVariables>
                 </configuration>
               </execution>
             </executions>
@@ -185,12 +188,42 @@
       </build>
     </profile>
     <profile>
-      <!-- The full tier of ./check. Tests that measure time or memory run alone. The others mostly wait for timers and
-           processes, so they run in two JVMs. -->
+      <!-- The full tier of ./check. Most tests wait for timers and processes, so they run in three JVMs. Then those
+           tagged "timing" run alone, with the shipped JVM options. Replaces the profile "packaged", and needs the
+           phase "package" or a later one. -->
       <id>full</id>
       <properties>
-        <concurrent.tests>**/auth/*Test.java,**/backup/*Test.java,**/check/*Test.java,**/client/*Test.java,**/cluster/*Test.java,**/compat/*Test.java,**/console/*Test.java,**/deploy/*Test.java,**/kubernetes/*Test.java,**/layering/*Test.java,**/lease/*Test.java,**/log/*Test.java,**/mirror/*Test.java,**/subscribe/*Test.java,**/watch/*Test.java</concurrent.tests>
+        <nightjar.verify.forks>3</nightjar.verify.forks>
       </properties>
+      <dependencies>
+        <!-- Declared so that all other modules of a parallel build finish before this one starts. -->
+        <dependency>
+          <groupId>dev.nightjar</groupId>
+          <artifactId>nightjar-junit</artifactId>
+          <version>${project.version}</version>
+          <type>pom</type>
+          <scope>test</scope>
+          <exclusions>
+            <exclusion>
+              <groupId>*</groupId>
+              <artifactId>*</artifactId>
+            </exclusion>
+          </exclusions>
+        </dependency>
+        <dependency>
+          <groupId>dev.nightjar</groupId>
+          <artifactId>nightjar-bench</artifactId>
+          <version>${project.version}</version>
+          <type>pom</type>
+          <scope>test</scope>
+          <exclusions>
+            <exclusion>
+              <groupId>*</groupId>
+              <artifactId>*</artifactId>
+            </exclusion>
+          </exclusions>
+        </dependency>
+      </dependencies>
       <build>
         <plugins>
           <plugin>
@@ -200,23 +233,24 @@
               <execution>
                 <id>default-test</id>
                 <configuration>
-                  <forkCount>2</forkCount>
-                  <includes>
-                    <include>${concurrent.tests}</include>
-                  </includes>
+                  <forkCount>${nightjar.verify.forks}</forkCount>
+                  <argLine>${nightjar.test.args} ${nightjar.test.jit}</argLine>
+                  <excludedGroups>${nightjar.excludedTags},timing</excludedGroups>
+                  <systemPropertyVariables>
+                    <nightjar.verify.java.options>${nightjar.test.jit}</nightjar.verify.java.options>
+                  </systemPropertyVariables>
                 </configuration>
               </execution>
               <execution>
-                <id>alone</id>
+                <id>timing</id>
                 <goals>
                   <goal>test</goal>
                 </goals>
                 <configuration>
-                  <excludedGroups>${nightjar.excludedTags},packaged</excludedGroups>
-                  <excludes>
-                    <exclude>${concurrent.tests}</exclude>
-                    <exclude>**/*$*</exclude>
-                  </excludes>
+                  <groups>timing</groups>
+                  <forkCount>1</forkCount>
+                  <!-- A class can have tests in both executions. -->
+                  <reportNameSuffix>timing</reportNameSuffix>
                 </configuration>
               </execution>
             </executions>

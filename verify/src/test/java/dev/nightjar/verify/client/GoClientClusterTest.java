@@ -61,6 +61,7 @@ class GoClientClusterTest {
                                 List.of(
                                         "go",
                                         "build",
+                                        "-trimpath",
                                         "-o",
                                         target.resolve("client").toString(),
                                         "./cluster")))

@@ -62,6 +62,7 @@ class GoClientTest {
                                 List.of(
                                         "go",
                                         "build",
+                                        "-trimpath",
                                         "-o",
                                         target.resolve("client").toString(),
                                         ".")))

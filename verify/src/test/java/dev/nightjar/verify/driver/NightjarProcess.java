@@ -9,9 +9,11 @@ import dev.nightjar.api.etcdserverpb.RangeRequest;
 import java.io.File;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -31,6 +33,9 @@ public class NightjarProcess extends ServerUnderTest {
     /** System property: a command, with space-separated arguments, to run instead of the classes of this build. */
     public static final String COMMAND_PROPERTY = "nightjar.verify.command";
 
+    /** System property: space-separated JVM options to add to those of the start script. */
+    private static final String JAVA_OPTIONS_PROPERTY = "nightjar.verify.java.options";
+
     private static final Pattern HEAP_USED = Pattern.compile("(?m)^Total +\\d+ +(\\d+)");
 
     /** Matches the native memory of active JIT compilers, and the arena chunks that they pool for a few seconds. */
@@ -41,7 +46,7 @@ public class NightjarProcess extends ServerUnderTest {
 
     private static final String MAIN_CLASS = "dev.nightjar.launcher.Main";
 
-    /** The only option added to those of the start script; needed to measure JIT compiler memory. */
+    /** Needed to measure JIT compiler memory. */
     private static final String MEMORY_TRACKING = "-XX:NativeMemoryTracking=summary";
 
     /**
@@ -77,6 +82,10 @@ public class NightjarProcess extends ServerUnderTest {
         command.add(MEMORY_TRACKING);
         if (javaOptions.stream().noneMatch(option -> option.startsWith("-Xmx"))) {
             command.addAll(MIN_HEAP_OPTIONS);
+        }
+        String configured = System.getProperty(JAVA_OPTIONS_PROPERTY, "").strip();
+        if (!configured.isEmpty()) {
+            command.addAll(Arrays.asList(configured.split(" +", -1)));
         }
         command.addAll(aotOptions);
         command.addAll(javaOptions);
@@ -185,7 +194,9 @@ public class NightjarProcess extends ServerUnderTest {
                 return List.of();
             }
             Path cache = ToolCache.module().resolve("target").resolve("server-%s.aot".formatted(Runtime.version()));
-            try {
+            try (FileChannel lock = FileChannel.open(
+                    cache.resolveSibling("aot.lock"), StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
+                var _ = lock.lock(); // excludes other test JVMs; released with the channel
                 if (!isUpToDate(cache)) {
                     build(cache);
                 }

@@ -12,6 +12,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
@@ -36,6 +37,7 @@ class PlantedFaultTest {
     }
 
     @Test
+    @Tag("timing")
     void planted_heap_allocation_is_found_and_can_be_replayed() {
         Matcher file =
                 Pattern.compile(DecoderFuzzTest.REPLAY_PROPERTY + "=(\\S+)").matcher(find(PlantedTarget.Fault.HEAP));

@@ -25,11 +25,13 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.LongAdder;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** A holder that keeps renewing keeps its lock through disk stalls and write bursts, and loses it when it stops. */
 @Timeout(120)
+@Tag("timing")
 final class LeaseSafetyTest {
     private static final int MEMBERS = 3;
     private static final long TTL_SECONDS = 4;

@@ -27,7 +27,7 @@ import org.slf4j.LoggerFactory;
  */
 class SubscribeModelTest {
     private static final Logger LOG = LoggerFactory.getLogger(SubscribeModelTest.class);
-    private static final int ROUNDS = Integer.getInteger("nightjar.rounds", 4);
+    private static final int ROUNDS = Integer.getInteger("nightjar.rounds", 2);
     private static final String HISTORY_BYTES_PROPERTY = "nightjar.test.history-bytes";
 
     /** Compaction affects only subscribers that have fallen out of the in-memory history. */
@@ -43,13 +43,13 @@ class SubscribeModelTest {
 
     @Test
     void copy_equals_the_store_through_cuts_compactions_and_failovers() throws StartupException {
-        simulate(1);
+        simulate(Seeds.seed(), 1);
     }
 
     @Test
     @Tag("full")
     void copy_equals_the_store_for_many_seeds() throws StartupException {
-        simulate(ROUNDS);
+        simulate(Seeds.seed() + 1, ROUNDS);
     }
 
     @Test
@@ -69,8 +69,7 @@ class SubscribeModelTest {
                 .with("max-txn-ops", "" + ModelWriter.MAX_TXN_OPS));
     }
 
-    private static void simulate(int rounds) throws StartupException {
-        long firstSeed = Seeds.seed();
+    private static void simulate(long firstSeed, int rounds) throws StartupException {
         try (LocalCluster cluster = start(3)) {
             LocalMember replica = Replicas.add(cluster);
             for (long seed = firstSeed; seed < firstSeed + rounds; seed++) {

@@ -39,7 +39,7 @@ record ExternalClient(String directoryName, String tool, List<List<String>> buil
     private static final Duration RUN_TIMEOUT = Duration.ofMinutes(3);
 
     static final ExternalClient GO = new ExternalClient(
-            "wire-go", "go", List.of(List.of("go", "build", "-o", "client", ".")), List.of("./client"));
+            "wire-go", "go", List.of(List.of("go", "build", "-trimpath", "-o", "client", ".")), List.of("./client"));
 
     static final ExternalClient NODE = new ExternalClient(
             "wire-node", "npm", List.of(List.of("npm", "ci", "--ignore-scripts")), List.of("node", "main.mjs"));

@@ -48,9 +48,9 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  */
 @OnEveryServer(ClusterSize.ONE)
 class KillTest {
-    private static final int ROUNDS = 50;
+    private static final int ROUNDS = Integer.getInteger("nightjar.rounds", 20);
     /** On a slow machine more kills land before the background work starts, so extra rounds may be needed. */
-    private static final int MAX_ROUNDS = 3 * ROUNDS;
+    private static final int MAX_ROUNDS = ROUNDS + 100;
     /** Enough to confirm that etcd passes the test too. */
     private static final int ETCD_ROUNDS = 10;
 

@@ -39,6 +39,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
@@ -47,6 +48,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  * authentication and request logging. Another client's puts must succeed throughout.
  */
 @OnEveryServer(ClusterSize.ONE)
+@Tag("timing")
 class ExpensiveRequestTest {
     private static final int TWO_MB = 2_000_000;
 

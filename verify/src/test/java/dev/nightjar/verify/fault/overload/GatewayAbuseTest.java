@@ -23,6 +23,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.slf4j.Logger;
@@ -181,6 +182,7 @@ class GatewayAbuseTest {
     }
 
     @Test
+    @Tag("timing")
     void unread_large_responses_use_bounded_memory() throws IOException {
         ByteString value = ByteString.copyFrom(new byte[1 << 20]);
         for (int i = 0; i < RESPONSE_MIB; i++) {

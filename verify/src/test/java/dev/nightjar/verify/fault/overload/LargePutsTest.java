@@ -24,6 +24,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -33,6 +34,7 @@ import org.slf4j.LoggerFactory;
 /** Concurrent puts whose total size exceeds the heap. The server must reject the excess and commit the rest. */
 @OnEveryServer(ClusterSize.ONE)
 @Timeout(value = 5, unit = TimeUnit.MINUTES)
+@Tag("timing")
 class LargePutsTest {
     private static final Logger LOG = LoggerFactory.getLogger(LargePutsTest.class);
 

@@ -31,6 +31,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -156,6 +157,7 @@ class LargeRangeTest {
     }
 
     @Test
+    @Tag("timing")
     void concurrent_full_ranges_use_bounded_memory_and_do_not_block_a_writer() throws Exception {
         fill('a');
         fresh.server().trimMemory();
@@ -194,6 +196,7 @@ class LargeRangeTest {
     }
 
     @Test
+    @Tag("timing")
     void compaction_past_an_open_read_affects_neither_the_read_nor_watches() throws Exception {
         fill('a');
         ManagedChannel channel = channel();

@@ -26,6 +26,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -56,16 +57,19 @@ class LargeRevisionWatchTest {
     }
 
     @Test
+    @Tag("timing")
     void large_revision_is_delivered_in_one_response() throws Exception {
         assertDeliveredOnce(WatchCall.prefix(ManyKeys.PREFIX));
     }
 
     @Test
+    @Tag("timing")
     void large_revision_is_delivered_in_fragments_with_previous_values() throws Exception {
         assertDeliveredOnce(WatchCall.prefix(ManyKeys.PREFIX).setPrevKv(true).setFragment(true));
     }
 
     @Test
+    @Tag("timing")
     void previous_values_that_do_not_fit_in_the_heap_are_delivered_in_one_response() throws Exception {
         ByteString value = ByteString.copyFrom(new byte[1 << 20]);
         int keys = fresh.kind().isNightjar() ? 240 : 30;
@@ -140,6 +144,7 @@ class LargeRevisionWatchTest {
     }
 
     @Test
+    @Tag("timing")
     void stalled_streams_use_bounded_memory_and_get_the_large_response_later() throws Exception {
         ManyKeys.write(fresh.api(), KEYS);
         List<ApiClient> clients = new ArrayList<>();
@@ -170,6 +175,7 @@ class LargeRevisionWatchTest {
     }
 
     @Test
+    @Tag("timing")
     void stalled_streams_with_large_previous_values_do_not_starve_a_reader() throws Exception {
         ByteString value = ByteString.copyFrom(new byte[1 << 20]);
         var _ = fresh.api().putConcurrently(FEW_LARGE_KEYS, i -> ApiClient.putRequest("large/" + i, value));

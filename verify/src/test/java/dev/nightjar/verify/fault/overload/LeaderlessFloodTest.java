@@ -12,6 +12,7 @@ import io.netty.handler.codec.http2.Http2Headers;
 import java.nio.file.Path;
 import java.time.Duration;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -19,6 +20,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Floods a member that has no quorum. A read stays pending until the request timeout, even after its call was cancelled
  * and released its share of the request budget.
  */
+@Tag("timing")
 class LeaderlessFloodTest {
     private final Cluster cluster;
 

@@ -22,6 +22,7 @@ import java.util.List;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicBoolean;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.slf4j.Logger;
@@ -29,6 +30,7 @@ import org.slf4j.LoggerFactory;
 
 /** Lease latency under load. On etcd the results are logged but not asserted. */
 @OnEveryServer(ClusterSize.ONE)
+@Tag("timing")
 class LeaseLatencyTest {
     private static final Logger LOG = LoggerFactory.getLogger(LeaseLatencyTest.class);
 

@@ -98,6 +98,7 @@ class MemoryLimitTest {
     }
 
     @Test
+    @Tag("timing")
     void server_stays_within_192_mib_under_writes_reads_and_watches() throws IOException {
         try (LimitedServer limited = new LimitedServer(192);
                 ApiClient api = new ApiClient(limited.server.endpoint(), 64 << 20)) {
@@ -127,6 +128,7 @@ class MemoryLimitTest {
 
     @Test
     @Tag("full")
+    @Tag("timing")
     void delete_with_more_tombstones_than_memory_succeeds_within_192_mib() throws IOException {
         // The index stores the common prefix once per page, but every tombstone repeats it.
         String prefix = ManyKeys.PREFIX + "x".repeat(900);

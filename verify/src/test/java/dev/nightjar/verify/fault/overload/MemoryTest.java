@@ -28,6 +28,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.OptionalLong;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -40,6 +41,7 @@ import org.slf4j.LoggerFactory;
  */
 @OnEveryServer(ClusterSize.ONE)
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
+@Tag("timing")
 class MemoryTest {
     private static final Logger LOG = LoggerFactory.getLogger(MemoryTest.class);
     private static final String WATCHERS_METRIC = "etcd_debugging_mvcc_watcher_total";

@@ -46,6 +46,7 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.zip.GZIPOutputStream;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -55,6 +56,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * Floods a server that has a small heap with connections, calls and incomplete requests, while another client keeps
  * writing.
  */
+@Tag("timing")
 class RequestFloodTest {
     private static final String WATCH = "/etcdserverpb.Watch/Watch";
     private static final String AUTHENTICATE = "/etcdserverpb.Auth/Authenticate";

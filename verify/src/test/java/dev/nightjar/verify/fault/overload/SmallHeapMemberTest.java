@@ -23,12 +23,14 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A member with a small heap must be able to apply and replay everything that a member with a large heap admits. */
 @Timeout(value = 10, unit = TimeUnit.MINUTES)
+@Tag("timing")
 class SmallHeapMemberTest {
     private static final int LARGE = 0;
     private static final int SMALL = 1;

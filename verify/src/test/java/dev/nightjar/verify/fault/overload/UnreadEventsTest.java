@@ -20,6 +20,7 @@ import io.grpc.Metadata;
 import io.grpc.netty.NettyChannelBuilder;
 import java.util.ArrayList;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
@@ -27,6 +28,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  * Stalled watchers of large values, one per connection, whose pending events together exceed the server's memory. Does
  * not run against etcd, whose memory use is unbounded here.
  */
+@Tag("timing")
 class UnreadEventsTest {
     private static final int VALUE_BYTES = 1_000_000;
     private static final int WATCHERS = 800;

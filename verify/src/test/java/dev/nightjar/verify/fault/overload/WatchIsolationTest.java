@@ -19,6 +19,7 @@ import dev.nightjar.verify.fault.Latencies;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.slf4j.Logger;
@@ -26,6 +27,7 @@ import org.slf4j.LoggerFactory;
 
 /** Slow or numerous watchers must not delay writers. On etcd the results are logged but not asserted. */
 @OnEveryServer(ClusterSize.ONE)
+@Tag("timing")
 class WatchIsolationTest {
     private static final Logger LOG = LoggerFactory.getLogger(WatchIsolationTest.class);
 

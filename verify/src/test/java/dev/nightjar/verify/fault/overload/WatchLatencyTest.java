@@ -22,6 +22,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.slf4j.Logger;
@@ -31,6 +32,7 @@ import org.slf4j.LoggerFactory;
  * Watch latency on a TLS connection that is saturated by large reads. On etcd the results are logged but not asserted.
  */
 @OnEveryServer(ClusterSize.ONE)
+@Tag("timing")
 class WatchLatencyTest {
     private static final Logger LOG = LoggerFactory.getLogger(WatchLatencyTest.class);
 

@@ -17,12 +17,14 @@ import dev.nightjar.verify.driver.SmallDisk;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Freezes the leader's real file system with {@code fsfreeze}, or fills it from outside the server. */
 @Timeout(value = 5, unit = TimeUnit.MINUTES)
+@Tag("timing")
 class FrozenLeaderTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(30);
 

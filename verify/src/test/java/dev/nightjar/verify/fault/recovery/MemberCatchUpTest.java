@@ -27,6 +27,7 @@ import java.util.Collections;
 import java.util.concurrent.TimeUnit;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -60,6 +61,7 @@ class MemberCatchUpTest {
 
     /** The entries in flight to a paused member must fit in the leader's heap, and then in the member's. */
     @Test
+    @Tag("timing")
     void member_catches_up_on_a_backlog_larger_than_the_heap(@TempDir Path directory) {
         try (Cluster cluster = Cluster.start(ServerKind.NIGHTJAR, directory, 3, "-Xmx128m", LONG_ELECTION_TIMEOUT)) {
             ApiClient leader = cluster.api(cluster.leader());
