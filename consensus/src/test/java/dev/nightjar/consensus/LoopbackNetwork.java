@@ -154,7 +154,7 @@ final class LoopbackNetwork implements AutoCloseable {
 
     private final class Port implements Transport {
         private final MemberId self;
-        private final Set<CompletableFuture<ByteBuffer>> pending = ConcurrentHashMap.newKeySet();
+        private final Set<Runnable> onClose = ConcurrentHashMap.newKeySet();
         private volatile Receiver receiver =
                 (from, channel, request) -> CompletableFuture.failedFuture(new IllegalStateException("not started"));
 
@@ -189,8 +189,9 @@ final class LoopbackNetwork implements AutoCloseable {
                     response.completeExceptionally(new IllegalStateException("connection refused"));
                     return;
                 }
-                port.pending.add(response);
-                var _ = response.whenComplete((_, _) -> port.pending.remove(response));
+                Runnable lose = () -> drop(response);
+                port.onClose.add(lose);
+                var _ = response.whenComplete((_, _) -> port.onClose.remove(lose));
                 var _ = port.receiver.receive(self, channel, request).whenComplete((bytes, failure) -> {
                     if (failure == null) {
                         deliver(target, self, response, () -> response.complete(bytes));
@@ -205,7 +206,7 @@ final class LoopbackNetwork implements AutoCloseable {
         @Override
         public void close() {
             ports.remove(self, this);
-            pending.forEach(LoopbackNetwork::drop);
+            onClose.forEach(Runnable::run);
         }
     }
 }

@@ -121,9 +121,6 @@ public interface RawCall extends CallConnection {
         /** Called with a complete, decompressed message without its prefix. Retain the buffer to use it later. */
         void onMessage(ByteBuf message);
 
-        /** Called when data has arrived that ends in an incomplete message. */
-        default void onPartialMessage() {}
-
         /** Called when the client has sent its last message. The call stays open until {@link RawCall#finish}. */
         void onHalfClose();
 

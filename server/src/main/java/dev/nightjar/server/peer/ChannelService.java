@@ -217,6 +217,11 @@ final class ChannelService implements RawHandler {
         }
 
         @Override
+        boolean tryRetain(long bytes) {
+            return call.tryRetain(bytes);
+        }
+
+        @Override
         void disconnect(String reason) {
             markClosed();
             call.finish(Status.ABORTED.withDescription(reason), new Metadata());

@@ -37,7 +37,7 @@ import org.jspecify.annotations.Nullable;
  * fail immediately. If dialing does not succeed although the peer is connected, the link <em>falls back</em>: it asks the
  * peer to dial, and uses the accepted connection until its own works again.
  *
- * <p>A request times out only while the link makes no progress: no part of a message arrives at either end, and the
+ * <p>A request times out only while the link makes no progress: no chunk of a message arrives at either end, and the
  * oldest request gets no response.
  */
 final class PeerLink implements PeerStream.Listener {
@@ -176,7 +176,7 @@ final class PeerLink implements PeerStream.Listener {
         selectStream();
         if (!canConnect()) {
             fail(request, lastFailure);
-        } else if (current != null && current.queuedBytes() > MAX_BYTES) { // requests that timed out are still queued
+        } else if (current != null && current.unsentBytes() > MAX_BYTES) { // requests that timed out are still queued
             fail(request, overloaded());
         } else {
             long id = ++lastRequestId;
@@ -472,7 +472,7 @@ final class PeerLink implements PeerStream.Listener {
                 responded = true;
                 dialingTicks = -1;
                 verify(message);
-            } else if (open || message.getLong(message.readerIndex()) == 0) { // only a signal may arrive early
+            } else if (open || PeerProtocol.isKeepalive(message)) {
                 receive(message);
             }
         }

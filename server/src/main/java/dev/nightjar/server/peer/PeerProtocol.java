@@ -32,7 +32,7 @@ import java.util.Map;
  * milliseconds (8 bytes) followed by its {@link Handshake#hello}.
  *
  * <p>Both ends can send requests on a <em>duplex</em> stream: the dialer's have positive IDs, and the acceptor's negative
- * ones. A message with ID 0 and one more byte is a signal, which has no response. The dialer offers duplex mode in a
+ * ones. A message with ID 0 is a signal, whose type is in the next byte. The dialer offers duplex mode in a
  * header, the acceptor agrees with its first signal, and the dialer's first signal says that it is ready for requests.
  * Version 0.1.0 does neither.
  */
@@ -43,8 +43,16 @@ final class PeerProtocol {
     /** The signal that only shows that the connection works. */
     static final int KEEPALIVE = 0;
 
-    /** The signal that more of an incomplete message has arrived. */
-    static final int PROGRESS = 1;
+    /** The signal that asks for an {@link #ACK}. */
+    static final int ACK_REQUEST = 1;
+
+    /** The signal that everything before the oldest open {@link #ACK_REQUEST} has arrived. */
+    static final int ACK = 2;
+
+    /** The signal that carries a chunk of a large request or response. Only other signals may come between chunks. */
+    static final int CHUNK = 3;
+
+    static final int LAST_CHUNK = 4;
 
     /** With the ordinal of a channel added, the signal that asks the peer to dial that channel. */
     static final int DIAL = 16;
@@ -65,7 +73,7 @@ final class PeerProtocol {
     private static final String HELLO_HEADER = "nightjar-hello";
     private static final String DUPLEX_HEADER = "nightjar-duplex";
 
-    private static final int GRPC_PREFIX_BYTES = 5;
+    static final int GRPC_PREFIX_BYTES = 5;
     private static final int RESPONSE_HEADER_BYTES = Long.BYTES + 1;
 
     /** The maximum message size, excluding the gRPC prefix. */
@@ -172,6 +180,22 @@ final class PeerProtocol {
 
     static ByteBuf signal(int signal) {
         return response(0, (byte) signal, ByteBuffer.allocate(0));
+    }
+
+    static boolean isKeepalive(ByteBuf message) {
+        int start = message.readerIndex();
+        return message.getLong(start) == 0 && message.getByte(start + Long.BYTES) == KEEPALIVE;
+    }
+
+    /** Returns a signal that takes the next bytes from {@code message}. */
+    static ByteBuf chunk(ByteBuf message, int bytes) {
+        return ByteBufAllocator.DEFAULT
+                .directBuffer(GRPC_PREFIX_BYTES + RESPONSE_HEADER_BYTES + bytes)
+                .writeByte(0)
+                .writeInt(RESPONSE_HEADER_BYTES + bytes)
+                .writeLong(0)
+                .writeByte(bytes < message.readableBytes() ? CHUNK : LAST_CHUNK)
+                .writeBytes(message, bytes);
     }
 
     static ByteBuf request(long id, ByteBuffer body) {

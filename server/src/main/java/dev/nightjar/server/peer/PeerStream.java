@@ -8,25 +8,31 @@ import dev.nightjar.consensus.MemberId;
 import dev.nightjar.server.peer.PeerNetwork.PeerHandler;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
+import io.netty.buffer.Unpooled;
 import java.nio.ByteBuffer;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Queue;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 
 /**
  * One end of a peer connection after its handshake. It serves the peer's requests and carries this member's, whichever
- * side has dialed; see {@link PeerProtocol}. Reading pauses while too many requests are in progress or the peer does not
- * read the responses. Confined to the peer event loop.
+ * side has dialed; see {@link PeerProtocol}. Reading pauses while too many requests are pending.
+ * Confined to the peer event loop.
  */
 abstract class PeerStream {
     /** Reading pauses while the requests in progress exceed this. The sender may have a larger heap. */
     static final long MAX_PENDING_BYTES =
             Math.min(64L << 20, Runtime.getRuntime().maxMemory() / 16);
 
-    /** Reading pauses while the unsent responses exceed this, which is the read-ahead of a snapshot transfer. */
+    /** Requests wait while the unsent responses exceed this, which is the read-ahead of a snapshot transfer. */
     private static final long MAX_UNSENT_RESPONSE_BYTES = 8 << 20;
 
-    private static final long MAX_SIGNAL_BACKLOG_BYTES = 64 << 10;
+    /** Signals are dropped beyond this backlog, which only a peer that acknowledges without reading can cause. */
+    private static final long MAX_SIGNAL_BACKLOG_BYTES = SendQueue.MAX_WINDOW_BYTES + (1 << 20);
 
     /** Receives everything but the peer's requests. */
     interface Listener {
@@ -35,7 +41,7 @@ abstract class PeerStream {
         /** Called when the stream has entered duplex mode. */
         void onDuplex();
 
-        /** Called when a part of a large message has arrived at either end. */
+        /** Called when a chunk of a large message has arrived at either end. */
         void onProgress();
 
         /** Called when the peer asks this member to dial a channel. */
@@ -48,15 +54,23 @@ abstract class PeerStream {
     private final Executor eventLoop;
     private final PeerHandler handler;
     private final Listener listener;
+    private final SendQueue sendQueue = new SendQueue(this::write, System::nanoTime);
+
+    /** Requests that wait until the peer has read earlier responses. They count as pending. */
+    private final Queue<Runnable> deferred = new ArrayDeque<>();
+
+    /** The chunks of an incomplete message. */
+    private final List<byte[]> chunks = new ArrayList<>();
+
+    private long chunkBytes;
     private int pendingRequests;
     private long pendingBytes;
 
-    /** An upper bound on the part of {@link #queuedBytes} that is responses. */
+    /** An upper bound on the part of {@link #unsentBytes} that is responses. */
     private long unsentResponseBytes;
 
     private boolean signalReceived;
     private boolean active;
-    private boolean receivedPart;
     private boolean closed;
 
     /** @param dialed whether this member has opened the connection */
@@ -77,10 +91,19 @@ abstract class PeerStream {
 
     abstract void write(ByteBuf frame);
 
-    /** Returns the bytes that have not been written to the socket yet. */
+    /** Returns the bytes that were passed to {@link #write} and have not reached the socket yet. */
     abstract long queuedBytes();
 
     abstract void setAutoRead(boolean enabled);
+
+    /** Charges an incomplete message to the port's memory budget, if there is one. Returns false if that is exhausted. */
+    boolean tryRetain(long bytes) {
+        return true;
+    }
+
+    final long unsentBytes() {
+        return sendQueue.queuedBytes() + queuedBytes();
+    }
 
     /** Closes the connection. The peer may connect again. */
     abstract void disconnect(String reason);
@@ -96,6 +119,8 @@ abstract class PeerStream {
 
     void markClosed() {
         closed = true;
+        sendQueue.clear();
+        deferred.clear();
     }
 
     /** Returns whether anything has been received since the previous call. */
@@ -107,62 +132,99 @@ abstract class PeerStream {
 
     /** @param id must be positive */
     final void sendRequest(long id, ByteBuffer body) {
-        ByteBuf frame = PeerProtocol.request(dialed ? id : -id, body);
-        traffic.onSent(frame.readableBytes());
-        write(frame);
+        send(PeerProtocol.request(dialed ? id : -id, body));
     }
 
-    /** Sends a signal, unless the connection is congested. Signals are periodic, so a later one replaces it. */
+    private void send(ByteBuf message) {
+        traffic.onSent(message.readableBytes());
+        if (isDuplex()) {
+            sendQueue.add(message);
+        } else {
+            write(message);
+        }
+    }
+
+    /** Sends a signal ahead of the queued messages. */
     final void signal(int signal) {
         if (isDuplex() && queuedBytes() < MAX_SIGNAL_BACKLOG_BYTES) {
             write(PeerProtocol.signal(signal));
         }
     }
 
-    /** Reports progress to the peer, whose own pings may be stuck behind the message that it is sending. */
     final void tick(boolean keepaliveDue) {
-        if (receivedPart || keepaliveDue) {
-            signal(receivedPart ? PeerProtocol.PROGRESS : PeerProtocol.KEEPALIVE);
+        if (keepaliveDue) {
+            signal(PeerProtocol.KEEPALIVE);
         }
-        receivedPart = false;
         updateBackpressure();
-    }
-
-    public final void onPartialMessage() {
-        active = true;
-        receivedPart = true;
-        listener.onProgress();
     }
 
     final void receive(ByteBuf message) {
         active = true;
-        int bytes = message.readableBytes();
-        long id = bytes < Long.BYTES ? 0 : message.readLong();
-        boolean isRequest = dialed ? id < 0 : id > 0;
-        if (isRequest) {
-            traffic.onReceived(bytes);
-            serve(id, ByteBufUtil.getBytes(message));
-        } else if (bytes <= Long.BYTES) {
-            traffic.onReceiveFailure();
-            disconnect("malformed request of " + bytes + " bytes");
-        } else if (id == 0) {
-            onSignal(message.readByte());
+        if (message.readableBytes() > Long.BYTES && message.getLong(message.readerIndex()) == 0) {
+            onSignal(message.skipBytes(Long.BYTES).readByte(), message);
         } else {
-            traffic.onReceived(bytes);
-            listener.onResponse(this, dialed ? id : -id, message.readByte() == PeerProtocol.OK, message);
+            dispatch(message);
+        }
+        if (chunkBytes > 0 && !closed && !tryRetain(chunkBytes)) {
+            fail("not enough memory for the request");
         }
     }
 
-    private void onSignal(int signal) {
+    private void dispatch(ByteBuf message) {
+        int bytes = message.readableBytes();
+        traffic.onReceived(bytes);
+        long id = bytes < Long.BYTES ? 0 : message.readLong();
+        if (dialed ? id < 0 : id > 0) {
+            serve(id, ByteBufUtil.getBytes(message));
+        } else if (id != 0 && message.isReadable()) {
+            listener.onResponse(this, dialed ? id : -id, message.readByte() == PeerProtocol.OK, message);
+        } else {
+            fail("malformed request of " + bytes + " bytes");
+        }
+    }
+
+    private void fail(String reason) {
+        traffic.onReceiveFailure();
+        disconnect(reason);
+    }
+
+    private void onSignal(int signal, ByteBuf body) {
         if (!signalReceived) {
             signalReceived = true;
             listener.onDuplex();
         }
-        PeerChannel[] channels = PeerChannel.values();
-        if (signal == PeerProtocol.PROGRESS) {
-            listener.onProgress();
-        } else if (signal >= PeerProtocol.DIAL && signal < PeerProtocol.DIAL + channels.length) {
-            listener.onDialRequest(channels[signal - PeerProtocol.DIAL]);
+        switch (signal) {
+            case PeerProtocol.CHUNK, PeerProtocol.LAST_CHUNK -> onChunk(body, signal == PeerProtocol.LAST_CHUNK);
+            case PeerProtocol.ACK_REQUEST -> signal(PeerProtocol.ACK);
+            case PeerProtocol.ACK -> {
+                if (sendQueue.onAck()) {
+                    listener.onProgress();
+                }
+                updateBackpressure();
+            }
+            default -> {
+                PeerChannel[] channels = PeerChannel.values();
+                if (signal >= PeerProtocol.DIAL && signal < PeerProtocol.DIAL + channels.length) {
+                    listener.onDialRequest(channels[signal - PeerProtocol.DIAL]);
+                }
+            }
+        }
+    }
+
+    private void onChunk(ByteBuf chunk, boolean last) {
+        chunkBytes += chunk.readableBytes();
+        if (chunkBytes > PeerProtocol.MAX_MESSAGE_BYTES
+                || (!last && chunk.readableBytes() < SendQueue.MIN_CHUNK_BYTES)) {
+            fail("malformed chunk of " + chunk.readableBytes() + " bytes");
+            return;
+        }
+        listener.onProgress();
+        chunks.add(ByteBufUtil.getBytes(chunk));
+        if (last) {
+            ByteBuf message = Unpooled.wrappedBuffer(chunks.toArray(byte[][]::new));
+            chunks.clear();
+            chunkBytes = 0;
+            dispatch(message);
         }
     }
 
@@ -170,9 +232,12 @@ abstract class PeerStream {
         int bytes = request.length;
         pendingRequests++;
         pendingBytes += bytes;
+        deferred.add(() -> {
+            var _ = handler.handle(peer, ByteBuffer.wrap(request))
+                    .whenComplete(
+                            (response, failure) -> eventLoop.execute(() -> respond(id, bytes, response, failure)));
+        });
         updateBackpressure();
-        var _ = handler.handle(peer, ByteBuffer.wrap(request))
-                .whenComplete((response, failure) -> eventLoop.execute(() -> respond(id, bytes, response, failure)));
     }
 
     private void respond(long id, int requestBytes, @Nullable ByteBuffer response, @Nullable Throwable failure) {
@@ -184,9 +249,8 @@ abstract class PeerStream {
         ByteBuf frame = response == null
                 ? PeerProtocol.rejection(id, describe(failure))
                 : PeerProtocol.response(id, PeerProtocol.OK, response);
-        traffic.onSent(frame.readableBytes());
         unsentResponseBytes += frame.readableBytes();
-        write(frame);
+        send(frame);
         updateBackpressure();
     }
 
@@ -196,12 +260,14 @@ abstract class PeerStream {
         return cause == null ? "no response" : String.valueOf(cause.getMessage());
     }
 
+    /** Unsent responses do not pause reading, because they wait for the peer's acknowledgements. */
     private void updateBackpressure() {
+        unsentResponseBytes = Math.min(unsentResponseBytes, unsentBytes());
+        while (!deferred.isEmpty() && unsentResponseBytes < MAX_UNSENT_RESPONSE_BYTES) {
+            deferred.remove().run();
+        }
         if (!closed) {
-            unsentResponseBytes = Math.min(unsentResponseBytes, queuedBytes());
-            setAutoRead(pendingRequests < PeerLink.MAX_REQUESTS
-                    && pendingBytes < MAX_PENDING_BYTES
-                    && unsentResponseBytes < MAX_UNSENT_RESPONSE_BYTES);
+            setAutoRead(pendingRequests < PeerLink.MAX_REQUESTS && pendingBytes < MAX_PENDING_BYTES);
         }
     }
 }

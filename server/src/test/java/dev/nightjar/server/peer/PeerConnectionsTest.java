@@ -18,6 +18,9 @@ import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.EventLoop;
 import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -25,6 +28,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Random;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -32,6 +36,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -455,5 +460,74 @@ class PeerConnectionsTest {
                         "heartbeats during a 100 MiB transfer of %d ms; maximum latency %d µs",
                         (System.nanoTime() - startNanos) / 1_000_000, maxLatencyNanos / 1000)
                 .isGreaterThan(5);
+    }
+
+    @Test
+    void transfer_that_makes_progress_outlasts_its_timeout_in_both_directions() throws Exception {
+        Peer two = peers.start(2);
+        two.network().serve(PeerChannel.LOG, PeerConnectionsTest::echo);
+        try (ServerSocket relay = slowRelay(peers.urls(TWO).getFirst().port())) {
+            peers.urls.put(TWO, List.of(ServerUrl.parse("http://localhost:" + relay.getLocalPort())));
+            Peer one = peers.start(1);
+            assertThat(sendWithRetry(one, TWO, number(1))).isEqualTo(number(1));
+            byte[] body = new byte[1_000_000];
+            new Random(1).nextBytes(body);
+            var response = one.network().send(TWO, PeerChannel.LOG, ByteBuffer.wrap(body), Duration.ofSeconds(2));
+            assertThat(response.get(60, TimeUnit.SECONDS)).isEqualTo(ByteBuffer.wrap(body));
+        }
+    }
+
+    /** Forwards connections to a port at 400 kB/s. */
+    private static ServerSocket slowRelay(int port) throws IOException {
+        ServerSocket relay = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
+        Thread.startVirtualThread(() -> {
+            try {
+                while (true) {
+                    Socket client = relay.accept();
+                    Socket server = new Socket(InetAddress.getLoopbackAddress(), port);
+                    Thread.startVirtualThread(() -> copySlowly(client, server));
+                    Thread.startVirtualThread(() -> copySlowly(server, client));
+                }
+            } catch (IOException e) {
+                // The test has closed the relay.
+            }
+        });
+        return relay;
+    }
+
+    private static void copySlowly(Socket from, Socket to) {
+        byte[] bytes = new byte[4000];
+        try (from;
+                to) {
+            for (int count; (count = from.getInputStream().read(bytes)) > 0; ) {
+                to.getOutputStream().write(bytes, 0, count);
+                LockSupport.parkNanos(2500L * count);
+            }
+        } catch (IOException e) {
+            // One side has closed its connection.
+        }
+    }
+
+    @Test
+    void member_whose_port_refuses_connections_is_reached_through_those_that_it_dials() throws Exception {
+        Peer two = peers.start(2);
+        Peer one = peers.start(1);
+        List<MemberId> exited = new CopyOnWriteArrayList<>();
+        one.network().setExitListener(exited::add);
+        one.network().serve(PeerChannel.LOG, PeerConnectionsTest::echo);
+        two.network().serve(PeerChannel.LOG, PeerConnectionsTest::echo);
+        awaitConnection(one, TWO, true);
+        awaitConnection(two, ONE, true);
+
+        two.port().shutdown(Duration.ZERO).join();
+
+        assertThat(sendWithRetry(one, TWO, number(1))).isEqualTo(number(1));
+        ByteBuffer large = ByteBuffer.allocate(10 << 20).putInt(5 << 20, 7);
+        var both = List.of(send(one, TWO, large), send(two, ONE, large), send(one, TWO, large), send(two, ONE, large));
+        for (var response : both) {
+            assertThat(response.get(60, TimeUnit.SECONDS)).isEqualTo(large);
+        }
+        awaitConnection(one, TWO, true);
+        assertThat(exited).isEmpty();
     }
 }

@@ -28,9 +28,6 @@ public interface ClientStream {
         /** Called with a complete message without its prefix. Copy or retain the buffer to use it later. */
         void onMessage(ByteBuf message);
 
-        /** Called when data has arrived that ends in an incomplete message. */
-        default void onPartialMessage() {}
-
         /**
          * Called when bytes, including prefixes, were written to the socket or discarded; may follow {@link #onClosed}.
          */

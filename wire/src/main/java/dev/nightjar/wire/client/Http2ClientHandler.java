@@ -278,9 +278,6 @@ final class Http2ClientHandler extends Http2ConnectionHandler implements ClientS
         public int onDataRead(ChannelHandlerContext ctx, int stream, ByteBuf data, int padding, boolean endOfStream) {
             int bytes = data.readableBytes() + padding;
             deframer.deframe(data);
-            if (deframer.pendingBytes() > 0) {
-                listener.onPartialMessage();
-            }
             if (endOfStream) {
                 closeWith(CONNECTION_CLOSED);
             }

@@ -195,9 +195,6 @@ final class GrpcCall extends AbstractCall implements RawCall, ServerStream.Liste
         if (isOpen()) {
             deframer.deframe(data);
             afterDeframe();
-            if (deframer.pendingBytes() > 0) {
-                notifyListener(RawCall.Listener::onPartialMessage);
-            }
         }
         return takeProcessedBytes(bytes);
     }

@@ -46,7 +46,7 @@ public final class MessageDeframer {
     }
 
     /** Returns the number of buffered bytes. */
-    public int pendingBytes() {
+    int pendingBytes() {
         return pending == null ? 0 : pending.readableBytes();
     }
 
