@@ -46,7 +46,7 @@ import picocli.CommandLine.Parameters;
         name = "bench/run",
         description =
                 "Runs Nightjar and etcd in turn on the same work, checks every response, and writes raw results, a report and"
-                        + " charts. Without arguments, it runs all scenarios, which takes about ten minutes.",
+                        + " charts. Without arguments, it runs most scenarios, which takes about ten minutes.",
         footer = "See bench/README.md for the scenarios and the method.")
 public final class Bench implements Callable<Integer> {
     private static final int INTERRUPTED = 130;
@@ -213,7 +213,7 @@ public final class Bench implements Callable<Integer> {
             }
         }
         return scenarios.stream()
-                .filter(scenario -> names.isEmpty() ? !scenario.nightjarOnly() : names.contains(scenario.name()))
+                .filter(scenario -> names.isEmpty() ? !scenario.onlyWhenNamed() : names.contains(scenario.name()))
                 .collect(Collectors.toCollection(ArrayList::new));
     }
 

@@ -8,6 +8,7 @@ import dev.nightjar.bench.kv.KvScenarios;
 import dev.nightjar.bench.recovery.FailoverScenario;
 import dev.nightjar.bench.recovery.RestartScenario;
 import dev.nightjar.bench.scenario.Scenario;
+import dev.nightjar.bench.topology.DegradedScenario;
 import dev.nightjar.bench.topology.DistanceScenario;
 import dev.nightjar.bench.topology.ReplicaScenario;
 import dev.nightjar.bench.watch.FanOutScenario;
@@ -33,6 +34,7 @@ final class Scenarios {
                 new RestartScenario(),
                 new FailoverScenario(),
                 new DistanceScenario(),
+                new DegradedScenario(),
                 new ReplicaScenario()));
         return all;
     }

@@ -145,6 +145,11 @@ public record Row(
             return figure(duration.toNanos() / 1e9, "s");
         }
 
+        public Builder limit(double value) {
+            values.put(Metric.LIMIT, value);
+            return this;
+        }
+
         /** Selects metrics for the summary chart, which has space for one or two of each scenario. */
         public Builder headline(Metric... metrics) {
             headline.addAll(List.of(metrics));

@@ -33,6 +33,11 @@ public interface Scenario {
         return false;
     }
 
+    /** Returns whether a run without scenario names leaves this one out. */
+    default boolean onlyWhenNamed() {
+        return nightjarOnly();
+    }
+
     /** Runs the work, checks every response, and reports rows. After an exception, later scenarios still run. */
     void run(Trial trial) throws IOException, InterruptedException;
 }

@@ -12,7 +12,7 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 
-/** One run of one scenario on one target. Closing it closes the clusters that are still open. Not thread-safe. */
+/** One run of one scenario on one target. Closing it closes the clusters that are still open. Thread-safe. */
 public final class Trial implements AutoCloseable {
     private final Target target;
     private final Scale scale;
@@ -47,20 +47,20 @@ public final class Trial implements AutoCloseable {
         return open(ClusterSpec.of(members));
     }
 
-    public Cluster open(ClusterSpec spec) throws IOException, InterruptedException {
+    public synchronized Cluster open(ClusterSpec spec) throws IOException, InterruptedException {
         Cluster cluster = target.open(spec);
         clusters.add(cluster);
         return cluster;
     }
 
     /** Saves a row. Call it when the checks that concern the row have passed. */
-    public void report(Row.Builder row) throws IOException {
+    public synchronized void report(Row.Builder row) throws IOException {
         sink.accept(row);
     }
 
     /** Closes all clusters, even if closing one fails. */
     @Override
-    public void close() throws IOException {
+    public synchronized void close() throws IOException {
         if (!clusters.isEmpty()) {
             try (var _ = clusters.removeFirst()) {
                 close();

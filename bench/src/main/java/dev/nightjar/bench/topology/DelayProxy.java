@@ -16,7 +16,7 @@ import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.BlockingQueue;
 
 /**
- * A TCP proxy on loopback that delays both directions without limiting their bandwidth. A connection ends when either
+ * A TCP proxy on loopback that sends both directions over a {@link Link}. A connection ends when either
  * side closes it. Thread-safe.
  */
 final class DelayProxy implements AutoCloseable {
@@ -25,14 +25,18 @@ final class DelayProxy implements AutoCloseable {
 
     private final ServerSocket listener;
     private final int serverPort;
-    private final Duration oneWay;
+    private final Link link;
 
     /** An empty chunk marks the end of the stream. */
     private record Chunk(ByteString bytes, long dueNanos) {}
 
     DelayProxy(int serverPort, Duration oneWay) {
+        this(serverPort, new Link(oneWay));
+    }
+
+    DelayProxy(int serverPort, Link link) {
         this.serverPort = serverPort;
-        this.oneWay = oneWay;
+        this.link = link;
         try {
             listener = new ServerSocket(0, 0, InetAddress.getLoopbackAddress());
         } catch (IOException e) {
@@ -82,7 +86,12 @@ final class DelayProxy implements AutoCloseable {
             int count;
             do {
                 count = readOrEnd(from, buffer);
-                chunks.put(new Chunk(ByteString.copyFrom(buffer, 0, count), System.nanoTime() + oneWay.toNanos()));
+                int offset = 0;
+                do {
+                    int bytes = Math.min(count - offset, link.maxChunkBytes());
+                    chunks.put(new Chunk(ByteString.copyFrom(buffer, offset, bytes), link.send(bytes)));
+                    offset += bytes;
+                } while (offset < count);
             } while (count > 0);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
