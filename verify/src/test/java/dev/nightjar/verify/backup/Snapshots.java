@@ -8,12 +8,20 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.api.etcdserverpb.SnapshotRequest;
 import dev.nightjar.api.etcdserverpb.SnapshotResponse;
+import dev.nightjar.core.backup.StoreRestore;
+import dev.nightjar.core.bbolt.Database;
+import dev.nightjar.server.bootstrap.Bootstrap;
+import dev.nightjar.server.config.ServerConfig;
+import dev.nightjar.server.config.Version;
+import dev.nightjar.server.node.datadir.MemberInitializer;
+import dev.nightjar.testkit.LocalMember;
 import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.Commands;
 import dev.nightjar.verify.driver.NightjarProcess;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.UncheckedIOException;
+import java.lang.foreign.MemorySegment;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -21,15 +29,17 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
 
 /** Helpers to save and restore snapshots. */
-final class Snapshots {
+public final class Snapshots {
     private static final Duration TIMEOUT = Duration.ofMinutes(5);
 
     private Snapshots() {}
 
     /** Streams a snapshot from the server into a file. */
-    static Path save(ApiClient api, Path file) {
+    public static Path save(ApiClient api, Path file) {
         try (OutputStream out = Files.newOutputStream(file)) {
             Iterator<SnapshotResponse> messages = api.maintenance().snapshot(SnapshotRequest.getDefaultInstance());
             while (messages.hasNext()) {
@@ -39,6 +49,21 @@ final class Snapshots {
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
+    }
+
+    /** Replaces a member's data as {@code snapshot restore} does, for a new cluster of the given voters. */
+    public static void restore(Path backup, LocalMember target, List<LocalMember> voters) throws Exception {
+        String name = "m" + target.index();
+        String initial = voters.stream()
+                .map(voter -> "m" + voter.index() + "=" + voter.peerUrl())
+                .collect(Collectors.joining(","));
+        ServerConfig config = ServerConfig.of(
+                Map.of("name", name, "initial-cluster", initial, "initial-advertise-peer-urls", target.peerUrl()));
+        Bootstrap bootstrap = Bootstrap.forNewCluster(config.cluster().initial(), name);
+        Database database = Database.open(MemorySegment.ofArray(Files.readAllBytes(backup)), _ -> {});
+        target.wipe();
+        var _ = new MemberInitializer(target.dataDirectory(), null, bootstrap.identity(), bootstrap.members())
+                .restore(StoreRestore.from(database, Version.ETCD), 0);
     }
 
     /** Runs an etcd tool, which must succeed, and returns its output. */

@@ -28,7 +28,11 @@ public final class Replicas {
 
     /** Adds a read replica through the first member, and waits until it serves. */
     public static LocalMember add(LocalCluster cluster) throws StartupException {
-        MemberPorts ports = MemberPorts.free();
+        return add(cluster, MemberPorts.free());
+    }
+
+    /** Like {@link #add(LocalCluster)}, on the given ports. */
+    public static LocalMember add(LocalCluster cluster, MemberPorts ports) throws StartupException {
         try (ApiClient api =
                 new ApiClient(URI.create(cluster.member(0).endpoint()).getAuthority())) {
             register(api, ports.peerUrl());

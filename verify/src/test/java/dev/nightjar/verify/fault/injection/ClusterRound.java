@@ -37,6 +37,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.IntSupplier;
 import java.util.random.RandomGenerator;
 import org.slf4j.Logger;
@@ -65,6 +66,8 @@ final class ClusterRound {
 
     /** Upper bound on the random number of responses to wait for before the faults and after recovery. */
     private static final int MAX_RESPONSES = 200;
+
+    private static final int MAX_PACED_RESPONSES = 30;
 
     /**
      * The number of responses to wait for during a fault is log-uniform up to 2^12, so that faults end at every stage.
@@ -106,6 +109,9 @@ final class ClusterRound {
     private final Semaphore completedCalls = new Semaphore(0);
     private final AtomicInteger failedCalls = new AtomicInteger();
     private volatile boolean stopped;
+
+    /** The pause between the steps of a client. Set before the clients start. */
+    private Duration thinkTime = Duration.ZERO;
 
     /** Also the lock that guards itself and {@link #responses}. */
     private final Map<String, List<RegisterCall>> calls = new TreeMap<>();
@@ -152,9 +158,15 @@ final class ClusterRound {
         });
     }
 
+    /** Like {@link #run()}, with the caller's faults and with clients that pause between their steps. */
+    void runPaced(String faults, Duration thinkTime, Disturbance disturbance) {
+        this.thinkTime = thinkTime;
+        run(faults, disturbance);
+    }
+
     /** Injects faults and heals them while the clients run. */
     @FunctionalInterface
-    private interface Disturbance {
+    interface Disturbance {
         void run() throws InterruptedException;
     }
 
@@ -237,7 +249,7 @@ final class ClusterRound {
         assertThat(completedCalls.tryAcquire(ApiClient.TIMEOUT_SECONDS, TimeUnit.SECONDS))
                 .as("a response " + when)
                 .isTrue();
-        awaitResponses(random.nextInt(MAX_RESPONSES));
+        awaitResponses(random.nextInt(thinkTime.isZero() ? MAX_RESPONSES : MAX_PACED_RESPONSES));
     }
 
     private void awaitResponses(int responses) throws InterruptedException {
@@ -272,6 +284,7 @@ final class ClusterRound {
                                 .withLedger(ledger);
                         while (!stopped && client.step()) {
                             completedCalls.release();
+                            think();
                         }
                         collectCalls(client);
                         maybeRotateKeys();
@@ -279,6 +292,10 @@ final class ClusterRound {
                 }
             }
         }));
+    }
+
+    private void think() {
+        LockSupport.parkNanos(thinkTime.toNanos());
     }
 
     private void maybeRotateKeys() {
@@ -301,7 +318,7 @@ final class ClusterRound {
             try (ApiClient api = new ApiClient(cluster.endpoint(member))) {
                 LeaseClient client = new LeaseClient(api, "%d.%d.%d.".formatted(seed, member, connection));
                 while (!stopped && Calls.isAvailable(api) && client.step()) {
-                    // The loop condition does the work.
+                    think();
                 }
             }
         }
@@ -312,6 +329,7 @@ final class ClusterRound {
         try (AuthChangeClient client = new AuthChangeClient(endpoints, Seeds.generator(seed, 4000))) {
             for (int step = 0; !stopped; step++) {
                 client.step(seed + "." + step);
+                think();
             }
         }
     }

@@ -18,6 +18,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.EnumSet;
+import java.util.HashSet;
 import java.util.List;
 import java.util.OptionalInt;
 import java.util.Set;
@@ -38,6 +39,7 @@ final class InProcessCluster implements TestedCluster, AutoCloseable {
     private final LocalCluster cluster;
     private final ExecutorService startExecutor = Executors.newCachedThreadPool();
     private final List<Integer> replicas = new ArrayList<>();
+    private final Set<Integer> stale = new HashSet<>();
     private MemberPorts nextAddress = MemberPorts.free();
 
     InProcessCluster(LocalCluster cluster) {
@@ -47,7 +49,7 @@ final class InProcessCluster implements TestedCluster, AutoCloseable {
     @Override
     public List<Integer> members() {
         return cluster.members().stream()
-                .filter(member -> !member.isRemoved())
+                .filter(member -> !member.isRemoved() && !stale.contains(member.index()))
                 .map(LocalMember::index)
                 .toList();
     }
@@ -55,6 +57,11 @@ final class InProcessCluster implements TestedCluster, AutoCloseable {
     @Override
     public List<Integer> replicas() {
         return List.copyOf(replicas);
+    }
+
+    /** Leaves out of all lists a member that still runs but no longer belongs to the cluster. */
+    void markStale(int member) {
+        stale.add(member);
     }
 
     /** Adds a read replica, waits until it serves, and returns its number. */
@@ -66,7 +73,7 @@ final class InProcessCluster implements TestedCluster, AutoCloseable {
     @Override
     public List<Integer> running() {
         return cluster.members().stream()
-                .filter(LocalMember::isRunning)
+                .filter(member -> member.isRunning() && !stale.contains(member.index()))
                 .map(LocalMember::index)
                 .toList();
     }

@@ -34,6 +34,11 @@ final class ProxiedCluster implements AutoCloseable {
         return new MemberPorts(ports.clientPort(), ports.peerPort(), links.openProxy(member, ports.peerPort()));
     }
 
+    /** Returns the ports for the next member that joins. */
+    MemberPorts nextPorts() {
+        return behindProxy(local.members().size(), MemberPorts.free());
+    }
+
     LocalCluster local() {
         return local;
     }
@@ -49,6 +54,14 @@ final class ProxiedCluster implements AutoCloseable {
 
     void delayAll(Duration roundTrip) {
         forEachDirection((from, to) -> links.delay(from, to, roundTrip.dividedBy(2)));
+    }
+
+    void isolate(int member) {
+        forEachDirection((from, to) -> {
+            if (from == member || to == member) {
+                links.cut(from, to);
+            }
+        });
     }
 
     private void forEachDirection(BiConsumer<Integer, Integer> action) {
