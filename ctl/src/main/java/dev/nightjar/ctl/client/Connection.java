@@ -70,13 +70,13 @@ public final class Connection implements AutoCloseable {
                             "retryableStatusCodes",
                             List.of("UNAVAILABLE")))));
 
-    private final ManagedChannel channel;
+    private final FailoverChannel channel;
     private final Duration commandTimeout;
     private final Metadata headers = new Metadata();
     private final @Nullable AuthInterceptor authInterceptor;
 
-    private Connection(ManagedChannel channel, ConnectionOptions options) {
-        this.channel = channel;
+    private Connection(ConnectionOptions options) {
+        this.channel = new FailoverChannel(options.endpoints(), endpoints -> channel(options.withEndpoints(endpoints)));
         this.commandTimeout = options.commandTimeout();
         headers.put(CLIENT_VERSION, API_VERSION);
         Credentials credentials = options.credentials();
@@ -89,7 +89,7 @@ public final class Connection implements AutoCloseable {
      * @throws CtlException if the options are invalid or authentication fails
      */
     public static Connection open(ConnectionOptions options) {
-        Connection connection = new Connection(channel(options), options);
+        Connection connection = new Connection(options);
         if (connection.authInterceptor != null) {
             try {
                 connection.authInterceptor.authenticate();

@@ -41,19 +41,21 @@ public final class MoveLeaderCommand extends CtlCommand {
         long target = Arguments.memberId(arguments.getFirst());
         Printer printer = context.printer(Printer.Kind.CLUSTER_CHANGE);
         ConnectionOptions options = context.connectionOptions();
-        StatusRuntimeException lastFailure = null;
+        RuntimeException lastFailure = null;
         for (Endpoint endpoint : options.endpoints()) {
+            boolean isLeader = false;
             try (Connection connection = Connection.open(options.withEndpoint(endpoint))) {
-                StatusResponse status = null;
-                try {
-                    status = connection.maintenance().status(StatusRequest.getDefaultInstance());
-                } catch (StatusRuntimeException e) {
-                    lastFailure = e; // reported only if no other endpoint is the leader
-                }
-                if (status != null && status.getLeader() == status.getHeader().getMemberId()) {
+                StatusResponse status = connection.maintenance().status(StatusRequest.getDefaultInstance());
+                isLeader = status.getLeader() == status.getHeader().getMemberId();
+                if (isLeader) {
                     move(connection, status.getLeader(), target, printer);
                     return;
                 }
+            } catch (StatusRuntimeException | CtlException e) { // a learner also rejects the login
+                if (isLeader) {
+                    throw e;
+                }
+                lastFailure = e; // reported only if no other endpoint is the leader
             }
         }
         throw lastFailure != null ? lastFailure : noLeader(options);
