@@ -16,6 +16,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
@@ -245,7 +246,7 @@ final class LostDataTest {
     }
 
     @Test
-    void wiped_majority_that_bootstrapped_again_exits_when_the_survivor_returns() throws Exception {
+    void survivor_exits_and_keeps_its_data_if_a_wiped_majority_has_bootstrapped_again() throws Exception {
         // Two followers of a new cluster may not have connected yet, and A must have recorded both peers.
         connectA(b, c);
         connectA(c, b);
@@ -257,7 +258,13 @@ final class LostDataTest {
 
         Future<LocalMember> survivor = startInBackground(a);
 
-        await(() -> !b.isRunning() && !c.isRunning());
-        assertThat(survivor).isNotDone();
+        assertStartRejected(survivor);
+        assertThatThrownBy(survivor::get).hasMessageContaining("back up this data directory");
+        assertThat(get(c)).isEqualTo("second");
+        b.kill();
+        c.kill();
+        cluster.reconfigure(a.index(), Map.of("force-new-cluster", "true"));
+        a.start();
+        assertThat(get(a)).isEqualTo("first");
     }
 }

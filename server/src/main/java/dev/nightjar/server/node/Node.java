@@ -241,7 +241,14 @@ public final class Node implements AutoCloseable {
         // Raft. Entries are applied from here on, so the state machine must not depend on anything that is created
         // below.
         consensus = files.startConsensus(members, stateMachine, new RaftTransport(network));
-        identityCheck = new IdentityCheck(self, files.peerIdentities(), members, events::leader, events::onError);
+        identityCheck = new IdentityCheck(
+                self,
+                files.peerIdentities(),
+                members,
+                events::leader,
+                consensus.membership()::isRequired,
+                stateMachine::lastApplied,
+                events::onError);
         queries = new PeerQueries(network);
         watchdog = new Watchdog(self, consensus, queries, files.reserve()::isFull, election);
 

@@ -41,6 +41,7 @@ final class ChannelService implements RawHandler {
 
     private final long clusterId;
     private final MemberId self;
+    private final PeerChannel channel;
     private final AddressBook addressBook;
     private final PeerObserver observer;
     private final Function<MemberId, PeerLink> links;
@@ -53,12 +54,14 @@ final class ChannelService implements RawHandler {
     ChannelService(
             long clusterId,
             MemberId self,
+            PeerChannel channel,
             AddressBook addressBook,
             PeerObserver observer,
             Function<MemberId, PeerLink> links) {
         this.links = links;
         this.clusterId = clusterId;
         this.self = self;
+        this.channel = channel;
         this.addressBook = addressBook;
         this.observer = observer;
     }
@@ -81,7 +84,6 @@ final class ChannelService implements RawHandler {
             PeerProtocol.Sender sender = PeerProtocol.readSender(headers, self);
             MemberId peer = sender.member();
             checkClusterId(sender);
-            checkNotRemoved(peer);
             Handshake handshake = addressBook.handshake();
             if (handshake == null) {
                 throw new RejectedException(PeerProtocol.MEMBER_STARTING);
@@ -103,12 +105,13 @@ final class ChannelService implements RawHandler {
         }
     }
 
-    private static CompletableFuture<Void> verify(Handshake handshake, RawCall call, MemberId peer, ByteBuffer hello)
+    private CompletableFuture<Void> verify(Handshake handshake, RawCall call, MemberId peer, ByteBuffer hello)
             throws RejectedException {
         try {
+            checkNotRemoved(peer);
             return handshake.verify(peer, hello, false);
-        } catch (PeerException e) {
-            // The peer may be the one that lost its data, which it detects from this member's hello.
+        } catch (PeerException | RejectedException e) {
+            // The hello lets the peer decide which of the two members is stale.
             call.send(PeerProtocol.handshakeResponse(
                     PeerProtocol.REJECTED, System.currentTimeMillis(), handshake.hello()));
             throw new RejectedException(String.valueOf(e.getMessage()));
@@ -129,7 +132,6 @@ final class ChannelService implements RawHandler {
         }
     }
 
-    /** Rejects removed members. Unknown members are accepted, because the local membership may be out of date. */
     private void checkNotRemoved(MemberId peer) throws RejectedException {
         if (addressBook.isRemoved(peer)) {
             throw new RejectedException(PeerProtocol.MEMBER_REMOVED);
@@ -162,6 +164,10 @@ final class ChannelService implements RawHandler {
     CompletableFuture<ByteBuffer> handle(MemberId peer, ByteBuffer request) {
         if (addressBook.isRemoved(peer)) {
             return CompletableFuture.failedFuture(new RejectedException(PeerProtocol.MEMBER_REMOVED));
+        }
+        Handshake handshake = addressBook.handshake();
+        if (handshake == null || !handshake.admits(peer, channel)) {
+            return CompletableFuture.failedFuture(new RejectedException(peer + " is not a known member"));
         }
         try {
             return handler.handle(peer, request);

@@ -20,10 +20,26 @@ public interface Handshake {
     /**
      * Verifies the peer.
      *
-     * @param hello the peer's payload; empty if it runs a version without a handshake
+     * @param hello the peer's payload; empty if it sent none
      * @param confirmed whether the peer was reached at its own address and has accepted this member's hello
      * @return completes when the connection may be used
      * @throws PeerException if the connection must not be used
      */
     CompletableFuture<Void> verify(MemberId peer, ByteBuffer hello, boolean confirmed) throws PeerException;
+
+    /**
+     * Called when a peer has rejected or aborted a stream that this member opened.
+     *
+     * @param hello the payload that came with the rejection; empty if there was none
+     * @param removed whether the peer claims that this member was removed from the cluster
+     * @return whether this member must consider itself removed
+     */
+    default boolean onRejected(MemberId peer, ByteBuffer hello, boolean removed) {
+        return removed;
+    }
+
+    /** Returns whether a verified peer may use a channel now. Called for each request. */
+    default boolean admits(MemberId peer, PeerChannel channel) {
+        return true;
+    }
 }

@@ -107,7 +107,8 @@ public final class PeerConnections implements PeerNetwork {
                         Duration.ofMillis(deadPeerTimeout.toMillis() / StreamClient.KEEPALIVE_INTERVALS)));
         for (PeerChannel channel : PeerChannel.values()) {
             services.put(
-                    channel, new ChannelService(clusterId, self, addressBook, observer, peer -> link(peer, channel)));
+                    channel,
+                    new ChannelService(clusterId, self, channel, addressBook, observer, peer -> link(peer, channel)));
         }
         dialer = new PeerDialer(
                 new PeerProtocol.Sender(clusterId, self),

@@ -378,7 +378,7 @@ final class PeerLink implements PeerStream.Listener {
         failAll();
     }
 
-    private void onDialedClosed(Status reason) {
+    private void onDialedClosed(Status reason, ByteBuffer rejectionHello) {
         String errorText = errorText(reason);
         boolean refused = reason.getCode() == Status.Code.FAILED_PRECONDITION;
         lastFailure = new PeerException(refused ? Reason.REFUSED : Reason.UNREACHABLE, errorText, reason.getCause());
@@ -389,7 +389,9 @@ final class PeerLink implements PeerStream.Listener {
         if (refused) {
             dialingTicks = -1;
         }
-        if (refused && errorText.equals(PeerProtocol.MEMBER_REMOVED)) {
+        if (refused
+                && dialer.handshake()
+                        .onRejected(target, rejectionHello, errorText.equals(PeerProtocol.MEMBER_REMOVED))) {
             listener.onLocalMemberRemoved();
         }
         detectExit();
@@ -425,6 +427,7 @@ final class PeerLink implements PeerStream.Listener {
     private final class DialedStream extends PeerStream implements ClientStream.Listener {
         private @Nullable ClientStream connection;
         private long queuedBytes;
+        private ByteBuffer rejectionHello = ByteBuffer.allocate(0);
         private boolean responded;
         private boolean open;
 
@@ -483,11 +486,13 @@ final class PeerLink implements PeerStream.Listener {
             if (response.readableBytes() >= Long.BYTES) {
                 status.checkClockDrift(response.readLong());
             }
+            ByteBuffer hello = ByteBuffer.wrap(ByteBufUtil.getBytes(response));
+            if (!ok) {
+                rejectionHello = hello; // the peer closes the stream with the reason
+                return;
+            }
             try {
-                var verified = dialer.handshake().verify(target, ByteBuffer.wrap(ByteBufUtil.getBytes(response)), ok);
-                if (ok) { // otherwise the peer closes the stream with the reason
-                    var _ = verified.thenRunAsync(this::activate, eventLoop);
-                }
+                var _ = dialer.handshake().verify(target, hello, true).thenRunAsync(this::activate, eventLoop);
             } catch (PeerException e) {
                 disconnect(String.valueOf(e.getMessage()));
             }
@@ -507,7 +512,7 @@ final class PeerLink implements PeerStream.Listener {
         public void onClosed(Status reason) {
             if (!isClosed()) {
                 markClosed();
-                onDialedClosed(reason);
+                onDialedClosed(reason, rejectionHello);
             }
         }
     }

@@ -44,6 +44,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Base64;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -56,8 +57,17 @@ import java.util.zip.CRC32C;
 final class PeerTarget implements FuzzTarget {
     private static final List<PeerChannel> CHANNELS = List.of(PeerChannel.values());
 
-    private static final long SENDER = 2;
+    private static final long SENDER = FuzzedServer.PEER_ID;
     private static final String SENDER_PEER_ID = "m2:1";
+
+    /** Two flags, one run (that of the sender) and no terms. */
+    private static final String HELLO = Base64.getEncoder()
+            .encodeToString(ByteBuffer.allocate(42)
+                    .putShort((short) 0)
+                    .putInt(1)
+                    .putLong(SENDER)
+                    .putLong(1)
+                    .array());
 
     /** Eight bytes, which the response repeats before its status byte. */
     private static final String REQUEST_ID = "request1";
@@ -255,8 +265,20 @@ final class PeerTarget implements FuzzTarget {
 
     @Override
     public void prepare(boolean reset) throws Exception {
-        leader.prepare(reset);
-        follower.prepare(reset);
+        for (FuzzedServer server : List.of(leader, follower)) {
+            if (server.prepare(reset)) {
+                addSender(server);
+            }
+        }
+    }
+
+    /** Registers the sender as a learner, because only the requests of members are decoded. */
+    private static void addSender(FuzzedServer server) throws IOException {
+        Member sender = Member.newBuilder().setID(SENDER).setIsLearner(true).build();
+        byte[] request = withTerm(server, entry(CommandType.MEMBER_SET.number(), sender.toByteArray()));
+        server.propose(request);
+        server.propose(request); // once this is committed, the first one is applied
+        OtherThreads.awaitIdle();
     }
 
     @Override
@@ -295,9 +317,12 @@ final class PeerTarget implements FuzzTarget {
     }
 
     private byte[] proposal(byte[] entry) {
-        byte[] term =
-                ByteBuffer.allocate(Long.BYTES).putLong(leader.leadingTerm()).array();
-        return call(leader, PeerChannel.WRITES, "", message(Bytes.concat(term, entry)));
+        return call(leader, PeerChannel.WRITES, "", message(withTerm(leader, entry)));
+    }
+
+    private static byte[] withTerm(FuzzedServer server, byte[] entry) {
+        return Bytes.concat(
+                ByteBuffer.allocate(Long.BYTES).putLong(server.leadingTerm()).array(), entry);
     }
 
     /** Encodes a log entry with one command. */
@@ -327,6 +352,8 @@ final class PeerTarget implements FuzzTarget {
                 server.identity().memberId().toString(),
                 "nightjar-from",
                 new MemberId(SENDER).toString(),
+                "nightjar-hello",
+                HELLO,
                 "nightjar-peer-urls",
                 urls);
         return Bytes.concat(Http2Frames.PREFACE, headers, Http2Frames.data(1, 0, messages));

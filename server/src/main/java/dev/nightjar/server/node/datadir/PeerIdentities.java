@@ -18,7 +18,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ThreadLocalRandom;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -65,6 +64,12 @@ public final class PeerIdentities implements AutoCloseable {
     record Run(long incarnation, long number, long id) {
         /** The placeholder for a member that has served according to the registry but has no recorded run. */
         static final Run UNKNOWN = new Run(0, 0, 0);
+
+        /** Returns whether this run is on a copy of the directory that was taken before the recorded run. */
+        boolean isOutdatedBy(Run recorded) {
+            return incarnation == recorded.incarnation
+                    && (number < recorded.number || (number == recorded.number && id != recorded.id));
+        }
     }
 
     /**
@@ -143,8 +148,8 @@ public final class PeerIdentities implements AutoCloseable {
     }
 
     /** Returns a copy of the recorded peers and terms. */
-    synchronized Hello toHello(boolean hasLeader) {
-        return new Hello(joined, hasLeader, new HashMap<>(peers), List.copyOf(terms));
+    synchronized Hello toHello(boolean hasLeader, boolean voter) {
+        return new Hello(joined || hasLeader, hasLeader, voter, new HashMap<>(peers), List.copyOf(terms));
     }
 
     /** Records a peer's run in memory. Returns whether that changed anything. */
@@ -204,7 +209,7 @@ public final class PeerIdentities implements AutoCloseable {
     }
 
     private synchronized byte[] encode() {
-        ByteBuffer hello = toHello(false).encode();
+        ByteBuffer hello = toHello(false, false).encode();
         ByteBuffer bytes = ByteBuffer.allocate(hello.remaining() + 1 + Long.BYTES * (1 + runIds.size()))
                 .put(hello)
                 .put((byte) (restored ? 1 : 0))
@@ -240,28 +245,62 @@ public final class PeerIdentities implements AutoCloseable {
      *
      * @param joined whether the sender has ever had a leader
      * @param hasLeader whether it has one now
+     * @param voter whether it is a voter; version 0.1.0 does not say, which reads as false
      * @param runs by member ID, the sender's current run and the last recorded run of each other member
      * @param terms the starts of the most recent terms that the sender has applied
      */
-    record Hello(boolean joined, boolean hasLeader, Map<Long, Run> runs, List<TermStart> terms) {
+    record Hello(boolean joined, boolean hasLeader, boolean voter, Map<Long, Run> runs, List<TermStart> terms) {
         private static final int FIXED_BYTES = 2 + 2 * Integer.BYTES;
         private static final int RUN_BYTES = 4 * Long.BYTES;
         private static final int TERM_BYTES = 2 * Long.BYTES + Integer.BYTES;
 
-        /** Returns the start of a term that differs between the two members, or null if there is none. */
-        @Nullable
-        TermStart conflictWith(Hello other) {
-            for (TermStart local : terms) {
-                for (TermStart remote : other.terms) {
-                    if (local.term == remote.term
-                            && (local.index != remote.index || local.checksum != remote.checksum)) {
-                        return local;
-                    }
-                }
-            }
-            return null;
+        Run runOf(long member) {
+            return runs.getOrDefault(member, Run.UNKNOWN);
         }
 
+        /** Returns whether both senders know a member from the same data directory. */
+        boolean agreesOn(long member, Hello other) {
+            long incarnation = runOf(member).incarnation;
+            return incarnation != 0 && incarnation == other.runOf(member).incarnation;
+        }
+
+        boolean sharesIncarnation(Hello other) {
+            return runs.keySet().stream().anyMatch(member -> agreesOn(member, other));
+        }
+
+        /** Returns whether the senders have recorded members in common, but all from different data directories. */
+        boolean isUnrelatedTo(Hello other) {
+            return !sharesIncarnation(other)
+                    && runs.keySet().stream()
+                            .anyMatch(member -> runOf(member).incarnation != 0 && other.runOf(member).incarnation != 0);
+        }
+
+        boolean hasLatestTermOf(Hello other) {
+            return !other.terms.isEmpty() && terms.contains(other.terms.getLast());
+        }
+
+        /** Returns whether a term starts differently for the two senders. */
+        boolean conflictsWith(Hello other) {
+            return terms.stream()
+                    .anyMatch(local -> other.terms.stream()
+                            .anyMatch(remote -> local.term == remote.term && !local.equals(remote)));
+        }
+
+        ByteBuffer encodeForPeer() {
+            ByteBuffer stored = encode();
+            return ByteBuffer.allocate(stored.remaining() + 1)
+                    .put(stored)
+                    .put((byte) (voter ? 1 : 0))
+                    .flip();
+        }
+
+        static Hello decodeFromPeer(ByteBuffer bytes) {
+            Hello stored = decode(bytes);
+            boolean voter = bytes.hasRemaining() && bytes.get() != 0;
+            return new Hello(stored.joined || stored.hasLeader, stored.hasLeader, voter, stored.runs, stored.terms);
+        }
+
+        /** Encodes the fields that the file has too. */
         ByteBuffer encode() {
             ByteBuffer bytes = ByteBuffer.allocate(FIXED_BYTES + runs.size() * RUN_BYTES + terms.size() * TERM_BYTES)
                     .put((byte) (joined ? 1 : 0))
@@ -279,7 +318,7 @@ public final class PeerIdentities implements AutoCloseable {
 
         /** Decodes a hello; throws {@link BufferUnderflowException} if it is truncated. */
         static Hello decode(ByteBuffer bytes) {
-            Hello hello = new Hello(bytes.get() != 0, bytes.get() != 0, new HashMap<>(), new ArrayList<>());
+            Hello hello = new Hello(bytes.get() != 0, bytes.get() != 0, false, new HashMap<>(), new ArrayList<>());
             for (int remaining = bytes.getInt(); remaining > 0; remaining--) {
                 hello.runs.put(bytes.getLong(), new Run(bytes.getLong(), bytes.getLong(), bytes.getLong()));
             }

@@ -10,19 +10,23 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.consensus.MemberId;
+import dev.nightjar.consensus.StateMachine.Applied;
 import dev.nightjar.core.cluster.MemberRegistry;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.server.TestStore;
+import dev.nightjar.server.peer.PeerChannel;
 import dev.nightjar.server.peer.PeerException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -36,6 +40,7 @@ final class IdentityCheckTest {
     private static final MemberId A = new MemberId(1);
     private static final MemberId B = new MemberId(2);
     private static final MemberId C = new MemberId(3);
+    private static final MemberId D = new MemberId(4);
 
     @TempDir
     Path directory;
@@ -45,10 +50,16 @@ final class IdentityCheckTest {
     private MvccStore store;
     private MemberRegistry registry;
 
-    private record Peer(MemberId id, IdentityCheck check, CompletableFuture<Throwable> stopped) {
+    private record Peer(
+            MemberId id, PeerIdentities identities, IdentityCheck check, CompletableFuture<Throwable> stopped) {
         Peer joined() {
             check.markJoined().join();
             return this;
+        }
+
+        Peer applied(long term, int checksum) {
+            identities.onTermStarted(new PeerIdentities.TermStart(term, 10 * term, checksum));
+            return joined();
         }
     }
 
@@ -74,7 +85,17 @@ final class IdentityCheckTest {
         opened.add(identities);
         CompletableFuture<Throwable> stopped = new CompletableFuture<>();
         return new Peer(
-                id, new IdentityCheck(id, identities, registry, () -> leaders.get(id), stopped::complete), stopped);
+                id,
+                identities,
+                new IdentityCheck(
+                        id,
+                        identities,
+                        registry,
+                        () -> leaders.get(id),
+                        _ -> false,
+                        () -> new Applied(0, 0),
+                        stopped::complete),
+                stopped);
     }
 
     private Peer start(MemberId id, String name) throws IOException {
@@ -101,7 +122,8 @@ final class IdentityCheckTest {
     }
 
     private static void assertStops(Peer member, String reason) {
-        assertThat(member.stopped.join()).hasMessageContainingAll(reason, "member remove", "member add");
+        assertThat(member.stopped.orTimeout(30, TimeUnit.SECONDS).join())
+                .hasMessageContainingAll(reason, "member remove", "member add");
     }
 
     @Test
@@ -128,7 +150,6 @@ final class IdentityCheckTest {
 
         assertStops(wiped, "has already been bootstrapped");
         dial(start(B, "b", true), upgraded);
-        assertThat(upgraded.check.verify(A, ByteBuffer.allocate(0), true)).isCompleted();
     }
 
     @Test
@@ -173,10 +194,9 @@ final class IdentityCheckTest {
     @ValueSource(booleans = {false, true})
     void forked_history_stops_the_member_without_a_leader_of_its_own(boolean followsOtherBranch) throws Exception {
         Peer a = start(A, "a");
-        opened.getLast().onTermStarted(new PeerIdentities.TermStart(2, 3, 111));
         Peer c = start(C, "c");
-        opened.getLast().onTermStarted(new PeerIdentities.TermStart(2, 3, 222));
-        assertBothReject(a, c);
+        dial(a, c);
+        assertBothReject(a.applied(2, 111), c.applied(2, 222));
         leaders.put(C, C);
         if (followsOtherBranch) {
             leaders.put(A, C);
@@ -203,10 +223,120 @@ final class IdentityCheckTest {
         assertStops(restored, "has already been bootstrapped");
     }
 
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void stale_voter_stops_only_itself_even_while_it_still_reports_a_leader(boolean paused) throws Exception {
+        Peer stale = start(C, "old c").applied(5, 1);
+        dial(start(A, "old a"), stale);
+        dial(start(B, "old b"), stale);
+        Peer a = start(A, "a").applied(2, 2);
+        Peer b = start(B, "b").applied(2, 2);
+        if (paused) {
+            leaders.put(C, C);
+        }
+
+        assertBothReject(a, stale);
+        assertThat(a.check.onRejected(C, stale.check.hello(), true)).isFalse();
+        leaders.clear();
+        leaders.putAll(Map.of(A, A, B, A));
+        assertBothReject(a, stale);
+        assertBothReject(b, stale);
+
+        assertStops(stale, "rebuilt or restored");
+        dial(a, b);
+    }
+
+    @Test
+    void stale_replica_does_not_stop_voters_that_have_yet_to_elect_a_leader() throws Exception {
+        Peer stale = start(D, "d").joined();
+        dial(start(A, "old a"), stale);
+        leaders.put(D, A);
+        Peer a = start(A, "a");
+
+        assertBothReject(a, stale);
+
+        dial(a, start(B, "b"));
+    }
+
+    @Test
+    void stale_member_that_recorded_only_a_third_member_is_rejected() throws Exception {
+        Peer stale = start(C, "old c").joined();
+        dial(stale, start(B, "old b"));
+        Peer a = start(A, "a").joined();
+        dial(a, start(B, "b"));
+
+        assertBothReject(a, stale);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void older_copy_with_a_leader_stops_only_for_a_witness_of_its_latest_term(boolean current) throws Exception {
+        Peer witness = start(A, "a").applied(2, 1);
+        start(B, "b").applied(2, 1).identities.close();
+        Path file = directory.resolve("b").resolve(PeerIdentities.NAME);
+        byte[] backup = Files.readAllBytes(file);
+        Peer later = start(B, "b");
+        dial(witness, later);
+        later.identities.close();
+        Files.write(file, backup);
+        Peer copy = start(B, "b").applied(3, 1);
+        leaders.put(B, C);
+
+        assertBothReject(copy, current ? witness.applied(3, 1) : witness);
+
+        if (current) {
+            assertStops(copy, "outdated copy");
+        } else {
+            dial(copy, start(C, "c"));
+        }
+    }
+
+    @Test
+    void unknown_peer_of_this_history_may_send_only_raft_messages_and_only_without_a_leader() throws Exception {
+        Peer a = start(A, "a").joined();
+        Peer b = start(B, "b").joined();
+        Peer added = start(D, "d").joined();
+        dial(a, b);
+        assertThatThrownBy(() -> dial(added, a)).hasMessageContaining("does not know");
+        added.check.verify(B, b.check.hello(), false).join();
+        leaders.put(A, B);
+        assertThatThrownBy(() -> dial(added, a)).hasMessageContaining("does not know");
+        assertThat(PeerChannel.values()).noneMatch(channel -> a.check.admits(D, channel));
+
+        leaders.clear();
+        dial(added, a);
+
+        assertThat(PeerChannel.values())
+                .filteredOn(channel -> a.check.admits(D, channel))
+                .containsExactly(PeerChannel.LOG, PeerChannel.CONTROL, PeerChannel.FILES);
+    }
+
+    @Test
+    void removal_is_believed_only_from_a_live_cluster_and_not_against_another_leader() throws Exception {
+        Peer a = start(A, "a").joined();
+        Peer b = start(B, "b").joined();
+        dial(a, b);
+        assertThat(a.check.onRejected(B, b.check.hello(), true)).isFalse();
+        leaders.put(B, B);
+        assertThat(a.check.onRejected(B, b.check.hello(), true)).isTrue();
+        assertThat(a.check.onRejected(B, b.check.hello(), false)).isFalse();
+        leaders.put(A, C);
+        assertThat(a.check.onRejected(B, b.check.hello(), true)).isFalse();
+        assertThat(a.check.onRejected(B, ByteBuffer.allocate(0), true)).isFalse();
+    }
+
+    @Test
+    void hello_of_the_first_release_is_accepted() throws Exception {
+        ByteBuffer hello = start(B, "b").check.hello();
+
+        assertThat(start(A, "a").check.verify(B, hello.limit(hello.limit() - 1), false))
+                .succeedsWithin(Duration.ofSeconds(30));
+    }
+
     @Test
     void malformed_hello_is_rejected() throws Exception {
         IdentityCheck check = start(A, "a").check;
-        for (int bytes : List.of(3, 20)) {
+        for (int bytes : List.of(0, 3, 20)) {
             assertThatThrownBy(() ->
                             check.verify(B, ByteBuffer.allocate(bytes), false).join())
                     .isInstanceOf(PeerException.class);

@@ -1,0 +1,175 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.testkit;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.nightjar.api.etcdserverpb.ResponseHeader;
+import dev.nightjar.server.StartupException;
+import dev.nightjar.server.peer.PeerChannel;
+import dev.nightjar.testkit.ClusterSettings.MemberPorts;
+import io.grpc.CallOptions;
+import io.grpc.ClientInterceptors;
+import io.grpc.ManagedChannel;
+import io.grpc.Metadata;
+import io.grpc.MethodDescriptor;
+import io.grpc.Status;
+import io.grpc.StatusException;
+import io.grpc.netty.NettyChannelBuilder;
+import io.grpc.stub.ClientCalls;
+import io.grpc.stub.MetadataUtils;
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.UncheckedIOException;
+import java.net.URI;
+import java.nio.ByteBuffer;
+import java.util.Base64;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/** Peers that are missing from a member's view of the cluster: outsiders, and members that were added meanwhile. */
+@Timeout(120)
+final class UnknownPeerTest {
+    private static final long OUTSIDER = 0xbad;
+
+    private static final MethodDescriptor.Marshaller<byte[]> BYTES = new MethodDescriptor.Marshaller<>() {
+        @Override
+        public InputStream stream(byte[] value) {
+            return new ByteArrayInputStream(value);
+        }
+
+        @Override
+        public byte[] parse(InputStream stream) {
+            try {
+                return stream.readAllBytes();
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+        }
+    };
+
+    @Test
+    void outsider_is_rejected_on_every_channel_and_stops_nobody() throws Exception {
+        try (LocalCluster cluster = LocalCluster.start(1);
+                TextClient client = new TextClient(cluster.member(0))) {
+            LocalMember member = cluster.member(0);
+            ResponseHeader ids = new AdminClient(member).status().getHeader();
+            for (byte[] hello : List.of(new byte[0], hello(OUTSIDER), hello(OUTSIDER, ids.getMemberId()))) {
+                for (PeerChannel channel : PeerChannel.values()) {
+                    assertThat(openStream(member, ids, channel, hello))
+                            .as("%s", channel)
+                            .isEqualTo(Status.Code.FAILED_PRECONDITION);
+                }
+            }
+            client.put("key", "value");
+            assertThat(member.isRunning()).isTrue();
+        }
+    }
+
+    @Test
+    void lagging_member_elects_and_follows_a_voter_that_was_added_while_it_was_away() throws Exception {
+        try (LocalCluster cluster = LocalCluster.start(ClusterSettings.of(3).with("strict-reconfig-check", "false"))) {
+            int leader = cluster.leader();
+            AdminClient admin = new AdminClient(cluster.member(leader));
+            LocalMember lagging = cluster.member((leader + 1) % 3);
+            LocalMember replaced = cluster.member((leader + 2) % 3);
+            lagging.stop();
+            LocalMember added = addVoter(cluster, admin);
+            var _ = admin.remove(new AdminClient(replaced).id());
+            try (TextClient client = new TextClient(added)) {
+                client.put("key", "value");
+            }
+            replaced.kill();
+            admin.member().kill();
+
+            lagging.start();
+
+            try (TextClient client = new TextClient(lagging)) {
+                assertThat(client.get("key")).isEqualTo("value");
+            }
+        }
+    }
+
+    @Test
+    void wiped_first_member_of_a_grown_cluster_exits_although_it_knows_no_peer() throws Exception {
+        try (LocalCluster cluster = LocalCluster.start(ClusterSettings.of(1).with("strict-reconfig-check", "false"))) {
+            LocalMember first = cluster.member(0);
+            AdminClient admin = new AdminClient(first);
+            List<LocalMember> added = List.of(addVoter(cluster, admin), addVoter(cluster, admin));
+            first.wipe();
+
+            Throwable reason;
+            try {
+                first.start();
+                reason = first.stopped().get();
+            } catch (StartupException e) {
+                reason = e;
+            }
+
+            assertThat(reason).hasMessageContaining("has already been bootstrapped");
+            assertThat(added).allMatch(LocalMember::isRunning);
+        }
+    }
+
+    private static LocalMember addVoter(LocalCluster cluster, AdminClient admin) throws StartupException {
+        MemberPorts ports = MemberPorts.free();
+        long id = admin.add(ports.peerUrl(), true);
+        LocalMember added = cluster.join(ports);
+        var _ = admin.promote(id);
+        return added;
+    }
+
+    /** Encodes the hello of a voter that has a leader and has recorded a data directory for each of the members. */
+    private static byte[] hello(long... members) {
+        ByteBuffer hello = ByteBuffer.allocate(11 + 32 * members.length)
+                .put(new byte[] {1, 1})
+                .putInt(members.length);
+        for (long member : members) {
+            hello.putLong(member).putLong(1).putLong(1).putLong(1);
+        }
+        return hello.putInt(0).put((byte) 1).array();
+    }
+
+    /** Opens and closes a stream as the outsider, and returns its status. */
+    private static Status.Code openStream(LocalMember target, ResponseHeader ids, PeerChannel channel, byte[] hello)
+            throws InterruptedException {
+        Metadata headers = new Metadata();
+        Map.of(
+                        "nightjar-protocol", "1",
+                        "nightjar-cluster", Long.toHexString(ids.getClusterId()),
+                        "nightjar-to", Long.toHexString(ids.getMemberId()),
+                        "nightjar-from", Long.toHexString(OUTSIDER),
+                        "nightjar-hello", Base64.getEncoder().encodeToString(hello))
+                .forEach((name, value) -> headers.put(Metadata.Key.of(name, Metadata.ASCII_STRING_MARSHALLER), value));
+        var method = MethodDescriptor.newBuilder(BYTES, BYTES)
+                .setType(MethodDescriptor.MethodType.BIDI_STREAMING)
+                .setFullMethodName("nightjar.Peer/" + channel.name().charAt(0)
+                        + channel.name().substring(1).toLowerCase(Locale.ROOT))
+                .build();
+        ManagedChannel connection = NettyChannelBuilder.forTarget(
+                        URI.create(target.peerUrl()).getAuthority())
+                .usePlaintext()
+                .build();
+        try {
+            var call = ClientCalls.blockingBidiStreamingCall(
+                    ClientInterceptors.intercept(connection, MetadataUtils.newAttachHeadersInterceptor(headers)),
+                    method,
+                    CallOptions.DEFAULT);
+            assertThat(call.read()).as("the member's hello").isNotEmpty();
+            call.halfClose();
+            assertThat(call.read()).isNull();
+            return Status.Code.OK;
+        } catch (StatusException e) {
+            assertThat(e).hasMessageFindingMatch("hello is missing|does not know|another history");
+            return e.getStatus().getCode();
+        } finally {
+            connection.shutdownNow();
+        }
+    }
+}
