@@ -169,8 +169,9 @@ public final class LocalMember {
             return;
         }
         CountDownLatch resumed = new CountDownLatch(1);
-        CountDownLatch blocked = new CountDownLatch(current.loops.all().size());
-        for (EventLoop loop : current.loops.all()) {
+        CountDownLatch blocked =
+                new CountDownLatch(current.loops.allWithDedicated().size());
+        for (EventLoop loop : current.loops.allWithDedicated()) {
             loop.execute(() -> {
                 blocked.countDown();
                 await(resumed);

@@ -42,6 +42,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.Stream;
 
 /** A fixed group of single-threaded event loops, on native epoll if available and on NIO otherwise. Thread-safe. */
 public final class EventLoops implements AutoCloseable {
@@ -59,6 +60,7 @@ public final class EventLoops implements AutoCloseable {
 
     private final MultiThreadIoEventLoopGroup group;
     private final List<EventLoop> all;
+    private final List<EventLoop> dedicatedLoops = new CopyOnWriteArrayList<>();
     private final boolean epoll;
     private final List<Thread> threads = new CopyOnWriteArrayList<>();
     private final List<Thread> blockingThreads = new CopyOnWriteArrayList<>();
@@ -104,7 +106,14 @@ public final class EventLoops implements AutoCloseable {
 
     /** Creates an independent group of one event loop with the same transport. The caller must close it. */
     public EventLoops newDedicatedLoop(String threadName) {
-        return new EventLoops(1, epoll, threadName);
+        EventLoops created = new EventLoops(1, epoll, threadName);
+        dedicatedLoops.addAll(created.all());
+        return created;
+    }
+
+    /** Returns the event loops of this group and the dedicated ones that were created from it. */
+    public List<EventLoop> allWithDedicated() {
+        return Stream.concat(all().stream(), dedicatedLoops.stream()).toList();
     }
 
     /** Returns the event loops in a fixed order. */
