@@ -29,7 +29,7 @@ public interface Membership {
     boolean isVoter();
 
     /**
-     * Returns whether this member is the leader and {@code member} has responded within an election timeout. May block
+     * Returns whether this member is the leader and {@code member} has responded recently enough to count for its quorum. May block
      * on a lock.
      */
     boolean isResponsive(MemberId member);

@@ -17,6 +17,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
@@ -41,6 +42,10 @@ final class LoopbackNetwork implements AutoCloseable {
     private volatile long fileBytesLimit = Long.MAX_VALUE;
 
     private volatile BiPredicate<MemberId, Message> filter = (_, _) -> true;
+
+    private final Map<MemberId, Duration> logDelays = new ConcurrentHashMap<>();
+
+    private final Set<Transport.Channel> droppedChannels = ConcurrentHashMap.newKeySet();
 
     private record Link(MemberId from, MemberId to) {}
 
@@ -67,6 +72,11 @@ final class LoopbackNetwork implements AutoCloseable {
         filter = newFilter;
     }
 
+    /** Drops all requests on a channel. */
+    void dropChannel(Transport.Channel channel) {
+        droppedChannels.add(channel);
+    }
+
     private boolean passesFilter(MemberId target, ByteBuffer request) {
         try {
             return filter.test(target, PeerMessages.decode(request.duplicate()));
@@ -79,12 +89,19 @@ final class LoopbackNetwork implements AutoCloseable {
     synchronized void heal() {
         cut.clear();
         delays.clear();
+        droppedChannels.clear();
+        logDelays.clear();
         filter = (_, _) -> true;
     }
 
     /** Delays all messages in one direction. */
     void delay(MemberId from, MemberId to, Duration delay) {
         delays.put(new Link(from, to), delay);
+    }
+
+    /** Delays the entries to a member, as a narrow link does. Heartbeats and votes overtake them. */
+    void delayEntries(MemberId to, Duration delay) {
+        logDelays.put(to, delay);
     }
 
     /** Returns the number of requests on the snapshot channel so far. */
@@ -171,6 +188,17 @@ final class LoopbackNetwork implements AutoCloseable {
         @Override
         public CompletableFuture<ByteBuffer> send(
                 MemberId target, Channel channel, ByteBuffer request, Duration timeout) {
+            Duration delay = logDelays.get(target);
+            if (channel != Channel.LOG || delay == null) {
+                return sendNow(target, channel, request, timeout);
+            }
+            Executor delayed = CompletableFuture.delayedExecutor(delay.toNanos(), TimeUnit.NANOSECONDS, clock);
+            return CompletableFuture.completedFuture(request)
+                    .thenComposeAsync(bytes -> sendNow(target, channel, bytes, timeout), delayed);
+        }
+
+        private CompletableFuture<ByteBuffer> sendNow(
+                MemberId target, Channel channel, ByteBuffer request, Duration timeout) {
             CompletableFuture<ByteBuffer> response = new CompletableFuture<>();
             if (channel == Channel.FILES) {
                 fileRequests.incrementAndGet();
@@ -179,7 +207,7 @@ final class LoopbackNetwork implements AutoCloseable {
                 }
                 var _ = response.thenAccept(bytes -> fileBytes.addAndGet(bytes.remaining()));
             }
-            if (!passesFilter(target, request)) {
+            if (droppedChannels.contains(channel) || !passesFilter(target, request)) {
                 drop(response);
                 return response;
             }

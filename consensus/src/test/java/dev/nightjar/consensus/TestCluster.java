@@ -11,7 +11,9 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Random;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.LongStream;
@@ -226,5 +228,19 @@ final class TestCluster implements AutoCloseable {
             stop(member);
         }
         network.close();
+    }
+
+    /** Proposes a command on a member. */
+    CompletableFuture<Long> propose(MemberId member, String command) {
+        return RecordingStateMachine.propose(consensus(member), command).applied();
+    }
+
+    /** Returns the first initial voter other than the given one. */
+    MemberId otherThan(MemberId member) {
+        return voters.get(voters.getFirst().equals(member) ? 1 : 0);
+    }
+
+    MemberDisks disk(MemberId member) {
+        return Objects.requireNonNull(disks.get(member));
     }
 }

@@ -294,4 +294,28 @@ final class MembershipChangeTest {
             }
         }
     }
+
+    @Test
+    void promotion_and_leader_removal_succeed_with_slow_links_and_disks() throws StartupException {
+        try (LocalCluster cluster = LocalCluster.start(settings(2))) {
+            int leader = cluster.leader();
+            AdminClient follower = admin(cluster, 1 - leader);
+            ClusterSettings.MemberPorts ports = ClusterSettings.MemberPorts.free();
+            long id = follower.add(ports.peerUrl(), true);
+            LocalMember learner = cluster.join(ports);
+            for (LocalMember member : cluster.members()) {
+                member.disk().slowDown(Duration.ofMillis(500));
+                for (LocalMember other : cluster.members()) {
+                    cluster.firewall().delay(member.index(), other.index(), Duration.ofMillis(500));
+                }
+            }
+
+            assertThat(follower.promote(id)).noneMatch(Member::getIsLearner);
+            List<Member> members = follower.remove(admin(cluster, leader).id());
+
+            assertThat(new AdminClient(learner).list()).hasSize(2).isEqualTo(members);
+            cluster.members().forEach(member -> member.disk().repair());
+            cluster.firewall().heal();
+        }
+    }
 }

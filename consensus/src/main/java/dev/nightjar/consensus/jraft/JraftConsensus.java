@@ -48,6 +48,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.ReadWriteLock;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -62,7 +63,7 @@ public final class JraftConsensus implements Consensus {
     /** How long {@link #close} waits for pending proposals to be failed. */
     private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(10);
 
-    private static final int MAX_SNAPSHOT_WAIT_MILLIS = 100;
+    private static final Duration SNAPSHOT_WAIT = Duration.ofMillis(100);
 
     private final ConsensusConfig config;
     private final Transport transport;
@@ -197,12 +198,12 @@ public final class JraftConsensus implements Consensus {
                 guard::admit,
                 sender::onSnapshotRead);
 
-        Duration operationTimeout = election.plus(election);
         membership = new JraftMembership(node, log, executor, this::leader, sender.progress(), this::isStopped);
         readBarriers = new ReadBarriers(node, stateMachine, membership, executor, this::isStopped, election);
-        transfer = new LeadershipTransfer(node, executor, operationTimeout);
+        transfer = new LeadershipTransfer(node, membership, sender.latency(), executor, config);
         earlyElection = new EarlyElection(node, stateMachine, membership, receiver, log, executor, config);
 
+        node.setSnapshotListener(membership::scheduleRefresh);
         vote.setFailureListener(stateMachine::recordFailure);
         var logStorage = new LogStorageAdapter(
                 log, loaded.configurations(), stateMachine::recordFailure, membership, durableIndex, appliedInLog);
@@ -292,6 +293,11 @@ public final class JraftConsensus implements Consensus {
         return isStopped() ? stoppedFuture() : transfer.transferTo(target);
     }
 
+    /**
+     * JRaft updates its applied index only after a whole batch. Until then it may find nothing new, and only truncate
+     * the log. On a full disk the batch may be waiting for exactly that, so after a short wait JRaft is asked anyway,
+     * and again when the batch has ended.
+     */
     @Override
     public CompletableFuture<Long> snapshot() {
         if (isStopped()) {
@@ -299,20 +305,23 @@ public final class JraftConsensus implements Consensus {
         }
         CompletableFuture<Long> result = new CompletableFuture<>();
         long index = stateMachine.committedIndex();
-        executor.execute(() -> snapshotWhenApplied(index, MAX_SNAPSHOT_WAIT_MILLIS, result));
+        BooleanSupplier applied = () -> isStopped() || node.getLastAppliedLogIndex() >= index;
+        CompletableFuture<Long> first = new CompletableFuture<>();
+        var _ = executor.orTimeout(Polling.until(executor, applied), SNAPSHOT_WAIT)
+                .whenCompleteAsync((_, _) -> saveSnapshot(first), executor);
+        var _ = first.whenComplete((saved, failure) -> {
+            if (failure != null) {
+                result.completeExceptionally(failure);
+            } else if (saved >= index) {
+                result.complete(saved);
+            } else {
+                var _ = Polling.until(executor, applied).whenComplete((_, _) -> saveSnapshot(result));
+            }
+        });
         return result;
     }
 
-    /**
-     * Takes a snapshot once JRaft's applied index reaches {@code index}. JRaft updates it only after a whole batch, and
-     * until then would find nothing new. The wait is bounded because, on a full disk, the state machine may be waiting
-     * for the space that the snapshot frees.
-     */
-    private void snapshotWhenApplied(long index, int remainingMillis, CompletableFuture<Long> result) {
-        if (!isStopped() && remainingMillis > 0 && node.getLastAppliedLogIndex() < index) {
-            executor.executeAfter(1, () -> snapshotWhenApplied(index, remainingMillis - 1, result));
-            return;
-        }
+    private void saveSnapshot(CompletableFuture<Long> result) {
         try {
             node.snapshot(status -> completeSnapshot(result, status));
         } catch (ConsensusException e) {
@@ -480,7 +489,7 @@ public final class JraftConsensus implements Consensus {
 
         @Override
         public void onConfigurationChange() {
-            membership.onConfigurationChange();
+            membership.scheduleRefresh();
         }
 
         @Override

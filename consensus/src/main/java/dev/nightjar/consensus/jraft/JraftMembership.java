@@ -23,6 +23,7 @@ import dev.nightjar.consensus.jraft.storage.LogStorageAdapter;
 import dev.nightjar.consensus.log.LogRecord;
 import dev.nightjar.consensus.log.SegmentedLog;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -42,23 +43,22 @@ import org.slf4j.LoggerFactory;
  * <p>Queries use a cached copy of the configuration, because the apply thread and event loops must not wait for JRaft's
  * node lock. The copy is refreshed on the executor.
  *
- * <p>Two JRaft behaviors need workarounds:
+ * <p>Three JRaft behaviors need workarounds:
  *
  * <ul>
  *   <li>A learner that is added as a voter is still replicated to as a learner, and its acknowledgements never count.
  *       Promotion therefore removes the learner first.
  *   <li>JRaft checks whether a new voter has caught up only when it responds to an append, and may start checking after
- *       the last response. On an idle cluster it would wait forever, so empty entries are appended until the change
- *       completes.
+ *       the last response. On an idle cluster it would wait forever, so an empty entry is appended.
+ *   <li>JRaft gives up on a new voter, and discards what is in flight, if a response takes an election timeout.
+ *       A learner therefore catches up before it is removed, and then gets more time.
  * </ul>
  */
 final class JraftMembership implements Membership, LogStorageAdapter.ConfigurationListener {
     private static final Logger LOG = LoggerFactory.getLogger(JraftMembership.class);
 
-    private static final long EMPTY_ENTRY_INTERVAL_MILLIS = 50;
-
-    /** JRaft adopts a snapshot's configuration, without a callback, shortly after the state machine has loaded it. */
-    private static final long SNAPSHOT_REFRESH_MILLIS = 200;
+    /** The extra time for a learner that has caught up: a few slow round trips and a sync. */
+    private static final int CATCH_UP_ELECTION_TIMEOUTS = 4;
 
     private static final int MAX_CATCH_UP_ENTRIES = 1000;
     private static final long MAX_CATCH_UP_BYTES = 1 << 20;
@@ -180,12 +180,6 @@ final class JraftMembership implements Membership, LogStorageAdapter.Configurati
         scheduleRefresh();
     }
 
-    /** Refreshes the cache now and again shortly afterwards, in case the change comes from a snapshot. */
-    void onConfigurationChange() {
-        scheduleRefresh();
-        executor.executeAfter(SNAPSHOT_REFRESH_MILLIS, this::refresh);
-    }
-
     /** Refreshes the cached configuration asynchronously. */
     void scheduleRefresh() {
         // Coalesced, or each call would block another thread while a hung disk holds the node lock.
@@ -228,17 +222,22 @@ final class JraftMembership implements Membership, LogStorageAdapter.Configurati
 
     @Override
     public CompletableFuture<Void> addVoter(MemberId member) {
+        return addVoter(member, 0);
+    }
+
+    private CompletableFuture<Void> addVoter(MemberId member, int extraElectionTimeouts) {
         PeerId peer = PeerIds.peerOf(member);
-        CompletableFuture<Void> added = submit((configuration, done) -> {
+        return submit((configuration, done) -> {
             if (configuration.contains(peer)) {
                 confirm(configuration, done);
             } else {
                 node.getOptions().setCatchupMargin(catchUpMargin());
-                node.addPeer(peer, done);
+                long extraMillis =
+                        (long) extraElectionTimeouts * node.getOptions().getElectionTimeoutMs();
+                JraftOptions.withExtraTime(Duration.ofMillis(extraMillis), () -> node.addPeer(peer, done));
+                appendEmptyEntry();
             }
         });
-        appendEmptyEntriesUntil(added);
-        return added;
     }
 
     /**
@@ -263,18 +262,12 @@ final class JraftMembership implements Membership, LogStorageAdapter.Configurati
         return Math.max(1, bytes > MAX_CATCH_UP_BYTES ? entries - 1 : entries);
     }
 
-    private void appendEmptyEntriesUntil(CompletableFuture<Void> change) {
-        executor.executeAfter(EMPTY_ENTRY_INTERVAL_MILLIS, () -> {
-            if (change.isDone() || stopped.getAsBoolean()) {
-                return;
-            }
-            try {
-                node.apply(new Task(LogEntry.EMPTY_DATA, _ -> {}));
-            } catch (RuntimeException e) {
-                LOG.debug("failed to append an empty entry", e);
-            }
-            appendEmptyEntriesUntil(change);
-        });
+    private void appendEmptyEntry() {
+        try {
+            node.apply(new Task(LogEntry.EMPTY_DATA, _ -> {}));
+        } catch (IllegalStateException e) {
+            LOG.debug("JRaft has shut down, which also fails the change", e);
+        }
     }
 
     @Override
@@ -292,17 +285,37 @@ final class JraftMembership implements Membership, LogStorageAdapter.Configurati
     @Override
     public CompletableFuture<Void> promote(MemberId member) {
         PeerId peer = PeerIds.peerOf(member);
-        CompletableFuture<Void> removed = submit((configuration, done) -> {
-            if (!configuration.getLearners().contains(peer)) {
-                done.run(Status.OK());
-            } else if (!node.listAliveLearners().contains(peer)) {
-                done.run(new Status(RaftError.ECATCHUP, "learner %s is not responding", member.toString()));
-            } else {
+        CompletableFuture<Void> caughtUp =
+                members.learners().contains(member) ? awaitCaughtUp(member) : CompletableFuture.completedFuture(null);
+        CompletableFuture<Void> removed = caughtUp.thenCompose(_ -> submit((configuration, done) -> {
+            if (configuration.getLearners().contains(peer)) {
                 node.removeLearners(List.of(peer), done);
+            } else {
+                done.run(Status.OK());
             }
+        }));
+        return removed.thenCompose(_ -> addVoter(member, CATCH_UP_ELECTION_TIMEOUTS)
+                .exceptionallyCompose(failure -> restoreLearner(member, failure)));
+    }
+
+    /**
+     * Completes when a member has the entries that are in the log now. Fails with a {@link MembershipException} if it
+     * stops responding or advancing, or this member is not the leader.
+     */
+    CompletableFuture<Void> awaitCaughtUp(MemberId member) {
+        long index = log.lastIndex();
+        BooleanSupplier stalled = progress.stallDetector(member);
+        return Polling.until(executor, () -> {
+            boolean responsive = isResponsive(member);
+            if (!node.isLeader()) {
+                throw new MembershipException(MembershipFailure.NOT_LEADER, "not the leader");
+            }
+            if (!responsive || stalled.getAsBoolean()) {
+                throw new MembershipException(
+                        MembershipFailure.NOT_CAUGHT_UP, "member " + member + " is not catching up");
+            }
+            return progress.lastLogIndex(member) >= index;
         });
-        return removed.thenCompose(
-                _ -> addVoter(member).exceptionallyCompose(failure -> restoreLearner(member, failure)));
     }
 
     /** Adds a learner back after a failed promotion, and then fails with the original cause. */
@@ -351,7 +364,7 @@ final class JraftMembership implements Membership, LogStorageAdapter.Configurati
             if (node.isLeader()) {
                 change.accept(node.getCurrentConf(), done);
             } else {
-                done.run(new Status(RaftError.EPERM, "Not leader"));
+                done.run(new Status(RaftError.EACCES, "not the leader"));
             }
         } catch (IllegalArgumentException | IllegalStateException e) {
             // The configuration has changed since it was read.
@@ -379,10 +392,7 @@ final class JraftMembership implements Membership, LogStorageAdapter.Configurati
         return switch (status.getRaftError()) {
             case EBUSY, EINVAL -> MembershipFailure.BUSY;
             case ECATCHUP, ETIMEDOUT -> MembershipFailure.NOT_CAUGHT_UP;
-            case EPERM ->
-                "Not leader".equals(status.getErrorMsg())
-                        ? MembershipFailure.NOT_LEADER
-                        : MembershipFailure.LEADERSHIP_LOST;
+            case EACCES -> MembershipFailure.NOT_LEADER; // set by run(), because JRaft's EPERM is ambiguous
             case ENODESHUTDOWN, EHOSTDOWN, ESTOP, ESHUTDOWN -> MembershipFailure.STOPPED;
             default -> MembershipFailure.LEADERSHIP_LOST;
         };

@@ -63,6 +63,8 @@ final class JraftNode extends NodeImpl {
     private final Supplier<LogId> lastSnapshot;
     private final VoteStorage vote;
 
+    private volatile Runnable snapshotListener = () -> {};
+
     /** @param lastSnapshot returns the ID of the last entry in the latest local snapshot */
     JraftNode(String groupId, PeerId self, Supplier<LogId> lastSnapshot, VoteStorage vote) {
         super(groupId, self);
@@ -83,6 +85,17 @@ final class JraftNode extends NodeImpl {
         writeLock.unlock(); // only a probe: parts of the call must run without the lock
         JraftTasks.runInline(call);
         return true;
+    }
+
+    /** Sets the listener that runs after this node has adopted the configuration of a snapshot. */
+    void setSnapshotListener(Runnable listener) {
+        snapshotListener = listener;
+    }
+
+    @Override
+    public void updateConfigurationAfterInstallingSnapshot() {
+        super.updateConfigurationAfterInstallingSnapshot();
+        snapshotListener.run();
     }
 
     /** Starts a learner's election timer. Until the learner is promoted, the timer only detects a lost leader. */

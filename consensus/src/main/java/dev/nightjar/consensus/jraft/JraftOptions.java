@@ -33,6 +33,8 @@ final class JraftOptions extends NodeOptions implements PeerRpcFactory.Options {
     /** Larger than the limits on ordinary and urgent proposals together, so that JRaft's ring buffers never fill. */
     private static final int RING_BUFFER_SIZE = 2 * ConsensusConfig.Limits.MAX_PROPOSALS_IN_FLIGHT;
 
+    private static final ScopedValue<Integer> EXTRA_MILLIS = ScopedValue.newInstance();
+
     /** The size limit of one group commit. Smaller groups need more fsyncs. */
     private static final int MAX_GROUP_COMMIT_BYTES = 4 << 20;
 
@@ -87,6 +89,16 @@ final class JraftOptions extends NodeOptions implements PeerRpcFactory.Options {
         raft.setEnableLogEntryChecksum(false); // the log and the messages have their own, faster checksums
         raft.setOpenStatistics(false);
         setRaftOptions(raft);
+    }
+
+    /** Runs a call for which JRaft would set a deadline of one election timeout, and extends that deadline. */
+    static void withExtraTime(Duration extra, Runnable call) {
+        ScopedValue.where(EXTRA_MILLIS, Math.toIntExact(extra.toMillis())).run(call);
+    }
+
+    @Override
+    public int getElectionTimeoutMs() {
+        return super.getElectionTimeoutMs() + EXTRA_MILLIS.orElse(0);
     }
 
     @Override

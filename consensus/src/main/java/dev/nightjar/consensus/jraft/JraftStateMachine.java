@@ -66,7 +66,7 @@ final class JraftStateMachine implements com.alipay.sofa.jraft.StateMachine {
         /** Called when a leader has stepped down for lack of a quorum, even one that had not committed anything. */
         void onQuorumLost();
 
-        /** Called when JRaft's configuration has changed, or is about to be replaced by a snapshot's. */
+        /** Called when a configuration change is committed. */
         void onConfigurationChange();
 
         /** Called on the leader after it has applied a batch that ends at {@code index}. */
@@ -188,7 +188,6 @@ final class JraftStateMachine implements com.alipay.sofa.jraft.StateMachine {
             appliedIndex = Math.max(appliedIndex, index);
             committedIndex = Math.max(committedIndex, index);
             lastSnapshot = lastEntryOf(meta);
-            listener.onConfigurationChange();
             return true;
         } catch (IOException | RuntimeException | Error e) {
             LOG.error("failed to load the Raft snapshot at index {}", index, e);

@@ -70,10 +70,7 @@ final class ProposalWindow {
     private static ProposalFailure failureOf(Status status) {
         String message = String.valueOf(status.getErrorMsg());
         return switch (RaftError.forNumber(status.getCode())) {
-            case EBUSY ->
-                message.startsWith("Is transferring leadership")
-                        ? ProposalFailure.NOT_LEADER
-                        : ProposalFailure.OVERLOADED;
+            case EBUSY -> ProposalFailure.NOT_LEADER; // a leadership transfer, since JRaft's queues never fill
             case EPERM ->
                 message.startsWith("Is not leader") || message.startsWith("expected_term=")
                         ? ProposalFailure.NOT_LEADER

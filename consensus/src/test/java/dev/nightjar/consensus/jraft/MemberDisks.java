@@ -91,6 +91,11 @@ public final class MemberDisks {
                 new ConsensusConfig.Environment(environment.nanoClock(), environment.logObserver(), files));
     }
 
+    /** Returns an object whose monitor blocks all I/O of the log. */
+    public Object logMonitor() {
+        return log;
+    }
+
     /** Simulates a power failure, after which all I/O fails. */
     public void cutPower() {
         log.failNext(FaultyLogFileSystem.Fault.CRASH);

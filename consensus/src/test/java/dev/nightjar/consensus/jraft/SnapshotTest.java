@@ -21,6 +21,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
@@ -225,6 +226,26 @@ class SnapshotTest {
             after.awaitLeading();
             assertThat(after.commands()).isEqualTo(machine.commands());
             assertThat(consensus.status().isLeader()).isTrue();
+        }
+    }
+
+    @Test
+    void snapshot_includes_an_applied_entry_however_long_its_batch_takes() throws Exception {
+        Semaphore batches = new Semaphore(1);
+        RecordingStateMachine machine = new RecordingStateMachine() {
+            @Override
+            public void apply(Entries entries) {
+                super.apply(entries);
+                batches.acquireUninterruptibly();
+            }
+        };
+        try (Consensus consensus = start(machine)) {
+            machine.awaitLeading();
+            write(consensus, "a", 1);
+            long first = consensus.snapshot().get(60, TimeUnit.SECONDS);
+            write(consensus, "b", 1);
+            CompletableFuture.delayedExecutor(500, TimeUnit.MILLISECONDS).execute(batches::release);
+            assertThat(consensus.snapshot().get(60, TimeUnit.SECONDS)).isEqualTo(first + 1);
         }
     }
 }

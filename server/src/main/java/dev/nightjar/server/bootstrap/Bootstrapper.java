@@ -42,8 +42,8 @@ public final class Bootstrapper {
 
     private static final Duration JOIN_TIMEOUT = Duration.ofSeconds(10);
 
-    /** Short, because a member that already has its log does not need the response. */
-    private static final Duration RESUME_TIMEOUT = Duration.ofSeconds(2);
+    /** Covers three slow round trips (TCP, TLS and HTTP). A member that has its log does not need the response. */
+    private static final Duration RESUME_TIMEOUT = Duration.ofSeconds(5);
 
     private Bootstrapper() {}
 

@@ -41,8 +41,13 @@ final class HashExchange {
     /** The response of a member that has applied the log index but lacks the revision. No hash has this value. */
     static final long MISSING_REVISION = -1;
 
-    /** Several times the time needed to hash the largest store that etcd recommends. */
-    private static final Duration TIMEOUT = Duration.ofMinutes(2);
+    /** How long a peer may take, in addition to the allowance for the size of the store. */
+    private static final Duration BASE_TIMEOUT = Duration.ofMinutes(2);
+
+    /** A peer may take this many times as long as this member, because it also hashes for itself and for others. */
+    private static final int PEER_TIME_FACTOR = 8;
+
+    private volatile long longestHashNanos;
 
     private final Node node;
 
@@ -54,17 +59,14 @@ final class HashExchange {
 
     /** Computes this member's hash up to a revision (0 for the latest) on the hash thread. */
     CompletableFuture<KvHash> localHash(long revision) {
-        long submittedNanos = System.nanoTime();
         try {
             return CompletableFuture.supplyAsync(
                     () -> {
                         long startNanos = System.nanoTime();
-                        KvHash hash = node.store()
-                                .computeHash(
-                                        revision,
-                                        () -> node.isClosing()
-                                                || System.nanoTime() - submittedNanos > TIMEOUT.toNanos());
-                        node.observer().onHashKv(System.nanoTime() - startNanos);
+                        KvHash hash = node.store().computeHash(revision, node::isClosing);
+                        long elapsedNanos = System.nanoTime() - startNanos;
+                        longestHashNanos = Math.max(longestHashNanos, elapsedNanos);
+                        node.observer().onHashKv(elapsedNanos);
                         return hash;
                     },
                     node.hashExecutor());
@@ -107,7 +109,8 @@ final class HashExchange {
     }
 
     private CompletableFuture<ByteBuffer> query(MemberId peer, Topic topic, ByteBuffer request) {
-        return node.queries().send(peer, topic, request, TIMEOUT).exceptionally(failure -> {
+        Duration timeout = BASE_TIMEOUT.plusNanos(PEER_TIME_FACTOR * longestHashNanos);
+        return node.queries().send(peer, topic, request, timeout).exceptionally(failure -> {
             LOG.atWarn()
                     .addKeyValue("remote-peer-id", peer.toString())
                     .addKeyValue("error", failure.getMessage())

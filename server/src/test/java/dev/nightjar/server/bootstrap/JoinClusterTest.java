@@ -21,6 +21,8 @@ import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -121,6 +123,20 @@ final class JoinClusterTest {
         assertThat(join("a=http://127.0.0.1:1,b=" + LOCAL_URL).members())
                 .as("no peer is running")
                 .isEmpty();
+    }
+
+    @Test
+    void restarted_member_waits_for_the_membership_from_a_distant_peer() throws Exception {
+        Path data = Files.createDirectory(directory.resolve("data"));
+        Files.writeString(data.resolve("format"), "nightjar 1\ncluster ac302df1356ac949\nmember f91ef58b1bd8aa7\n");
+        HttpHandler distant = exchange -> {
+            // TCP, TLS and HTTP each take a round trip of one second.
+            new CompletableFuture<Boolean>()
+                    .completeOnTimeout(true, 3, TimeUnit.SECONDS)
+                    .join();
+            NIGHTJAR.handle(exchange);
+        };
+        assertThat(join(distant).members()).isEqualTo(MEMBERS);
     }
 
     @Test

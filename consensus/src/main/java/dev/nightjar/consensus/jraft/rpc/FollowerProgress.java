@@ -8,6 +8,7 @@ import dev.nightjar.consensus.MemberId;
 import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 
 /** What a leader knows about how far each follower has come, and whether it still advances. Thread-safe. */
@@ -39,6 +40,12 @@ public final class FollowerProgress {
     /** Returns whether a snapshot transfer that started at the given time has stopped advancing. */
     boolean isTransferStalled(MemberId follower, long startNanos) {
         return !isRecent(startNanos) && !isAdvancing(follower);
+    }
+
+    /** Returns a test of whether a follower has stopped advancing. The time before this call does not count. */
+    public BooleanSupplier stallDetector(MemberId follower) {
+        long startNanos = nanoClock.getAsLong();
+        return () -> isTransferStalled(follower, startNanos);
     }
 
     private boolean isRecent(long nanos) {

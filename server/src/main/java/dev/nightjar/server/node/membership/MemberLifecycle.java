@@ -164,7 +164,7 @@ public final class MemberLifecycle {
     }
 
     /**
-     * Transfers leadership to the longest-connected voter, if this member is the leader, so that stopping it causes no
+     * Transfers leadership to the most up-to-date voter, if this member is the leader, so that stopping it causes no
      * election. Blocks for at most the timeout; called by the thread that stops the member.
      */
     public void tryTransferLeadership(Duration timeout) {
@@ -174,7 +174,8 @@ public final class MemberLifecycle {
         long nowNanos = System.nanoTime();
         MemberId transferee = consensus.membership().members().voters().stream()
                 .filter(voter -> !voter.equals(self) && network.connectedSinceNanos(voter) != 0)
-                .max(Comparator.comparingLong(voter -> nowNanos - network.connectedSinceNanos(voter)))
+                .max(Comparator.comparingLong(consensus.membership()::lastLogIndex)
+                        .thenComparingLong(voter -> nowNanos - network.connectedSinceNanos(voter)))
                 .orElse(null);
         if (transferee == null) {
             return;

@@ -31,7 +31,8 @@ import org.slf4j.LoggerFactory;
 public final class MemberStatusCollector {
     private static final Logger LOG = LoggerFactory.getLogger(MemberStatusCollector.class);
 
-    private static final Duration QUERY_TIMEOUT = Duration.ofSeconds(1);
+    /** Long enough for a distant member. One that is cut off delays every round by this much. */
+    private static final Duration QUERY_TIMEOUT = Duration.ofSeconds(2);
 
     /** The minimum time between the starts of two rounds. */
     static final Duration MIN_INTERVAL = Duration.ofMillis(200);
@@ -67,7 +68,7 @@ public final class MemberStatusCollector {
                         ByteBuffer.wrap(localStatus.get().toByteArray())));
     }
 
-    /** Returns the status of each member that responds within a second. The future never fails. */
+    /** Returns the status of each member that responds in time. The future never fails. */
     public synchronized CompletableFuture<Map<MemberId, MemberStatus>> collect() {
         long nowNanos = nanoClock.getAsLong();
         if (round == null || (round.isDone() && nowNanos - roundStartNanos >= MIN_INTERVAL.toNanos())) {

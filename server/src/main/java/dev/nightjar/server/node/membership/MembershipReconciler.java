@@ -142,18 +142,18 @@ public final class MembershipReconciler {
         long deadlineNanos = System.nanoTime() + timeout.toNanos();
         try {
             return CompletableFuture.supplyAsync(
-                    () -> System.nanoTime() - deadlineNanos > 0 ? RETRY : run(change), worker);
+                    () -> System.nanoTime() - deadlineNanos > 0 ? RETRY : run(change, timeout), worker);
         } catch (RejectedExecutionException e) {
             return CompletableFuture.completedFuture(new Result.Failed(ApiError.TOO_MANY_REQUESTS));
         }
     }
 
-    private Result run(VoterChange change) {
+    private Result run(VoterChange change, Duration timeout) {
         try {
             if (!consensus.status().isLeader()) {
                 return RETRY;
             }
-            var _ = consensus.readBarrier(electionTimeout).join();
+            var _ = consensus.readBarrier(timeout).join();
             // Repair first, so that a new voter that has caught up counts in the quorum check.
             pendingSteps().stream()
                     .filter(step -> !step.member().equals(change.member()))

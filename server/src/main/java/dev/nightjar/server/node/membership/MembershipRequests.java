@@ -12,6 +12,7 @@ import dev.nightjar.common.TaskRunner;
 import dev.nightjar.consensus.Consensus;
 import dev.nightjar.consensus.ConsensusStatus;
 import dev.nightjar.consensus.MemberId;
+import dev.nightjar.consensus.Membership;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.MemberChange;
 import dev.nightjar.core.apply.Result;
@@ -24,7 +25,9 @@ import dev.nightjar.server.peer.PeerNetwork;
 import dev.nightjar.server.peer.PeerQueries;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
@@ -103,8 +106,8 @@ public final class MembershipRequests {
     }
 
     private Result run(MemberChange change) {
-        long deadlineNanos = System.nanoTime() + timeout.toNanos();
         MemberId member = new MemberId(change.member().getID());
+        Deadline deadline = new Deadline(member);
         boolean promote = change.kind() == MemberChange.Kind.PROMOTE;
         boolean createsReplica =
                 change.kind() == MemberChange.Kind.ADD_REPLICA || change.kind() == MemberChange.Kind.CONVERT_TO_REPLICA;
@@ -112,16 +115,16 @@ public final class MembershipRequests {
             return new Result.Failed(ApiError.REPLICAS_UNSUPPORTED);
         }
         Result result = switch (change.kind()) {
-            case REMOVE -> sendToLeader(member, Action.REMOVE, deadlineNanos);
-            case PROMOTE -> sendToLeader(member, Action.PROMOTE, deadlineNanos);
-            case CONVERT_TO_REPLICA -> sendToLeader(member, Action.CONVERT_TO_REPLICA, deadlineNanos);
+            case REMOVE -> sendToLeader(member, Action.REMOVE, deadline);
+            case PROMOTE -> sendToLeader(member, Action.PROMOTE, deadline);
+            case CONVERT_TO_REPLICA -> sendToLeader(member, Action.CONVERT_TO_REPLICA, deadline);
             case ADD, ADD_REPLICA, UPDATE, KEEP_ONLY -> reconciler.updateRegistry(change);
         };
         if (result instanceof Result.MembersChanged changed) {
             awaitApplied(changed.members());
             // Wait for the promoted member, which rejects clients until it has applied its promotion.
             while (promote && !passBarrier(member).join()) {
-                if (!awaitRetry(deadlineNanos)) {
+                if (!awaitRetry(deadline)) {
                     return timeoutResult();
                 }
             }
@@ -142,10 +145,10 @@ public final class MembershipRequests {
         return rejections.stream().anyMatch(CompletableFuture::join);
     }
 
-    private Result sendToLeader(MemberId member, Action action, long deadlineNanos) {
+    private Result sendToLeader(MemberId member, Action action, Deadline deadline) {
         VoterChange change = new VoterChange(member, action, false);
         do {
-            Result result = attempt(change, deadlineNanos);
+            Result result = attempt(change, deadline);
             if (result.equals(UNKNOWN_OUTCOME)) {
                 change = new VoterChange(member, action, true);
             } else if (!result.equals(RETRY)) {
@@ -159,13 +162,13 @@ public final class MembershipRequests {
                                 .toList())
                         : new Result.Failed(ApiError.STOPPED);
             }
-        } while (awaitRetry(deadlineNanos));
+        } while (awaitRetry(deadline));
         boolean leaderless = !closed && !change.repeated() && consensus.status().leader() == null;
         return action == Action.PROMOTE && leaderless ? new Result.Failed(ApiError.NO_LEADER) : timeoutResult();
     }
 
     /** Sends a change to the current leader once; returns a result of {@link MembershipReconciler#change}. */
-    private Result attempt(VoterChange change, long deadlineNanos) {
+    private Result attempt(VoterChange change, Deadline deadline) {
         ConsensusStatus status = consensus.status();
         MemberId leader = status.leader();
         if (leader == null) {
@@ -176,7 +179,7 @@ public final class MembershipRequests {
                 : queries.send(leader, change.topic(), change.encode(), timeout)
                         .handle((bytes, failure) ->
                                 bytes == null ? failureResult(failure) : VoterChange.decodeResult(bytes));
-        while (!response.isDone() && !closed && System.nanoTime() - deadlineNanos < 0 && !hasLeaderChanged(leader)) {
+        while (!response.isDone() && !closed && !deadline.isExpired() && !hasLeaderChanged(leader)) {
             var _ = tasks.orTimeout(response.copy(), Duration.ofMillis(RETRY_MILLIS))
                     .exceptionally(_ -> UNKNOWN_OUTCOME)
                     .join();
@@ -195,15 +198,19 @@ public final class MembershipRequests {
 
     /**
      * Waits until the members have applied the change, because serializable member lists and joining members read local
-     * state. An unresponsive member delays this by at most one election timeout; other read replicas are not awaited.
+     * state. An unresponsive member delays this by at most one election timeout, plus an allowance for slow links: twice the duration of a local read barrier. Other read replicas are not awaited.
      */
     private void awaitApplied(List<Member> members) {
+        long startNanos = System.nanoTime();
         CompletableFuture<?>[] barriers = members.stream()
                 .filter(member -> !member.getName().isEmpty())
-                .filter(member -> member.getID() == self.value() || !registry.isReplica(member.getID()))
+                .filter(member -> member.getID() != self.value() && !registry.isReplica(member.getID()))
                 .map(member -> passBarrier(new MemberId(member.getID())))
                 .toArray(CompletableFuture<?>[]::new);
-        var _ = tasks.orTimeout(CompletableFuture.allOf(barriers), electionTimeout)
+        boolean passed = members.stream().anyMatch(member -> member.getID() == self.value())
+                && passBarrier(self).join();
+        long allowanceNanos = passed ? 2 * (System.nanoTime() - startNanos) : 0;
+        var _ = tasks.orTimeout(CompletableFuture.allOf(barriers), electionTimeout.plusNanos(allowanceNanos))
                 .handle((_, _) -> true)
                 .join();
     }
@@ -221,9 +228,9 @@ public final class MembershipRequests {
                                 : response.get() == 1);
     }
 
-    private boolean awaitRetry(long deadlineNanos) {
+    private boolean awaitRetry(Deadline deadline) {
         LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(RETRY_MILLIS));
-        return !closed && System.nanoTime() - deadlineNanos < 0;
+        return !closed && !deadline.isExpired();
     }
 
     private Result timeoutResult() {
@@ -233,5 +240,42 @@ public final class MembershipRequests {
     /** Fails the requests that are waiting for a leader. */
     public void close() {
         closed = true;
+    }
+
+    /**
+     * The request timeout, restarted whenever a change completes a step. A promotion takes four commits, and the removal
+     * of the leader an election and three. Not thread-safe.
+     */
+    private final class Deadline {
+        private final MemberId member;
+
+        /** Each stage restarts the timeout only once, so that a change that is reverted repeatedly still times out. */
+        private final Set<Stage> reached = new HashSet<>();
+
+        private long endNanos = System.nanoTime() + timeout.toNanos();
+
+        Deadline(MemberId member) {
+            this.member = member;
+            reached.add(stage());
+        }
+
+        private record Stage(@Nullable MemberId leader, boolean voter, boolean learner, boolean registeredAsVoter) {}
+
+        private Stage stage() {
+            Membership.Members configuration = consensus.membership().members();
+            Member registered = registry.find(member.value());
+            return new Stage(
+                    consensus.status().leader(),
+                    configuration.voters().contains(member),
+                    configuration.learners().contains(member),
+                    registered != null && !registered.getIsLearner());
+        }
+
+        boolean isExpired() {
+            if (reached.add(stage())) {
+                endNanos = System.nanoTime() + timeout.toNanos();
+            }
+            return System.nanoTime() - endNanos >= 0;
+        }
     }
 }
