@@ -13,6 +13,7 @@ import dev.nightjar.server.listener.ListenUrls;
 import dev.nightjar.server.listener.PeerListener;
 import dev.nightjar.server.metrics.Metrics;
 import dev.nightjar.server.node.Node;
+import dev.nightjar.server.peer.PeerConnections;
 import dev.nightjar.server.trace.Tracing;
 import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.inprocess.InProcessChannel;
@@ -46,7 +47,7 @@ public final class NightjarServer implements AutoCloseable {
     private final ServerConfig config;
     private final EventLoops loops;
     private final Node node;
-    private final Runnable closePeerNetwork;
+    private final PeerConnections peerConnections;
     private final PeerListener peerListener;
     private final ClientListener clientListener;
     private final WireServer metricsListener;
@@ -58,7 +59,7 @@ public final class NightjarServer implements AutoCloseable {
             ServerConfig config,
             EventLoops loops,
             Node node,
-            Runnable closePeerNetwork,
+            PeerConnections peerConnections,
             PeerListener peerListener,
             ClientListener clientListener,
             WireServer metricsListener,
@@ -66,7 +67,7 @@ public final class NightjarServer implements AutoCloseable {
         this.config = config;
         this.loops = loops;
         this.node = node;
-        this.closePeerNetwork = closePeerNetwork;
+        this.peerConnections = peerConnections;
         this.peerListener = peerListener;
         this.clientListener = clientListener;
         this.metricsListener = metricsListener;
@@ -194,7 +195,7 @@ public final class NightjarServer implements AutoCloseable {
                 transferLeadership.run();
                 peerListener.close();
                 node.close();
-                closePeerNetwork.run(); // Raft needs its outgoing connections until the node has closed
+                peerConnections.close(); // Raft needs its outgoing connections until the node has closed
                 loops.close();
             });
         } finally {

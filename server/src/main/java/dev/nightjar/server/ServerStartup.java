@@ -127,7 +127,6 @@ final class ServerStartup {
         EventLoops loops = environment.loops().get();
         rollback.push(loops::close);
         EventLoops peerLoop = loops.newDedicatedLoop("nightjar-peer-loop");
-        rollback.push(peerLoop::close);
         PeerAddressBook addresses =
                 new PeerAddressBook(bootstrap.members(), config.peer().advertiseUrls());
         PeerConnections connections =
@@ -161,12 +160,8 @@ final class ServerStartup {
         HttpHandler http = clientHandler(node, monitoring, services.gateway());
         ClientListener clients = ClientListener.open(config, loops, budget, services, http);
         maybeDefragment(node);
-        Runnable closePeerNetwork = () -> {
-            connections.close();
-            peerLoop.close();
-        };
         NightjarServer server =
-                new NightjarServer(config, loops, node, closePeerNetwork, peers, clients, metricsListener, tracing);
+                new NightjarServer(config, loops, node, connections, peers, clients, metricsListener, tracing);
         rollback.clear();
         rollback.push(server::abort);
 

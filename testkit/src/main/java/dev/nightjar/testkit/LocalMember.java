@@ -13,8 +13,10 @@ import dev.nightjar.server.node.datadir.MemberRemovedException;
 import dev.nightjar.wire.EventLoops;
 import io.netty.channel.EventLoop;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -163,15 +165,19 @@ public final class LocalMember {
      * Blocks the event loops until {@link #resume}, as a long GC pause would. The member neither receives nor sends,
      * but its clocks keep running. Returns once all event loops are blocked.
      */
-    public synchronized void pause() {
+    public void pause() {
+        pause(EventLoops::withDedicated);
+    }
+
+    synchronized void pause(Function<EventLoops, List<EventLoop>> selector) {
         Running current = running;
         if (current == null || pauseLatch != null) {
             return;
         }
+        List<EventLoop> loops = selector.apply(current.loops);
         CountDownLatch resumed = new CountDownLatch(1);
-        CountDownLatch blocked =
-                new CountDownLatch(current.loops.allWithDedicated().size());
-        for (EventLoop loop : current.loops.allWithDedicated()) {
+        CountDownLatch blocked = new CountDownLatch(loops.size());
+        for (EventLoop loop : loops) {
             loop.execute(() -> {
                 blocked.countDown();
                 await(resumed);

@@ -60,8 +60,8 @@ public final class EventLoops implements AutoCloseable {
 
     private final MultiThreadIoEventLoopGroup group;
     private final List<EventLoop> all;
-    private final List<EventLoop> dedicatedLoops = new CopyOnWriteArrayList<>();
     private final boolean epoll;
+    private final List<EventLoops> dedicated = new CopyOnWriteArrayList<>();
     private final List<Thread> threads = new CopyOnWriteArrayList<>();
     private final List<Thread> blockingThreads = new CopyOnWriteArrayList<>();
 
@@ -104,16 +104,17 @@ public final class EventLoops implements AutoCloseable {
         return new EventLoops(loops, false, THREAD_NAME);
     }
 
-    /** Creates an independent group of one event loop with the same transport. The caller must close it. */
+    /** Creates a group of one event loop with the same transport. It is closed with this group, but shares no work. */
     public EventLoops newDedicatedLoop(String threadName) {
-        EventLoops created = new EventLoops(1, epoll, threadName);
-        dedicatedLoops.addAll(created.all());
-        return created;
+        EventLoops loop = new EventLoops(1, epoll, threadName);
+        dedicated.add(loop);
+        return loop;
     }
 
-    /** Returns the event loops of this group and the dedicated ones that were created from it. */
-    public List<EventLoop> allWithDedicated() {
-        return Stream.concat(all().stream(), dedicatedLoops.stream()).toList();
+    /** Returns {@link #all} and the {@linkplain #newDedicatedLoop dedicated} event loops. */
+    public List<EventLoop> withDedicated() {
+        return Stream.concat(all.stream(), dedicated.stream().flatMap(loop -> loop.all.stream()))
+                .toList();
     }
 
     /** Returns the event loops in a fixed order. */
@@ -175,6 +176,7 @@ public final class EventLoops implements AutoCloseable {
     /** Closes all connections abruptly and stops the threads. Waits for them unless called on an event loop. */
     @Override
     public void close() {
+        dedicated.forEach(EventLoops::close);
         var _ = group.shutdownGracefully(0, CLOSE_TIMEOUT_SECONDS, TimeUnit.SECONDS);
         for (EventLoop loop : all) {
             if (loop.inEventLoop()) {
