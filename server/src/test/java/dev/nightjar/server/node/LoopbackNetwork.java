@@ -26,6 +26,7 @@ public final class LoopbackNetwork {
     private static final long LOSS_DETECTION_MILLIS = 400;
 
     private final Map<MemberId, Port> ports = new ConcurrentHashMap<>();
+    private final Set<PeerChannel> blocked = ConcurrentHashMap.newKeySet();
     private final Set<Link> cut = ConcurrentHashMap.newKeySet();
     private final Map<MemberId, UnaryOperator<ByteBuffer>> rewriters = new ConcurrentHashMap<>();
 
@@ -57,9 +58,15 @@ public final class LoopbackNetwork {
         rewriters.put(to, rewrite);
     }
 
+    /** Fails all further requests on a channel. */
+    void block(PeerChannel channel) {
+        blocked.add(channel);
+    }
+
     /** Removes all faults. */
     public void heal() {
         cut.clear();
+        blocked.clear();
         rewriters.clear();
     }
 
@@ -87,7 +94,7 @@ public final class LoopbackNetwork {
             CompletableFuture<ByteBuffer> response = new CompletableFuture<>();
             deliver(self, target, response, () -> {
                 Port port = ports.get(target);
-                if (port == null) {
+                if (port == null || blocked.contains(channel)) {
                     response.completeExceptionally(failure(PeerException.Reason.UNREACHABLE));
                     return;
                 }

@@ -13,7 +13,11 @@ import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.mvcc.RangeQuery;
+import dev.nightjar.server.LogCapture;
+import dev.nightjar.server.Polling;
+import dev.nightjar.server.http.NodeHealth;
 import dev.nightjar.server.node.proposal.PendingWrite;
+import dev.nightjar.server.peer.PeerChannel;
 import io.netty.channel.EventLoop;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -27,6 +31,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
@@ -38,6 +43,9 @@ import org.junit.jupiter.api.io.TempDir;
 final class ThreeNodeClusterTest {
     private static final int WRITES = 300;
     private static final int ROUNDS = 4;
+
+    @RegisterExtension
+    final LogCapture commitLog = LogCapture.of(CommitMonitor.class);
 
     @TempDir
     Path directory;
@@ -194,6 +202,32 @@ final class ThreeNodeClusterTest {
             assertAgreement(cluster);
             assertThat(failed).allMatch(failure -> failure.endsWith(": " + ApiError.STOPPED));
             assertThat(missing).isEmpty();
+        }
+    }
+
+    @Test
+    void every_member_fails_its_health_check_while_heartbeats_pass_but_entries_do_not() throws Exception {
+        try (ThreeNodeCluster cluster = new ThreeNodeCluster(directory)) {
+            List<NodeHealth> members = ThreeNodeCluster.ALL.stream()
+                    .map(id -> new NodeHealth(cluster.node(id)))
+                    .toList();
+            members.forEach(
+                    member -> assertThat(member.linearizableRead().join()).isNull());
+            cluster.network.block(PeerChannel.LOG);
+            assertThat(put(cluster, cluster.awaitLeader(null), "key").join()).isInstanceOf(Result.Failed.class);
+
+            for (NodeHealth member : members) {
+                Polling.await()
+                        .untilAsserted(
+                                () -> assertThat(member.linearizableRead().join())
+                                        .isEqualTo("writes are pending, but none is being committed"));
+            }
+            assertThat(commitLog.events())
+                    .anyMatch(event -> event.getKeyValuePairs().toString().contains("no quorum has acknowledged"));
+
+            cluster.network.heal();
+            members.forEach(member ->
+                    ThreeNodeCluster.await(() -> member.linearizableRead().join() == null));
         }
     }
 }
