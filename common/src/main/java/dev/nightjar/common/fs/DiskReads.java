@@ -19,10 +19,15 @@ public final class DiskReads {
      */
     public static <T extends @Nullable Object> T ifCached(Supplier<T> read, Supplier<T> otherwise) {
         try {
-            return ScopedValue.where(BEFORE_READ, DiskReads::refuse).call(read::get);
+            return requireCached(read);
         } catch (WouldBlockException e) {
             return otherwise.get();
         }
+    }
+
+    /** Like {@link #ifCached}, but leaves the {@link WouldBlockException} to the caller. */
+    public static <T extends @Nullable Object> T requireCached(Supplier<T> read) {
+        return ScopedValue.where(BEFORE_READ, DiskReads::refuse).call(read::get);
     }
 
     /** Runs a task, and calls the listener before each of its reads from disk. Calls can be nested. */
@@ -48,7 +53,8 @@ public final class DiskReads {
         return BEFORE_READ.orElse(() -> {});
     }
 
-    private static final class WouldBlockException extends RuntimeException {
+    /** Aborts a read that may not wait for the disk. */
+    public static final class WouldBlockException extends RuntimeException {
         private static final long serialVersionUID = 1;
 
         WouldBlockException() {

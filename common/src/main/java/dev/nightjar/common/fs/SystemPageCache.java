@@ -27,6 +27,7 @@ final class SystemPageCache implements PageCache {
     /** An epoch lasts 2^28 ns, about a quarter of a second. */
     private static final int EPOCH_SHIFT = 28;
 
+    private static final int PAGE_SHIFT = Integer.numberOfTrailingZeros(PAGE_BYTES);
     private static final int BLOCK_PAGES = Integer.SIZE;
     private static final long BLOCK_BYTES = (long) BLOCK_PAGES * PAGE_BYTES;
     private static final long ALL_PAGES = (1L << BLOCK_PAGES) - 1;
@@ -52,11 +53,21 @@ final class SystemPageCache implements PageCache {
 
     @Override
     public boolean contains(MemorySegment mapping, long from, long to) {
+        long first = from >>> PAGE_SHIFT;
+        long last = (to - 1) >>> PAGE_SHIFT;
+        return (last - first <= 1 && isKnown(first) && (first == last || isKnown(last))) || query(mapping, first, last);
+    }
+
+    private boolean isKnown(long page) {
         AtomicLongArray known = blocks;
-        for (long page = from / PAGE_BYTES; page * PAGE_BYTES < to; page++) {
-            int block = (int) (page / BLOCK_PAGES);
-            long state = block < known.length() ? known.getOpaque(block) : 0;
-            if (!(isCurrent(state) && (state & bit(page)) != 0) && !query(mapping, page)) {
+        int block = (int) (page / BLOCK_PAGES);
+        long state = block < known.length() ? known.getPlain(block) : 0;
+        return isCurrent(state) && (state & bit(page)) != 0;
+    }
+
+    private boolean query(MemorySegment mapping, long firstPage, long lastPage) {
+        for (long page = firstPage; page <= lastPage; page++) {
+            if (!isKnown(page) && !query(mapping, page)) {
                 return false;
             }
         }

@@ -14,9 +14,11 @@ import dev.nightjar.api.etcdserverpb.ResponseHeader;
 import dev.nightjar.api.etcdserverpb.ResponseOp;
 import dev.nightjar.api.etcdserverpb.TxnRequest;
 import dev.nightjar.api.etcdserverpb.TxnResponse;
+import dev.nightjar.common.fs.DiskReads;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.lease.Lease;
 import dev.nightjar.core.lease.Lessor;
+import dev.nightjar.core.mvcc.KeyVersion;
 import dev.nightjar.core.mvcc.KvView;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.RangeQuery;
@@ -25,9 +27,10 @@ import dev.nightjar.core.mvcc.ResponseBudget.Reservation;
 import dev.nightjar.core.mvcc.WriteTxn;
 import dev.nightjar.core.mvcc.WriteTxn.DeleteResult;
 import java.nio.ByteBuffer;
-import java.util.ArrayList;
 import java.util.List;
+import java.util.function.LongSupplier;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 
 /**
  * Applies puts, deletes and transactions to the store, and keeps lease attachments and operation counts in sync.
@@ -45,6 +48,9 @@ final class KvApplier {
      * keys, and still far below the maximum frame size.
      */
     static final long MAX_ENTRY_GROWTH_BYTES = 512L << 20;
+
+    /** Searching more leases for a key takes longer than reading its record from an SSD. */
+    private static final int MAX_SEARCHED_LEASES = 1024;
 
     private static final byte[] NO_END = {};
 
@@ -97,12 +103,13 @@ final class KvApplier {
                 lease = put.ignoreLease() ? current.lease() : lease;
             }
             putKey(txn, put.key(), value, lease);
-            KvView previous = put.prevKv() ? txn.previous() : null;
-            if (previous == null) {
-                return new Result.Put(txn.revision(), null);
-            }
-            if (reservation.tryAdd(1, previous.encodedLength())) {
-                return new Result.Put(txn.revision(), previous.toByteArray(false), reservation.bytes());
+            List<byte[]> previous = put.prevKv()
+                    ? TxnResponseBuilder.tryCopy(
+                            reservation, () -> Stream.ofNullable(txn.previous()).toList())
+                    : List.of();
+            if (previous != null) {
+                return new Result.Put(
+                        txn.revision(), previous.isEmpty() ? null : previous.getFirst(), reservation.bytes());
             }
             PutResponse skeleton = PutResponse.getDefaultInstance();
             return defer(txn, skeleton, RangeQuery.of(put.key()), DeferredResponse.TAG_PUT_PREV_KV, reservation);
@@ -120,15 +127,13 @@ final class KvApplier {
                 return new Result.Failed(ApiError.REQUEST_TOO_LARGE);
             }
             DeleteResult deleted = deleteKeys(txn, key, end);
-            List<byte[]> previous = new ArrayList<>();
-            if (request.getPrevKv()) {
-                if (!TxnResponseBuilder.tryReserve(reservation, deleted)) {
-                    var skeleton = DeleteRangeResponse.newBuilder().setDeleted(deleted.count());
-                    RangeQuery query = RangeQuery.range(key, end);
-                    return defer(txn, skeleton.build(), query, DeferredResponse.TAG_DELETE_PREV_KVS, reservation);
-                }
-                deleted.forEach(kv -> previous.add(kv.previous().toByteArray(false)));
+            List<byte[]> previous = request.getPrevKv() ? TxnResponseBuilder.tryCopy(reservation, deleted) : List.of();
+            if (previous == null) {
+                var skeleton = DeleteRangeResponse.newBuilder().setDeleted(deleted.count());
+                RangeQuery query = RangeQuery.range(key, end);
+                return defer(txn, skeleton.build(), query, DeferredResponse.TAG_DELETE_PREV_KVS, reservation);
             }
+
             return new Result.Deleted(txn.revision(), deleted.count(), previous, reservation.bytes());
         } finally {
             txn.end();
@@ -142,7 +147,7 @@ final class KvApplier {
         }
         var read = new DeferredResponse.Read(0, query.atRevision(txn.baseRevision()), List.of(), 0, tag, false);
         var response = new DeferredResponse(store.view(txn.baseRevision()), skeleton, List.of(read));
-        return new Result.Deferred(txn.revision(), response, 0);
+        return new Result.Deferred(txn.revision(), response, reservation.bytes());
     }
 
     /**
@@ -172,15 +177,29 @@ final class KvApplier {
 
     private void putKey(WriteTxn txn, byte[] key, ByteBuffer value, long lease) {
         txn.put(key, value, lease);
-        lessor.reattach(key, txn.previousLease(), lease);
+        lessor.reattach(key, txn.hadLease() ? previousLease(key, txn::previousLease) : 0, lease);
         counts.puts.increment();
         counts.putBytes.add(key.length + (long) value.remaining());
+    }
+
+    /** Returns the lease that a key is still attached to. If its record is not cached, the leases are searched for it. */
+    private long previousLease(byte[] key, LongSupplier fromRecord) {
+        if (lessor.all().size() > MAX_SEARCHED_LEASES) {
+            return fromRecord.getAsLong();
+        }
+        return DiskReads.ifCached(
+                fromRecord::getAsLong,
+                () -> lessor.all().stream()
+                        .filter(lease -> lease.contains(key))
+                        .mapToLong(Lease::id)
+                        .findAny()
+                        .orElse(0));
     }
 
     private DeleteResult deleteKeys(WriteTxn txn, byte[] key, byte[] end) {
         DeleteResult deleted = txn.delete(key, end);
         if (deleted.hadLeases()) {
-            deleted.forEach(kv -> lessor.reattach(kv.key(), kv.lease(), 0));
+            deleted.forEach(kv -> lessor.reattach(kv.key(), previousLease(kv.key(), kv::lease), 0));
         }
         counts.deletes.increment();
         return deleted;
@@ -210,6 +229,11 @@ final class KvApplier {
         @Override
         public void forEach(RangeQuery query, Predicate<KvView> visitor) {
             txn.forEach(query, visitor);
+        }
+
+        @Override
+        public void forEachVersion(RangeQuery query, Predicate<KeyVersion> visitor) {
+            txn.forEachVersion(query, visitor);
         }
 
         Result execute(TxnRequest request) {
@@ -275,12 +299,12 @@ final class KvApplier {
 
         private PutResponse put(PutRequest request) {
             byte[] key = request.getKey().toByteArray();
-            boolean needsPrevious = request.getPrevKv() || request.getIgnoreValue() || request.getIgnoreLease();
+            boolean needsPrevious = request.getIgnoreValue() || request.getIgnoreLease();
             KvView previous = needsPrevious ? txn.get(key) : null;
-            // Copy it first: the next write may invalidate the KvView.
+
             PutResponse.Builder response = PutResponse.newBuilder();
-            if (request.getPrevKv() && previous != null) {
-                builder.addPrevKv(response, key, previous);
+            if (request.getPrevKv()) {
+                builder.addPrevKv(response, key);
             }
             ByteBuffer value = request.getIgnoreValue() && previous != null
                     ? previous.value()

@@ -12,6 +12,7 @@ import dev.nightjar.api.etcdserverpb.RangeRequest;
 import dev.nightjar.api.etcdserverpb.RequestOp;
 import dev.nightjar.api.etcdserverpb.TxnRequest;
 import dev.nightjar.core.ApiError;
+import dev.nightjar.core.mvcc.KeyVersion;
 import dev.nightjar.core.mvcc.KvView;
 import dev.nightjar.core.mvcc.RangeQuery;
 import dev.nightjar.core.mvcc.RangeResult;
@@ -40,6 +41,11 @@ final class TxnPlan {
 
         /** Visits any number of keys in order, until the visitor returns false. */
         void forEach(RangeQuery query, Predicate<KvView> visitor);
+
+        /** Like {@link #forEach}, for a visitor that needs neither value nor lease. */
+        default void forEachVersion(RangeQuery query, Predicate<KeyVersion> visitor) {
+            forEach(query, kv -> visitor.test(KeyVersion.of(kv)));
+        }
     }
 
     private final Source source;
@@ -128,23 +134,24 @@ final class TxnPlan {
     private boolean applyCompare(Compare compare) {
         // A missing key has no value to compare, and all its numeric fields are zero.
         boolean[] result = {compare.getTarget() != Compare.CompareTarget.VALUE && compareNumber(compare, 0)};
-        source.forEach(RangeQueries.all(compare.getKey(), compare.getRangeEnd()), kv -> {
-            result[0] = compareKv(compare, kv);
-            return result[0];
-        });
+        Predicate<Boolean> holds = matched -> {
+            result[0] = matched;
+            return matched;
+        };
+        RangeQuery keys = RangeQueries.all(compare.getKey(), compare.getRangeEnd());
+        switch (compare.getTarget()) {
+            case VERSION -> source.forEachVersion(keys, kv -> holds.test(compareNumber(compare, kv.version())));
+            case CREATE -> source.forEachVersion(keys, kv -> holds.test(compareNumber(compare, kv.createRevision())));
+            case MOD -> source.forEachVersion(keys, kv -> holds.test(compareNumber(compare, kv.modRevision())));
+            case LEASE -> source.forEach(keys, kv -> holds.test(compareNumber(compare, kv.lease())));
+            case VALUE -> source.forEach(keys, kv -> holds.test(compareValue(compare, kv)));
+            case UNRECOGNIZED -> {} // every key compares like a missing one
+        }
         return result[0];
     }
 
-    private static boolean compareKv(Compare compare, KvView kv) {
-        return switch (compare.getTarget()) {
-            case VERSION -> compareNumber(compare, kv.version());
-            case CREATE -> compareNumber(compare, kv.createRevision());
-            case MOD -> compareNumber(compare, kv.modRevision());
-            case LEASE -> compareNumber(compare, kv.lease());
-            case VALUE ->
-                matches(compare, compareUnsigned(kv.value(), compare.getValue().asReadOnlyByteBuffer()));
-            case UNRECOGNIZED -> matches(compare, 0);
-        };
+    private static boolean compareValue(Compare compare, KvView kv) {
+        return matches(compare, compareUnsigned(kv.value(), compare.getValue().asReadOnlyByteBuffer()));
     }
 
     /** Reads no more of the stored value than the operand's length, so the request size bounds the cost. */

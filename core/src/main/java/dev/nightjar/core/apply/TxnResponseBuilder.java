@@ -12,6 +12,7 @@ import dev.nightjar.api.etcdserverpb.RangeResponse;
 import dev.nightjar.api.etcdserverpb.ResponseHeader;
 import dev.nightjar.api.etcdserverpb.TxnResponse;
 import dev.nightjar.api.mvccpb.KeyValue;
+import dev.nightjar.common.fs.DiskReads;
 import dev.nightjar.core.ProtoParser;
 import dev.nightjar.core.apply.DeferredResponse.Read;
 import dev.nightjar.core.apply.DeferredResponse.Write;
@@ -25,10 +26,11 @@ import dev.nightjar.core.mvcc.WriteTxn.DeleteResult;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.LongFunction;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Collects the key-values in the response to one transaction. Small results are copied at once and the others go into
+ * Collects the key-values in the response to one transaction. Small, cached results are copied at once and the others go into
  * a {@link DeferredResponse}, so neither apply time nor memory depends on how much is read. Not thread-safe.
  */
 final class TxnResponseBuilder {
@@ -62,16 +64,34 @@ final class TxnResponseBuilder {
         return ResponseHeader.newBuilder().setRevision(revision).build();
     }
 
-    /** Reserves memory for copies of all deleted key-values. Returns false if they have to be read later. */
-    static boolean tryReserve(Reservation reservation, DeleteResult deleted) {
+    /** Copies the key-values of a delete like {@link #tryCopy(Reservation, Supplier)}. */
+    static @Nullable List<byte[]> tryCopy(Reservation reservation, DeleteResult deleted) {
         if (deleted.count() > MAX_COPIED_KEYS) {
-            return false;
+            return null;
         }
+        return tryCopy(reservation, () -> {
+            List<KvView> kvs = new ArrayList<>();
+            deleted.forEach(key -> kvs.add(key.previous()));
+            return kvs;
+        });
+    }
+
+    /** Returns encoded copies of key-values, or null if they are too large or not cached and have to be read later. */
+    static @Nullable List<byte[]> tryCopy(Reservation reservation, Supplier<List<KvView>> read) {
+        return reservation.isDiscarded()
+                ? null
+                : DiskReads.<@Nullable List<byte[]>>ifCached(
+                        () -> copyIfSmall(reservation, read.get(), false), () -> null);
+    }
+
+    private static @Nullable List<byte[]> copyIfSmall(Reservation reservation, List<KvView> kvs, boolean keysOnly) {
         long bytes = 0;
-        for (DeleteResult.DeletedKey key : deleted) {
-            bytes += key.previous().encodedLength();
+        for (KvView kv : kvs) {
+            bytes += keysOnly ? kv.encodedLengthWithoutValue() : kv.encodedLength();
         }
-        return reservation.tryAdd(deleted.count(), bytes);
+        return reservation.tryAdd(kvs.size(), bytes)
+                ? kvs.stream().map(kv -> kv.toByteArray(keysOnly)).toList()
+                : null;
     }
 
     void beginOperation() {
@@ -87,36 +107,35 @@ final class TxnResponseBuilder {
         RangeResponse.Builder response = RangeResponse.newBuilder().setHeader(header(revision));
         if (!reservation.isDiscarded()) {
             RangeQuery query = RangeQueries.of(request);
-            RangeResult result = readIfSmall(query);
-            if (result == null) {
+            if (!DiskReads.ifCached(() -> readIfSmall(query, response), () -> false)) {
                 defer(query, DeferredResponse.TAG_RANGE_KVS, true);
-            } else {
-                response.setCount(result.count()).setMore(result.more());
-                result.kvs().forEach(kv -> response.addKvs(copy(kv, request.getKeysOnly())));
             }
         }
         return response.build();
     }
 
-    private @Nullable RangeResult readIfSmall(RangeQuery query) {
+    /** Fills in the response and returns true, or leaves it unchanged. */
+    private boolean readIfSmall(RangeQuery query, RangeResponse.Builder response) {
         if (!query.isSingleKey()) {
             if (query.revision() > 0) {
-                return null; // even counting may need a scan at an old revision
+                return false; // even counting may need a scan at an old revision
             }
-            RangeResult counted = source.range(query.withCountOnly());
+            long count = source.range(query.withCountOnly()).count();
             if (query.countOnly()) {
-                return counted;
+                response.setCount(count);
+                return true;
             }
-            if (counted.count() > MAX_COPIED_KEYS || sortsLargeValues(query)) {
-                return null;
+            if (count > MAX_COPIED_KEYS || sortsLargeValues(query)) {
+                return false;
             }
         }
         RangeResult result = source.range(query);
-        long bytes = 0;
-        for (KvView kv : result.kvs()) {
-            bytes += query.keysOnly() ? kv.encodedLengthWithoutValue() : kv.encodedLength();
+        List<byte[]> copies = copyIfSmall(reservation, result.kvs(), query.keysOnly());
+        if (copies != null) {
+            response.setCount(result.count()).setMore(result.more());
+            copies.forEach(kv -> response.addKvs(parse(kv)));
         }
-        return reservation.tryAdd(result.kvs().size(), bytes) ? result : null;
+        return copies != null;
     }
 
     /** Sorting by value may read every value in full, even if the response has few or none of them. */
@@ -129,17 +148,20 @@ final class TxnResponseBuilder {
         return kvs.stream().mapToLong(KvView::valueLength).sum() > Reservation.MAX_BYTES;
     }
 
-    void addPrevKv(PutResponse.Builder response, byte[] key, KvView previous) {
-        if (reservation.tryAdd(1, previous.encodedLength())) {
-            response.setPrevKv(copy(previous, false));
+    void addPrevKv(PutResponse.Builder response, byte[] key) {
+        List<byte[]> copies =
+                tryCopy(reservation, () -> source.range(RangeQuery.of(key)).kvs());
+        if (copies != null) {
+            copies.forEach(kv -> response.setPrevKv(parse(kv)));
         } else if (!reservation.isDiscarded()) {
             defer(RangeQuery.of(key), DeferredResponse.TAG_PUT_PREV_KV, false);
         }
     }
 
     void addPrevKvs(DeleteRangeResponse.Builder response, RangeQuery query, DeleteResult deleted) {
-        if (tryReserve(reservation, deleted)) {
-            deleted.forEach(key -> response.addPrevKvs(copy(key.previous(), false)));
+        List<byte[]> copies = tryCopy(reservation, deleted);
+        if (copies != null) {
+            copies.forEach(kv -> response.addPrevKvs(parse(kv)));
         } else if (!reservation.isDiscarded()) {
             defer(query, DeferredResponse.TAG_DELETE_PREV_KVS, false);
         }
@@ -177,9 +199,9 @@ final class TxnResponseBuilder {
         return new Result.Deferred(revision, deferred, reservation.bytes());
     }
 
-    private static KeyValue copy(KvView kv, boolean keyOnly) {
+    private static KeyValue parse(byte[] kv) {
         try {
-            return ProtoParser.parse(KeyValue.parser(), kv.toByteArray(keyOnly));
+            return ProtoParser.parse(KeyValue.parser(), kv);
         } catch (InvalidProtocolBufferException e) {
             throw new IllegalStateException("cannot parse a stored key-value", e);
         }

@@ -119,6 +119,15 @@ public final class Lease {
         };
     }
 
+    /** Returns whether a key is attached. */
+    public boolean contains(byte[] key) {
+        return switch (keys) {
+            case null -> false;
+            case byte[] single -> Arrays.equals(single, key);
+            case Object set -> ((ConcurrentSkipListSet<?>) set).contains(key);
+        };
+    }
+
     @SuppressWarnings("unchecked")
     void attach(byte[] key) {
         switch (keys) {

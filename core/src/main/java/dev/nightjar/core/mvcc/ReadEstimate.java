@@ -4,6 +4,7 @@
  */
 package dev.nightjar.core.mvcc;
 
+import dev.nightjar.common.fs.DiskReads;
 import dev.nightjar.core.mvcc.index.KeyBytes;
 import dev.nightjar.core.mvcc.index.KeyScan;
 
@@ -21,21 +22,27 @@ public final class ReadEstimate {
 
     /**
      * Returns the encoded size of the newest value of one key, or of the first keys of a range up to a small limit.
-     * Returns {@link Integer#MAX_VALUE} if too many deleted keys precede them.
+     * Returns {@link Integer#MAX_VALUE} if too many deleted keys precede them, or if a size is only on disk.
      */
     public long valueBytes(RangeQuery query) {
         if (query.isSingleKey()) {
-            return store.range(
-                    RangeQuery.of(query.key()),
-                    found -> found.kvs().isEmpty() ? 0 : found.kvs().getFirst().encodedLength());
+            return chunkBytes(RangeQuery.of(query.key()).withLimit(1));
         }
         if (countEntries(query, query.limit() + 1, MAX_SKIPPED_ENTRIES) > MAX_SKIPPED_ENTRIES) {
             return Integer.MAX_VALUE;
         }
-        RangeQuery first = query.atRevision(0).withSort(RangeQuery.SortTarget.KEY, RangeQuery.SortOrder.NONE);
-        try (RangeCursor cursor = store.chunkCursor(first, Long.MAX_VALUE, false)) {
-            return cursor.bytes();
-        }
+        return chunkBytes(query.atRevision(0).withSort(RangeQuery.SortTarget.KEY, RangeQuery.SortOrder.NONE));
+    }
+
+    /** The index has the length of most records. */
+    private long chunkBytes(RangeQuery query) {
+        return DiskReads.ifCached(
+                () -> {
+                    try (RangeCursor cursor = store.chunkCursor(query, Long.MAX_VALUE, false)) {
+                        return cursor.bytes();
+                    }
+                },
+                () -> (long) Integer.MAX_VALUE);
     }
 
     /**

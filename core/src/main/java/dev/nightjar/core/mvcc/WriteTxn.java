@@ -5,6 +5,7 @@
 package dev.nightjar.core.mvcc;
 
 import dev.nightjar.core.mvcc.index.ChangeWord;
+import dev.nightjar.core.mvcc.index.IndexScan;
 import dev.nightjar.core.mvcc.index.KeyBytes;
 import dev.nightjar.core.mvcc.index.KeyIndex;
 import dev.nightjar.core.mvcc.index.KeyScan;
@@ -13,11 +14,14 @@ import dev.nightjar.core.storage.Frame.RecordFields;
 import dev.nightjar.core.storage.RecordStore;
 import dev.nightjar.core.storage.StoredRecord;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.Iterator;
 import java.util.List;
 import java.util.NoSuchElementException;
+import java.util.Objects;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -83,6 +87,39 @@ public final class WriteTxn {
         new RangeReader(index, published, new TxnSource(), query).forEach(visitor);
     }
 
+    /** Like {@link #forEach} at the newest revision, but from the index, so that it does not wait for the disk. */
+    public void forEachVersion(RangeQuery query, Predicate<KeyVersion> visitor) {
+        List<Supplier<KeyVersion>> chunk = new ArrayList<>();
+        IndexScan scan = new IndexScan(index, query.key(), KeyBytes.upperBound(query.key(), query.end())) {
+            @Override
+            protected void visit(Entry entry) {
+                if (!ChangeWord.isTombstone(entry.word())) {
+                    chunk.add(versionOf(entry));
+                }
+            }
+        };
+        while (!scan.isDone()) {
+            scan.lockAndReadChunk();
+            for (Supplier<KeyVersion> version : chunk) {
+                if (!visitor.test(version.get())) {
+                    return;
+                }
+            }
+            chunk.clear();
+        }
+    }
+
+    /** A saturated version is only in the record, which must be read after the index lock is released. */
+    private Supplier<KeyVersion> versionOf(IndexScan.Entry entry) {
+        if (entry.version() == KeyIndex.SATURATED_VERSION) {
+            byte[] key = entry.key();
+            return () -> KeyVersion.of(Objects.requireNonNull(get(key)));
+        }
+        var version = new KeyVersion(
+                entry.createRevision(), ChangeWord.revision(entry.word()), Integer.toUnsignedLong(entry.version()));
+        return () -> version;
+    }
+
     /**
      * Writes a key. Its old state is available from {@link #previous} and {@link #previousLease} until the next write.
      *
@@ -116,6 +153,11 @@ public final class WriteTxn {
     /** Returns the key-value that the last {@link #put} replaced, or null if it created the key. */
     public @Nullable KvView previous() {
         return previousAddress == 0 ? null : batch.readPrevious(previousKey, baseRevision + 1, previousAddress);
+    }
+
+    /** Returns whether the key of the last {@link #put} had a lease before. */
+    public boolean hadLease() {
+        return ChangeWord.isLeased(previousWord);
     }
 
     /** Returns the lease that the key of the last {@link #put} had before, or 0. Reads a record only if it had one. */

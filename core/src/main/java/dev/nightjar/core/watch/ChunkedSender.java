@@ -4,6 +4,7 @@
  */
 package dev.nightjar.core.watch;
 
+import dev.nightjar.common.fs.ReadLimiter;
 import dev.nightjar.core.watch.catchup.ChunkedResponse;
 import dev.nightjar.core.watch.history.WatchHistory;
 import dev.nightjar.core.watch.model.EventBatch;
@@ -18,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  * of keys. etcd builds such a response in memory; here it is streamed from the store.
  *
  * <p>A stream has at most one in progress and sends nothing else until it ends. A chunk is read only when the stream
- * can accept it, and the shard reads one chunk at a time, which bounds the memory. Afterwards the watcher continues
+ * can accept it, and a {@link ReadLimiter} per shard bounds the memory. Afterwards the watcher continues
  * from the next revision like any unsynced watcher.
  */
 final class ChunkedSender {
@@ -64,7 +65,7 @@ final class ChunkedSender {
     private final ShardScheduler scheduler;
     private final WatchLimits.Revision limits;
     private final Consumer<StreamState> onResponseEnd;
-    private boolean reading;
+    private final ReadLimiter reads;
 
     /** @param onResponseEnd called when a stream is free for other responses again */
     ChunkedSender(
@@ -84,15 +85,17 @@ final class ChunkedSender {
         this.scheduler = scheduler;
         this.limits = limits;
         this.onResponseEnd = onResponseEnd;
+        reads = scheduler.newReadLimiter();
     }
 
     /** Advances the response of one stream and returns whether more can be done immediately. */
     boolean sendChunks() {
-        StreamState stream = reading ? null : unsynced.pollChunked();
-        if (stream != null) {
+        StreamState stream = reads.hasCapacity() ? unsynced.pollChunked() : null;
+        // A stream with a read in progress continues in onRead.
+        if (stream != null && stream.chunked.beingRead == null) {
             advance(stream);
         }
-        return !reading && unsynced.hasChunked();
+        return reads.hasCapacity() && unsynced.hasChunked();
     }
 
     void onWritable(StreamState stream) {
@@ -143,9 +146,9 @@ final class ChunkedSender {
         } else if (response.hasChunk()) {
             write(watcher, response);
         } else if (acceptsChunk(stream, response)) {
-            reading = true;
+
             state.beingRead = response;
-            scheduler.readHistory(response::read, _ -> onRead(watcher, response));
+            scheduler.readHistory(reads, response::read, _ -> onRead(watcher, response));
         } else if (!state.stalled) {
             state.stalled = true;
             victims.restartStallTimer(stream);
@@ -166,7 +169,7 @@ final class ChunkedSender {
 
     private void onRead(Watcher watcher, ChunkedResponse response) {
         StreamState stream = watcher.stream;
-        reading = false;
+
         stream.chunked.beingRead = null;
         Throwable failure = response.failure();
         if (stream.chunked.response != response) {

@@ -363,6 +363,7 @@ final class EventNotifier {
             case RETRY -> watchers.toUnsynced(watcher);
             case NOT_WRITABLE -> watchers.toVictim(watcher);
             case OVERSIZED -> watchers.toChunked(watcher);
+            case NOT_CACHED -> watchers.toCold(watcher);
         }
     }
 

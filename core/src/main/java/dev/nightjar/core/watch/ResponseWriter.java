@@ -4,6 +4,7 @@
  */
 package dev.nightjar.core.watch;
 
+import dev.nightjar.common.fs.DiskReads;
 import dev.nightjar.core.watch.catchup.ChunkedResponse;
 import dev.nightjar.core.watch.history.WatchHistory;
 import dev.nightjar.core.watch.match.Matches;
@@ -32,6 +33,8 @@ final class ResponseWriter {
         NOT_WRITABLE,
         /** The matches are incomplete; history must be read again from the watcher's next revision. */
         RETRY,
+        /** A previous value is not in the page cache. */
+        NOT_CACHED,
         /** The watcher's next revision needs a chunked response. */
         OVERSIZED
     }
@@ -92,7 +95,13 @@ final class ResponseWriter {
             watcher.advanceTo(firstRevision);
             return Result.NOT_WRITABLE;
         }
-        EventBatch batch = matches.batch(index, watcher.options, watcher.noPrevKvRevision(), batchConfig);
+        EventBatch batch;
+        try {
+            batch = matches.batch(index, watcher.options, watcher.noPrevKvRevision(), batchConfig);
+        } catch (DiskReads.WouldBlockException e) {
+            watcher.advanceTo(firstRevision);
+            return Result.NOT_CACHED;
+        }
         if (batch == null || shouldChunk(watcher, batch, catchingUp)) {
             watcher.advanceTo(firstRevision);
             return Result.OVERSIZED;

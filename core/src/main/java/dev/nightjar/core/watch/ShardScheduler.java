@@ -4,6 +4,7 @@
  */
 package dev.nightjar.core.watch;
 
+import dev.nightjar.common.fs.ReadLimiter;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongConsumer;
@@ -59,6 +60,20 @@ final class ShardScheduler {
                 }
             });
         });
+    }
+
+    /** Like {@link #readHistory(Runnable, LongConsumer)}, counted by a limiter that has capacity. */
+    void readHistory(ReadLimiter limiter, Runnable read, LongConsumer onDone) {
+        ReadLimiter.Permit permit = limiter.acquire();
+        readHistory(() -> permit.run(read), nanos -> {
+            permit.release();
+            onDone.accept(nanos);
+        });
+    }
+
+    /** Returns a limiter for one read at a time, apart from those that wait for the disk. */
+    ReadLimiter newReadLimiter() {
+        return new ReadLimiter(1, environment.eventLoop(), this::schedule);
     }
 
     /** Thread-safe. */

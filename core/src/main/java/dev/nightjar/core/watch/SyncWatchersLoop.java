@@ -5,12 +5,14 @@
 package dev.nightjar.core.watch;
 
 import dev.nightjar.common.Throttle;
+import dev.nightjar.common.fs.ReadLimiter;
 import dev.nightjar.core.watch.catchup.CatchUpPass;
 import dev.nightjar.core.watch.catchup.HistoryScan;
 import dev.nightjar.core.watch.history.WatchHistory;
 import dev.nightjar.core.watch.match.Matches;
 import dev.nightjar.core.watch.model.WatchLimits;
 import dev.nightjar.core.watch.model.WatcherState;
+import java.util.ArrayDeque;
 import java.util.Queue;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -23,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  * others wait for another pass.
  *
  * <p>Two passes can be in progress. The one for recent watchers reads from memory on the event loop. The one for old
- * watchers runs on a history reader, and is throttled while the store is being written.
+ * watchers runs on a history reader, and is throttled while the store is being written. If it waits for the disk, another one starts.
  */
 final class SyncWatchersLoop {
     /** Generous, because recent watchers must catch up faster than new writes arrive. */
@@ -46,10 +48,11 @@ final class SyncWatchersLoop {
     private final ShardScheduler.Wakeup throttleWakeup;
 
     private @Nullable CatchUpPass<Watcher> recentPass;
-    private @Nullable CatchUpPass<Watcher> oldPass;
 
-    /** Whether a pass for old watchers is running on a history reader. */
-    private boolean reading;
+    /** The passes for old watchers that have been read. No pass starts before these are delivered. */
+    private final Queue<CatchUpPass<Watcher>> oldPasses = new ArrayDeque<>();
+
+    private final ReadLimiter reads;
 
     SyncWatchersLoop(
             UnsyncedGroup unsynced,
@@ -69,6 +72,7 @@ final class SyncWatchersLoop {
         eligible = watchers::prepareCatchUp;
         throttle = new Throttle(1, limits.maxThrottleDelay());
         throttleWakeup = scheduler.newWakeup();
+        reads = scheduler.newReadLimiter();
     }
 
     /** Does a bounded amount of catch-up and returns whether more can be done immediately. */
@@ -103,29 +107,28 @@ final class SyncWatchersLoop {
             throttleWakeup.scheduleIn(delayNanos);
             return false;
         }
-        if (oldPass != null) {
-            if (deliver(oldPass, OLD_SLICE_NANOS)) {
-                oldPass = null;
+        if (!oldPasses.isEmpty()) {
+            if (deliver(oldPasses.element(), OLD_SLICE_NANOS)) {
+                oldPasses.remove();
             }
             recordWork(WRITE_WEIGHT * (scheduler.nanoTime() - start));
         } else {
             CatchUpPass<Watcher> pass = unsynced.chooseOld(eligible);
             if (pass != null) {
-                reading = true;
-                scheduler.readHistory(pass::run, readNanos -> onOldPassRead(pass, readNanos));
+                scheduler.readHistory(reads, pass::run, readNanos -> onOldPassRead(pass, readNanos));
             }
         }
         return hasOldWork();
     }
 
     private boolean hasOldWork() {
-        return oldPass != null || (!reading && unsynced.hasOld());
+        return !oldPasses.isEmpty() || (reads.hasCapacity() && unsynced.hasOld());
     }
 
     private void onOldPassRead(CatchUpPass<Watcher> pass, long readNanos) {
-        reading = false;
+
         observer.catchUpPassCompleted(pass.changes());
-        oldPass = pass;
+        oldPasses.add(pass);
         if (pass instanceof HistoryScan<?> scan) {
             unsynced.onOldScanned(scan);
         }
@@ -190,6 +193,7 @@ final class SyncWatchersLoop {
             case RETRY -> watchers.retry(watcher);
             case NOT_WRITABLE -> watchers.toVictim(watcher);
             case OVERSIZED -> watchers.toChunked(watcher);
+            case NOT_CACHED -> watchers.toCold(watcher);
         }
         return true;
     }

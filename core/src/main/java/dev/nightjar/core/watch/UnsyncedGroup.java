@@ -5,6 +5,7 @@
 package dev.nightjar.core.watch;
 
 import dev.nightjar.core.watch.catchup.CatchUpPass;
+import dev.nightjar.core.watch.catchup.CatchUpPass.Mode;
 import dev.nightjar.core.watch.catchup.HistoryScan;
 import dev.nightjar.core.watch.catchup.KeyLookup;
 import dev.nightjar.core.watch.history.WatchHistory;
@@ -28,6 +29,7 @@ import org.jspecify.annotations.Nullable;
  *       <em>nearest</em> scan serves the watchers with the least left to read.
  *   <li><em>Distant</em> watchers lag by more than one scan can read. They first try a {@link KeyLookup}; lookups
  *       alternate with scans.
+ *   <li><em>Cold</em> watchers need previous values from disk. They get every other pass, which no one else joins.
  *   <li><em>Chunked</em> watchers wait for a {@link ChunkedResponse}, in a queue on their stream.
  * </ul>
  *
@@ -45,6 +47,7 @@ final class UnsyncedGroup {
     private final WatchLimits limits;
     private final long hashSeed;
     private final TreeMap<Long, Watcher.Queue> byRevision = new TreeMap<>();
+    private final TreeMap<Long, Watcher.Queue> cold = new TreeMap<>();
     private final Watcher.Queue distant = new Watcher.Queue();
     private final ArrayDeque<StreamState> chunkedStreams = new ArrayDeque<>();
 
@@ -54,6 +57,10 @@ final class UnsyncedGroup {
     private long sweepRevision;
     private boolean choseSweep;
     private boolean choseLookup;
+    private boolean choseCold;
+
+    /** The latest scan of the sweep, while it is being read. */
+    private @Nullable HistoryScan<?> sweep;
 
     UnsyncedGroup(WatchHistory history, WatchLimits limits, long hashSeed) {
         this.history = history;
@@ -69,6 +76,10 @@ final class UnsyncedGroup {
                     .computeIfAbsent(watcher.nextRevision(), _ -> new Watcher.Queue())
                     .add(watcher);
         }
+    }
+
+    void addCold(Watcher watcher) {
+        cold.computeIfAbsent(watcher.nextRevision(), _ -> new Watcher.Queue()).add(watcher);
     }
 
     void addChunked(Watcher watcher) {
@@ -102,7 +113,9 @@ final class UnsyncedGroup {
     }
 
     boolean hasOld() {
-        return !distant.isEmpty() || (!byRevision.isEmpty() && byRevision.lowerKey(firstRecentRevision()) != null);
+        return !cold.isEmpty()
+                || !distant.isEmpty()
+                || (!byRevision.isEmpty() && byRevision.lowerKey(firstRecentRevision()) != null);
     }
 
     /**
@@ -112,12 +125,16 @@ final class UnsyncedGroup {
      */
     @Nullable
     HistoryScan<Watcher> chooseRecent(Predicate<Watcher> eligible) {
-        return newScan(byRevision.ceilingEntry(firstRecentRevision()), Long.MAX_VALUE, true, eligible);
+        return newScan(byRevision.ceilingEntry(firstRecentRevision()), Long.MAX_VALUE, Mode.INLINE, eligible);
     }
 
-    /** Like {@link #chooseRecent}, but for old and distant watchers, whose pass runs on a history reader. */
+    /** Like {@link #chooseRecent}, but for old, distant and cold watchers, whose pass runs on a history reader. */
     @Nullable
     CatchUpPass<Watcher> chooseOld(Predicate<Watcher> eligible) {
+        choseCold = !choseCold && !cold.isEmpty();
+        if (choseCold) {
+            return newScan(cold.firstEntry(), Long.MAX_VALUE, Mode.COLD, eligible);
+        }
         choseLookup = !choseLookup && !distant.isEmpty();
         CatchUpPass<Watcher> pass = choseLookup ? newLookup(eligible) : newOldScan(eligible);
         return pass == null && !distant.isEmpty() ? newLookup(eligible) : pass;
@@ -130,7 +147,8 @@ final class UnsyncedGroup {
     }
 
     void onOldScanned(HistoryScan<?> scan) {
-        if (choseSweep) {
+        if (scan == sweep) {
+            sweep = null;
             sweepRevision = scan.endRevision();
         }
     }
@@ -174,7 +192,11 @@ final class UnsyncedGroup {
         if (first == null || first.getKey() >= end) {
             first = byRevision.firstEntry();
         }
-        return newScan(first, end, false, eligible);
+        HistoryScan<Watcher> scan = newScan(first, end, Mode.BACKGROUND, eligible);
+        if (choseSweep) {
+            sweep = scan;
+        }
+        return scan;
     }
 
     /** Returns the oldest watchers that one scan can bring up to the newest old watcher. */
@@ -189,10 +211,9 @@ final class UnsyncedGroup {
      * Builds a scan for the watchers from {@code first} on that it can reach and that are below {@code endRevision}.
      */
     private @Nullable HistoryScan<Watcher> newScan(
-            Map.@Nullable Entry<Long, Watcher.Queue> first,
-            long endRevision,
-            boolean inline,
-            Predicate<Watcher> eligible) {
+            Map.@Nullable Entry<Long, Watcher.Queue> first, long endRevision, Mode mode, Predicate<Watcher> eligible) {
+        boolean inline = mode == Mode.INLINE;
+        TreeMap<Long, Watcher.Queue> queues = mode == Mode.COLD ? cold : byRevision;
         int maxWatchers = inline ? MAX_INLINE_WATCHERS : limits.catchUp().watchers();
         Map.Entry<Long, Watcher.Queue> entry = first;
         long end = endRevision;
@@ -201,21 +222,21 @@ final class UnsyncedGroup {
         while (entry != null && entry.getKey() < end && polled < maxWatchers) {
             Watcher watcher = entry.getValue().poll();
             if (watcher == null) {
-                byRevision.remove(entry.getKey());
-                entry = byRevision.higherEntry(entry.getKey());
+                queues.remove(entry.getKey());
+                entry = queues.higherEntry(entry.getKey());
                 continue;
             }
             polled += watcher.range().keys().size();
             if (eligible.test(watcher)) {
                 if (scan == null) {
-                    scan = new HistoryScan<>(history, limits, hashSeed, watcher.nextRevision(), inline);
+                    scan = new HistoryScan<>(history, limits, hashSeed, watcher.nextRevision(), mode);
                     end = Math.min(end, reachOf(watcher.nextRevision(), inline));
                 }
                 join(scan, watcher);
             }
         }
         if (entry != null && entry.getValue().isEmpty()) {
-            byRevision.remove(entry.getKey());
+            queues.remove(entry.getKey());
         }
         return scan;
     }

@@ -20,6 +20,7 @@ import org.jspecify.annotations.Nullable;
  *   (new)      UNSYNCED   it starts at or below the cursor                       register
  *   SYNCED     VICTIM     its stream is not writable                             toVictim
  *   SYNCED     UNSYNCED   a revision was too large for the dispatch round        toUnsynced, toChunked
+ *   SYNCED     UNSYNCED   a previous value has to be read from disk              toCold
  *   UNSYNCED   SYNCED     it has caught up with the cursor                       advance, prepareCatchUp
  *   UNSYNCED   VICTIM     its stream is not writable                             toVictim, prepareCatchUp
  *   VICTIM     UNSYNCED   its stream is writable again                           toUnsynced
@@ -107,6 +108,14 @@ final class WatcherStateMachine {
         setState(watcher, WatcherState.UNSYNCED);
         watcher.setBlocked(true);
         unsynced.addChunked(watcher);
+        scheduler.schedule();
+    }
+
+    /** Queues a watcher whose next response needs previous values from disk. */
+    void toCold(Watcher watcher) {
+        setState(watcher, WatcherState.UNSYNCED);
+        watcher.setBlocked(true);
+        unsynced.addCold(watcher);
         scheduler.schedule();
     }
 

@@ -5,11 +5,13 @@
 package dev.nightjar.core.watch;
 
 import com.google.protobuf.ByteString;
+import dev.nightjar.common.fs.DiskReads;
 import dev.nightjar.core.mvcc.Change;
 import dev.nightjar.core.mvcc.ChangeSource;
 import dev.nightjar.core.mvcc.RevisionChanges;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.BitSet;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -30,6 +32,12 @@ public class MemoryStore implements ChangeSource, ChangeSource.RetainedHistory {
     private final List<Change> log = new ArrayList<>();
     private final NavigableMap<String, StoredValue> live = new TreeMap<>();
     private final NavigableMap<String, Integer> addresses = new TreeMap<>();
+
+    /** The records that are not in the page cache. */
+    private final BitSet evicted = new BitSet();
+
+    private int diskReads;
+    private Runnable duringDiskRead = () -> {};
     private volatile long published = 1;
     private volatile long compacted = -1;
     private @Nullable RuntimeException scanFailure;
@@ -152,6 +160,16 @@ public class MemoryStore implements ChangeSource, ChangeSource.RetainedHistory {
         scanLimit = changes;
     }
 
+    /** Evicts all records. The action runs while a read waits for the disk. */
+    synchronized void evict(Runnable action) {
+        duringDiskRead = action;
+        evicted.set(0, records.size());
+    }
+
+    int diskReads() {
+        return diskReads;
+    }
+
     int scans() {
         return scans;
     }
@@ -254,7 +272,14 @@ public class MemoryStore implements ChangeSource, ChangeSource.RetainedHistory {
         if (change.previousAddress() == 0) {
             return null;
         }
-        Change record = records.get((int) change.previousAddress() - 1);
+        int index = (int) change.previousAddress() - 1;
+        if (evicted.get(index)) {
+            DiskReads.beforeRead();
+            evicted.clear(index);
+            diskReads++;
+            duringDiskRead.run();
+        }
+        Change record = records.get(index);
         return record == null ? null : record.keyValue();
     }
 

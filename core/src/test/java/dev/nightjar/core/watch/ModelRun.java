@@ -57,6 +57,7 @@ final class ModelRun {
             long cancels,
             long backpressureCount,
             int scans,
+            int diskReads,
             int scanCompactions,
             int restarts) {
         Coverage plus(Coverage other) {
@@ -68,6 +69,7 @@ final class ModelRun {
                     cancels + other.cancels,
                     backpressureCount + other.backpressureCount,
                     scans + other.scans,
+                    diskReads + other.diskReads,
                     scanCompactions + other.scanCompactions,
                     restarts + other.restarts);
         }
@@ -81,6 +83,7 @@ final class ModelRun {
                             cancels,
                             backpressureCount,
                             scans,
+                            diskReads,
                             scanCompactions,
                             restarts)
                     .allMatch(count -> count > 0);
@@ -112,6 +115,7 @@ final class ModelRun {
                 sinks.stream().mapToLong(sink -> sink.cancels).sum(),
                 sinks.stream().mapToLong(sink -> sink.backpressureCount).sum(),
                 store.scans(),
+                store.diskReads(),
                 scanCompactions,
                 restarts);
     }
@@ -132,8 +136,25 @@ final class ModelRun {
             case 19 -> sometimes(20, this::restart);
             case 20 -> sometimes(5, () -> clientOrNew().sink().toggleLowMemory());
             case 21, 22, 23, 24, 25, 26, 27 -> run(server.reader);
-            default -> run(server.loop);
+            case 28 -> sometimes(3, () -> store.evict(this::runDuringDiskRead));
+            default -> runEventLoop();
         }
+    }
+
+    /** Lets other reads start and overtake the current one, which would catch a violation as its own failure. */
+    private void runDuringDiskRead() {
+        try {
+            runEventLoop();
+            run(server.reader);
+        } catch (AssertionError e) {
+            violationInScan = e;
+        }
+    }
+
+    private void runEventLoop() {
+        int before = store.diskReads();
+        run(server.loop);
+        assertThat(store.diskReads()).as("reads from disk on the event loop").isEqualTo(before);
     }
 
     private void run(TaskQueue tasks) {

@@ -20,7 +20,7 @@ class WatchModelTest {
     @Timeout(value = 1, unit = TimeUnit.HOURS) // the number of seeds is configurable
     void guarantees_hold_under_random_load() {
         long[] seeds = Seeds.some(Integer.getInteger("nightjar.seeds", 200));
-        ModelRun.Coverage all = new ModelRun.Coverage(0, 0, 0, 0, 0, 0, 0, 0, 0);
+        ModelRun.Coverage all = new ModelRun.Coverage(0, 0, 0, 0, 0, 0, 0, 0, 0, 0);
         for (long seed : seeds) {
             all = all.plus(run(seed));
         }

@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
 
 /** The {@link HealthSource} of a running node. Thread-safe. */
 public final class NodeHealth implements HealthSource {
-    /** An arbitrary key; reading it exercises the whole read path. */
+    /** An arbitrary key; it is only counted, because an event loop must not wait for its value. */
     private static final byte[] PROBE_KEY = {0};
 
     /** Bounds memory: a waiting check retains its HTTP request even after the client has disconnected. */
@@ -62,7 +62,7 @@ public final class NodeHealth implements HealthSource {
 
     @Override
     public CompletableFuture<@Nullable String> serializableRead() {
-        node.store().range(RangeQuery.of(PROBE_KEY));
+        node.store().range(RangeQuery.of(PROBE_KEY).withCountOnly());
         return CompletableFuture.completedFuture(null);
     }
 

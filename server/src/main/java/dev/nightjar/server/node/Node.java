@@ -635,6 +635,11 @@ public final class Node implements AutoCloseable {
         return threads.readers;
     }
 
+    /** Returns the executor for small reads that are known to need the disk, whose backlog must not delay long reads. */
+    public ExecutorService coldReadExecutor() {
+        return threads.coldReaders;
+    }
+
     public Executor hashExecutor() {
         return threads.hashes;
     }

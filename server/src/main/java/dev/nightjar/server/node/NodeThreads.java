@@ -25,7 +25,7 @@ import org.slf4j.LoggerFactory;
 final class NodeThreads implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(NodeThreads.class);
 
-    /** Long reads are mostly page faults and copying; more threads would only take CPU time from the event loops. */
+    /** Long reads of cached data are mostly copying; more threads would only take CPU time from the event loops. */
     static final int READER_THREADS = 2;
 
     private static final int HISTORY_THREADS = 2;
@@ -49,7 +49,10 @@ final class NodeThreads implements AutoCloseable {
     final TaskRunner tasks = new TaskRunner(tracker, "nightjar-node");
 
     /** Runs the long reads of clients. */
-    final ExecutorService readers = bounded(READER_THREADS, MAX_QUEUED_READS, "nightjar-reader");
+    final ExecutorService readers = new ReaderPool(READER_THREADS, MAX_QUEUED_READS, named("nightjar-reader"));
+
+    /** Runs the small ranges that have missed the page cache on an event loop. */
+    final ExecutorService coldReaders = new ReaderPool(READER_THREADS, MAX_QUEUED_READS, named("nightjar-cold-reader"));
 
     /** Collects metrics. */
     final ExecutorService scrapes = bounded(1, MAX_QUEUED_SCRAPES, "nightjar-scrape");
@@ -61,7 +64,7 @@ final class NodeThreads implements AutoCloseable {
     final ExecutorService passwords = bounded(CPU_BOUND_THREADS, MAX_QUEUED_PASSWORDS, "nightjar-password");
 
     /** Runs the history scans of unsynced watchers. The watch shards bound how many are queued. */
-    final ExecutorService history = Executors.newFixedThreadPool(HISTORY_THREADS, named("nightjar-history"));
+    final ExecutorService history = new ReaderPool(HISTORY_THREADS, Integer.MAX_VALUE, named("nightjar-history"));
 
     /** Converts large messages to and from JSON. The queue needs no bound, as a call has at most two tasks in it. */
     final ExecutorService json = Executors.newFixedThreadPool(CPU_BOUND_THREADS, named("nightjar-json"));
@@ -107,7 +110,7 @@ final class NodeThreads implements AutoCloseable {
     @Override
     public void close() {
         List<ExecutorService> executors =
-                List.of(watchdog, ticker, maintenance, readers, history, scrapes, hashes, passwords, json);
+                List.of(watchdog, ticker, maintenance, readers, coldReaders, history, scrapes, hashes, passwords, json);
         executors.forEach(ExecutorService::shutdown);
         tasks.close();
         try {

@@ -7,12 +7,16 @@ package dev.nightjar.server.node;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.nightjar.common.fs.DiskReads;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Future;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
+import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -33,12 +37,36 @@ final class NodeThreadsTest {
         try (NodeThreads threads = new NodeThreads()) {
             CountDownLatch release = new CountDownLatch(1);
             int accepted = fill(threads.readers, release);
-            assertThat(accepted).isEqualTo(NodeThreads.READER_THREADS + NodeThreads.MAX_QUEUED_READS);
+            assertThat(accepted)
+                    .isEqualTo(NodeThreads.READER_THREADS + ReaderPool.MAX_COLD_TASKS + NodeThreads.MAX_QUEUED_READS);
             CompletableFuture<String> scanned = new CompletableFuture<>();
             threads.history.execute(
                     () -> scanned.complete(Thread.currentThread().getName()));
             assertThat(scanned.get()).startsWith("nightjar-history");
             release.countDown();
+        }
+    }
+
+    @Test
+    void reads_that_wait_for_the_disk_leave_the_reader_threads_free() throws Exception {
+        try (NodeThreads threads = new NodeThreads()) {
+            for (int round = 0; round < 2; round++) {
+                CountDownLatch disk = new CountDownLatch(1);
+                List<Future<?>> cold = new ArrayList<>();
+                while (cold.size() < ReaderPool.MAX_COLD_TASKS) {
+                    cold.add(threads.readers.submit(() -> {
+                        DiskReads.beforeRead();
+                        await(disk);
+                    }));
+                }
+                assertThat(threads.readers.submit(() -> "cached").get()).isEqualTo("cached");
+                disk.countDown();
+                for (Future<?> read : cold) {
+                    read.get();
+                }
+                Awaitility.await()
+                        .until(() -> ((ReaderPool) threads.readers).getCorePoolSize() == NodeThreads.READER_THREADS);
+            }
         }
     }
 

@@ -418,19 +418,20 @@ public final class Segment implements StoredRecord.Source {
      * is twice as long, as when a range visits keys in the order in which they were written.
      */
     private void load(long from, long to, int minBytes) {
-        long limit = end;
-        MemorySegment source = memory;
-        long needed = Math.min(to, limit);
-        if (from >= needed || pages.contains(source, from, needed)) {
-            return;
+        long needed = Math.min(to, end);
+        if (from < needed && !pages.contains(memory, from, needed)) {
+            readFromDisk(from, needed, minBytes);
         }
+    }
+
+    private void readFromDisk(long from, long to, int minBytes) {
         DiskReads.beforeRead();
         boolean continues = from > loadedFrom && from <= loadedTo + 2 * PageCache.PAGE_BYTES && to > loadedTo;
         long bytes = Math.clamp(continues ? 2 * (loadedTo - loadedFrom) : 0, minBytes, MAX_READAHEAD_BYTES);
-        long stop = Math.clamp(from + bytes, needed, limit);
+        long stop = Math.clamp(from + bytes, to, end);
         loadedFrom = from;
         loadedTo = stop;
-        pages.load(source, from, stop);
+        pages.load(memory, from, stop);
     }
 
     @Override

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.core.watch.catchup;
 
+import dev.nightjar.common.fs.DiskReads;
 import dev.nightjar.core.mvcc.Change;
 import dev.nightjar.core.mvcc.Change.RetainedChanges;
 import dev.nightjar.core.watch.history.EventHistory;
@@ -24,6 +25,16 @@ import org.jspecify.annotations.Nullable;
  * @param <W> the caller's handle for a watcher; opaque to the pass
  */
 public abstract sealed class CatchUpPass<W> permits HistoryScan, KeyLookup {
+    /** Where a pass runs, and what it reads from disk. */
+    public enum Mode {
+        /** On the event loop. Reads only from memory, and may give up inside a revision. */
+        INLINE,
+        /** On a history reader. */
+        BACKGROUND,
+        /** On a history reader, which brings previous values of any size into the page cache. */
+        COLD
+    }
+
     /** A watcher's range and next revision at the time it joined the pass. */
     public static final class Entry<W> extends WatchedRange.Member<Entry<W>> {
         private final W watcher;
@@ -46,6 +57,7 @@ public abstract sealed class CatchUpPass<W> permits HistoryScan, KeyLookup {
     private final Queue<Entry<W>> entries = new ArrayDeque<>();
     private final RetainedChanges retained = new RetainedChanges();
     private final long hashSeed;
+    private final Mode mode;
     private final int maxChanges;
     private final long maxBytes;
     private long minPrevKvRevision = Long.MAX_VALUE;
@@ -53,10 +65,13 @@ public abstract sealed class CatchUpPass<W> permits HistoryScan, KeyLookup {
     private long bytes;
     private @Nullable Throwable failure;
 
-    CatchUpPass(WatchHistory history, WatchLimits limits, long hashSeed, int maxChanges) {
+    CatchUpPass(WatchHistory history, WatchLimits limits, long hashSeed, Mode mode) {
         this.history = history;
         this.hashSeed = hashSeed;
-        this.maxChanges = maxChanges;
+        this.mode = mode;
+        maxChanges = mode == Mode.INLINE
+                ? limits.dispatch().changes()
+                : limits.catchUp().changes();
         maxBytes = limits.catchUp().bytes();
         collector = new MatchCollector<>(limits.revision());
     }
@@ -132,11 +147,17 @@ public abstract sealed class CatchUpPass<W> permits HistoryScan, KeyLookup {
         retained.add(change);
         bytes += change.keyValueBytes();
         if (minPrevKvRevision != Long.MAX_VALUE) {
-            int length = history.store().previousLength(change);
-            if (length >= 0 && length <= EventHistory.previousAllowance(change)) {
-                var _ = EventHistory.readPrevious(change, history.store());
-            }
-            bytes += Math.max(0, length);
+            bytes += mode == Mode.INLINE
+                    ? DiskReads.ifCached(() -> prefetchPrevious(change), () -> 0)
+                    : prefetchPrevious(change);
         }
+    }
+
+    private int prefetchPrevious(Change change) {
+        int length = history.store().previousLength(change);
+        if (length >= 0 && (mode == Mode.COLD || length <= EventHistory.previousAllowance(change))) {
+            var _ = EventHistory.readPrevious(change, history.store());
+        }
+        return Math.max(0, length);
     }
 }

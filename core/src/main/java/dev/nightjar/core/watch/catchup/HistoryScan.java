@@ -27,17 +27,11 @@ public final class HistoryScan<W> extends CatchUpPass<W> {
 
     /**
      * @param fromRevision the lowest next revision of the watchers that will be added
-     * @param inline whether the scan runs on the event loop; it then reads only from memory and may give up inside a
-     *     revision
      */
-    public HistoryScan(WatchHistory history, WatchLimits limits, long hashSeed, long fromRevision, boolean inline) {
-        super(
-                history,
-                limits,
-                hashSeed,
-                inline ? limits.dispatch().changes() : limits.catchUp().changes());
+    public HistoryScan(WatchHistory history, WatchLimits limits, long hashSeed, long fromRevision, Mode mode) {
+        super(history, limits, hashSeed, mode);
         this.fromRevision = fromRevision;
-        this.inline = inline;
+        this.inline = mode == Mode.INLINE;
         endRevision = fromRevision;
     }
 

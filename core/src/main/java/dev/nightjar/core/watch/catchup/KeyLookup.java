@@ -27,7 +27,7 @@ public final class KeyLookup<W> extends CatchUpPass<W> {
     private long visitedRevision;
 
     public KeyLookup(WatchHistory history, WatchLimits limits, long hashSeed) {
-        super(history, limits, hashSeed, limits.catchUp().changes());
+        super(history, limits, hashSeed, Mode.BACKGROUND);
     }
 
     @Override

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.core.watch.match;
 
+import dev.nightjar.common.fs.DiskReads;
 import dev.nightjar.core.mvcc.Change;
 import dev.nightjar.core.mvcc.ChangeSource;
 import dev.nightjar.core.watch.history.EventHistory;
@@ -155,6 +156,7 @@ public final class Matches {
      *
      * @param from a result of {@link #firstAccepted}
      * @param noPrevKvRevision a revision whose events get no previous value, or 0
+     * @throws DiskReads.WouldBlockException if a previous value is not in the page cache
      */
     public @Nullable EventBatch batch(int from, WatchOptions options, long noPrevKvRevision, BatchConfig config) {
         if (noPrevKvRevision != 0) {
@@ -195,7 +197,8 @@ public final class Matches {
                 continue;
             }
             if (previous != null && change.revision() != noPrevKvRevision) {
-                byte[] prevKv = EventHistory.readPrevious(change, config.store());
+                byte[] prevKv = DiskReads.<byte @Nullable []>requireCached(
+                        () -> EventHistory.readPrevious(change, config.store()));
                 previous[count] = prevKv;
                 bytes += prevKv == null ? 0 : prevKv.length;
             }

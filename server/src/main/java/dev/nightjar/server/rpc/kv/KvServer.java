@@ -11,6 +11,7 @@ import dev.nightjar.api.etcdserverpb.KVGrpc;
 import dev.nightjar.api.etcdserverpb.PutRequest;
 import dev.nightjar.api.etcdserverpb.RangeRequest;
 import dev.nightjar.api.etcdserverpb.TxnRequest;
+import dev.nightjar.common.fs.DiskReads;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.ProtoParser;
 import dev.nightjar.core.ProtoParser.TooManyElementsException;
@@ -47,6 +48,7 @@ import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import java.io.IOException;
 import java.util.Objects;
+import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -55,7 +57,7 @@ import org.jspecify.annotations.Nullable;
  * The KV service. Writes are validated here and proposed through the {@link Node}; reads are served from the store.
  *
  * <p>A range with few keys and at most {@link LargeResponseSender#MAX_UNCHUNKED_BYTES} is read and encoded on the event
- * loop. Everything larger passes {@link ResponseAdmission} and is read on a reader thread, see
+ * loop, if its records are in the page cache. Everything else passes {@link ResponseAdmission} and is read on a reader thread, see
  * {@link LargeResponseSender}.
  */
 public final class KvServer implements ServiceRegistry.Service {
@@ -370,21 +372,27 @@ public final class KvServer implements ServiceRegistry.Service {
 
     /** Reads nothing until the client has consumed enough of its earlier responses. */
     private void readRange(UnaryCall call, RangeQuery query) {
-        RawCall raw = call.raw();
-        raw.reserveResponse(0, () -> {
-            Runnable response = observeRange(call, () -> readInline(call, query));
-            if (response != null) {
-                response.run();
-                return;
+        call.raw().reserveResponse(0, () -> {
+            Runnable next = DiskReads.<@Nullable Runnable>ifCached(
+                    () -> observeRange(call, () -> readInline(call, query)),
+                    () -> () -> offloadRange(call, query, node.coldReadExecutor()));
+            if (next == null) {
+                offloadRange(call, query, node.readExecutor());
+            } else {
+                next.run();
             }
-            long responseBytes = raw.isCompressionEnabled()
-                    ? 2 * LargeResponseSender.MAX_COMPRESSED_BYTES
-                    : LargeResponseSender.MAX_UNCHUNKED_BYTES;
-            Runnable read = () -> call.offload(node.readExecutor(), () -> readLarge(call, query));
-            raw.reserveResponse(
-                    responseBytes,
-                    () -> admission.acquire(call, ResponseAdmission.zeroIfSmall(readEstimate.sortBytes(query)), read));
         });
+    }
+
+    private void offloadRange(UnaryCall call, RangeQuery query, Executor readers) {
+        RawCall raw = call.raw();
+        long responseBytes = raw.isCompressionEnabled()
+                ? 2 * LargeResponseSender.MAX_COMPRESSED_BYTES
+                : LargeResponseSender.MAX_UNCHUNKED_BYTES;
+        Runnable read = () -> call.offload(readers, () -> readLarge(call, query));
+        raw.reserveResponse(
+                responseBytes,
+                () -> admission.acquire(call, ResponseAdmission.zeroIfSmall(readEstimate.sortBytes(query)), read));
     }
 
     /** Returns the step that sends the response, or null, without having copied values, if the range is large. */

@@ -174,23 +174,23 @@ final class LockQueue {
                 onEnqueued.accept(new Entry(absent.key, absent.lease, created.revision()), created.revision());
                 return;
             }
-            KvView existing = first(RangeQuery.of(absent.key.toByteArray()));
-            if (existing == null) {
-                enqueue(call, absent, value, onEnqueued);
-                return;
-            }
-            Entry entry = new Entry(absent.key, absent.lease, existing.createRevision());
-            if (existing.value().equals(value.asReadOnlyByteBuffer())) {
-                onEnqueued.accept(entry, created.revision());
-                return;
-            }
-            call.onAbort(() -> dequeue(call, entry));
-            write(call, entry.put(value), updated -> {
-                if (updated.response().getSucceeded()) {
-                    onEnqueued.accept(entry, created.revision());
-                } else {
-                    enqueue(call, absent, value, onEnqueued);
-                }
+            call.offload(node.readExecutor(), () -> {
+                KvView existing = first(RangeQuery.of(absent.key.toByteArray()));
+                return () -> call.runStep(() -> {
+                    Runnable retry = () -> enqueue(call, absent, value, onEnqueued);
+                    if (existing == null) {
+                        retry.run();
+                        return;
+                    }
+                    Entry entry = new Entry(absent.key, absent.lease, existing.createRevision());
+                    Runnable next = () -> onEnqueued.accept(entry, created.revision());
+                    if (existing.value().equals(value.asReadOnlyByteBuffer())) {
+                        next.run();
+                        return;
+                    }
+                    call.onAbort(() -> dequeue(call, entry));
+                    write(call, entry.put(value), updated -> (updated.response().getSucceeded() ? next : retry).run());
+                });
             });
         });
     }
@@ -279,9 +279,8 @@ final class LockQueue {
         });
     }
 
-    /** Returns the first result of a query, or null. */
-    @Nullable
-    KvView first(RangeQuery query) {
+    /** Returns the first result of a query, or null. May wait for the disk. */
+    private @Nullable KvView first(RangeQuery query) {
         List<KvView> found = node.store().range(query).kvs();
         return found.isEmpty() ? null : found.getFirst();
     }

@@ -40,7 +40,10 @@ public final class LockServer implements ServiceRegistry.Service {
 
     private void lock(UnaryCall call, LockRequest request) {
         queue.acquire(call, request.getName(), request.getLease(), ByteString.EMPTY, (entry, _) -> {
-            if (queue.first(RangeQuery.of(entry.key().toByteArray())) == null) {
+            if (node.store()
+                            .range(RangeQuery.of(entry.key().toByteArray()).withCountOnly())
+                            .count()
+                    == 0) {
                 LockQueue.fail(call, "mutex: session is expired");
             } else {
                 call.respond(LockResponse.newBuilder()

@@ -4,9 +4,11 @@
  */
 package dev.nightjar.server.rpc.subscribe;
 
+import dev.nightjar.common.fs.ReadLimiter;
 import java.util.ArrayDeque;
 import java.util.Queue;
-import java.util.function.BooleanSupplier;
+import java.util.concurrent.Executor;
+import java.util.function.Predicate;
 
 /**
  * Limits the snapshot chunks that the subscriptions of one event loop read at a time. The others wait in FIFO order, so
@@ -17,24 +19,29 @@ final class SnapshotQueue {
     /** One chunk is read while the previous one is sent. */
     private static final int MAX_READS = 2;
 
-    private final Queue<BooleanSupplier> waiting = new ArrayDeque<>();
-    private int reads;
+    private final Queue<Predicate<ReadLimiter.Permit>> waiting = new ArrayDeque<>();
+    private final ReadLimiter reads;
+
+    SnapshotQueue(Executor eventLoop) {
+        reads = new ReadLimiter(MAX_READS, eventLoop, this::startReads);
+    }
 
     /** Runs {@code start} now or later. If it returns true, it has started a read and must call {@link #release}. */
-    void submit(BooleanSupplier start) {
+    void submit(Predicate<ReadLimiter.Permit> start) {
         waiting.add(start);
         startReads();
     }
 
-    void release() {
-        reads--;
+    void release(ReadLimiter.Permit permit) {
+        permit.release();
         startReads();
     }
 
     private void startReads() {
-        while (reads < MAX_READS && !waiting.isEmpty()) {
-            if (waiting.remove().getAsBoolean()) {
-                reads++;
+        while (reads.hasCapacity() && !waiting.isEmpty()) {
+            ReadLimiter.Permit permit = reads.acquire();
+            if (!waiting.remove().test(permit)) {
+                permit.release();
             }
         }
     }

@@ -46,6 +46,12 @@ final class SnapshotReader {
         keysOnly = options.keysOnly();
     }
 
+    /** Starts again at the first key. */
+    void rewind() {
+        rangeIndex = 0;
+        nextKey = null;
+    }
+
     boolean isDone() {
         return rangeIndex == ranges.size();
     }

@@ -4,15 +4,18 @@
  */
 package dev.nightjar.server.rpc.subscribe;
 
+import dev.nightjar.common.fs.DiskReads;
+import dev.nightjar.common.fs.ReadLimiter;
 import dev.nightjar.core.mvcc.ReadView;
 import dev.nightjar.server.rpc.CallTasks;
 import dev.nightjar.wire.RawCall;
 import io.netty.buffer.ByteBuf;
 import java.util.concurrent.Executor;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Sends the chunks of one snapshot as fast as the client reads them. The first is read on the event loop, like a small
- * range, and the others on a reader thread. Confined to the call's event loop.
+ * range, unless it needs the disk. The others are read on a reader thread. Confined to the call's event loop.
  */
 final class SnapshotSender {
     /** The most keys that are read on the event loop. */
@@ -64,7 +67,14 @@ final class SnapshotSender {
             queue.submit(this::tryStartRead);
         } else {
             started = true;
-            send(reader.read(view, MAX_INLINE_KEYS, isMemoryShort(), call));
+            ByteBuf chunk = DiskReads.<@Nullable ByteBuf>ifCached(
+                    () -> reader.read(view, MAX_INLINE_KEYS, isMemoryShort(), call), () -> null);
+            if (chunk == null) {
+                reader.rewind();
+                queue.submit(this::tryStartRead);
+            } else {
+                send(chunk);
+            }
         }
     }
 
@@ -85,7 +95,7 @@ final class SnapshotSender {
         });
     }
 
-    private boolean tryStartRead() {
+    private boolean tryStartRead(ReadLimiter.Permit permit) {
         if (closed || !call.isWritable()) {
             busy = false;
             return false;
@@ -93,7 +103,8 @@ final class SnapshotSender {
         // A view per chunk outlives a concurrent close(), and keeps merged segments mapped only for that read.
         ReadView chunkView = view.from(view.revision());
         boolean small = isMemoryShort();
-        if (CallTasks.tryOffload(call, readers, () -> read(chunkView, small))) {
+        Executor limited = task -> readers.execute(() -> permit.run(task));
+        if (CallTasks.tryOffload(call, limited, () -> read(chunkView, small, permit))) {
             return true;
         }
         chunkView.close();
@@ -102,18 +113,18 @@ final class SnapshotSender {
     }
 
     /** Runs on a reader thread and returns the next step for the event loop. */
-    private Runnable read(ReadView chunkView, boolean small) {
+    private Runnable read(ReadView chunkView, boolean small, ReadLimiter.Permit permit) {
         try (chunkView) {
             ByteBuf chunk = reader.read(chunkView, Integer.MAX_VALUE, small, call);
-            return () -> onRead(() -> send(chunk));
+            return () -> onRead(permit, () -> send(chunk));
         } catch (RuntimeException | Error e) {
-            return () -> onRead(() -> control.abort(e));
+            return () -> onRead(permit, () -> control.abort(e));
         }
     }
 
-    private void onRead(Runnable step) {
+    private void onRead(ReadLimiter.Permit permit, Runnable step) {
         control.run(step);
-        queue.release();
+        queue.release(permit);
     }
 
     private void send(ByteBuf chunk) {

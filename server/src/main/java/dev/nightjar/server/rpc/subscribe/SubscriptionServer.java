@@ -47,6 +47,7 @@ public final class SubscriptionServer implements ServiceRegistry.Service {
     private SubscribeContext newContext(EventLoop eventLoop) {
         PermissionMonitor permissions =
                 new PermissionMonitor(eventLoop, node.registries().auth()::view);
-        return new SubscribeContext(node, observer, maxKeyBytes, minReadRate, permissions, new SnapshotQueue());
+        return new SubscribeContext(
+                node, observer, maxKeyBytes, minReadRate, permissions, new SnapshotQueue(eventLoop));
     }
 }
