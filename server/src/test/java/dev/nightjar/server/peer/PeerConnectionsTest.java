@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.server.LogCapture;
+import dev.nightjar.server.Polling;
 import dev.nightjar.server.config.ServerUrl;
 import dev.nightjar.server.peer.PeerException.Reason;
 import dev.nightjar.server.peer.TestPeers.Peer;
@@ -83,21 +84,14 @@ class PeerConnectionsTest {
     }
 
     /** Retries a request until it succeeds. */
-    private static ByteBuffer sendWithRetry(Peer from, MemberId to, ByteBuffer request) throws Exception {
-        while (true) {
-            try {
-                return send(from, to, request).get(60, TimeUnit.SECONDS);
-            } catch (ExecutionException e) {
-                assertThat(e).hasCauseInstanceOf(PeerException.class);
-                Thread.onSpinWait();
-            }
-        }
+    private static ByteBuffer sendWithRetry(Peer from, MemberId to, ByteBuffer request) {
+        return Polling.await()
+                .ignoreExceptionsMatching(e -> e instanceof PeerException || e.getCause() instanceof PeerException)
+                .until(() -> send(from, to, request).get(60, TimeUnit.SECONDS), _ -> true);
     }
 
     private static void awaitConnection(Peer from, MemberId to, boolean expected) {
-        while ((from.network().connectedSinceNanos(to) != 0) != expected) {
-            Thread.onSpinWait();
-        }
+        Polling.await().until(() -> (from.network().connectedSinceNanos(to) != 0) == expected);
     }
 
     @Test
@@ -173,9 +167,7 @@ class PeerConnectionsTest {
         awaitConnection(one, TWO, true);
         assertThat(exited).isEmpty();
         two.close();
-        while (exited.isEmpty()) {
-            Thread.onSpinWait();
-        }
+        Polling.await().until(() -> !exited.isEmpty());
         assertThat(exited).containsExactly(TWO);
     }
 
@@ -364,9 +356,7 @@ class PeerConnectionsTest {
             assertThat(counts.of("sent 1")).isBetween(5000L, 6000L);
             assertThat(counts.of("received 2")).isBetween(5000L, 6000L);
             awaitConnection(one, TWO, true);
-            while (counts.of("round trips 2") == 0) {
-                Thread.onSpinWait();
-            }
+            Polling.await().until(() -> counts.of("round trips 2") > 0);
             assertThat(counts.all).doesNotContainKey("lost 2");
             two.close();
             awaitConnection(one, TWO, false);

@@ -14,6 +14,7 @@ import dev.nightjar.consensus.Proposal;
 import dev.nightjar.consensus.Proposal.ProposalFailure;
 import dev.nightjar.consensus.StateMachine;
 import dev.nightjar.consensus.jraft.JraftConsensus;
+import dev.nightjar.server.Polling;
 import dev.nightjar.server.peer.TestPeers.Peer;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -21,6 +22,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
@@ -84,14 +86,14 @@ class RaftTransportTest {
     }
 
     private MemberId leader() {
-        while (true) {
-            for (Map.Entry<MemberId, Member> member : running.entrySet()) {
-                if (member.getValue().consensus().status().isLeader()) {
-                    return member.getKey();
-                }
-            }
-            Thread.onSpinWait();
-        }
+        return Polling.await().until(this::findLeader, Optional::isPresent).orElseThrow();
+    }
+
+    private Optional<MemberId> findLeader() {
+        return running.entrySet().stream()
+                .filter(member -> member.getValue().consensus().status().isLeader())
+                .map(Map.Entry::getKey)
+                .findFirst();
     }
 
     /** Proposes a number to the current leader, with retries, and waits until all members have applied it. */

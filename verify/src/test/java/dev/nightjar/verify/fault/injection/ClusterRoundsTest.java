@@ -9,12 +9,14 @@ import dev.nightjar.testkit.LocalCluster;
 import dev.nightjar.verify.check.History;
 import dev.nightjar.verify.driver.Seeds;
 import java.util.function.LongFunction;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
  * Runs {@link ClusterRound}s on three voters in this JVM, without and with read replicas. Set
  * {@code -Dnightjar.rounds=200} for a longer run. A failed round prints the seed that replays it.
  */
+@Tag("timing")
 class ClusterRoundsTest {
     private static final int ROUNDS_PER_CLUSTER = 5;
 

@@ -14,6 +14,7 @@ import dev.nightjar.verify.driver.Seeds;
 import dev.nightjar.verify.driver.ServerKind;
 import java.io.IOException;
 import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -21,6 +22,7 @@ import org.junit.jupiter.api.Test;
  * Set {@code -Dnightjar.rounds=50} for a longer run. A failed round prints the seed that replays it.
  */
 @OnEveryServer(ClusterSize.ONE)
+@Tag("timing")
 class ProcessRoundsTest {
     private static final int ROUNDS = Integer.getInteger("nightjar.rounds", 4);
     /** Set it to 0 to replay a round that failed with the replica. */
