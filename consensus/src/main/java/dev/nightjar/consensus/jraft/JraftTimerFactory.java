@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  * every millisecond, and its timer tasks block for as long as the disk does. Loaded through JRaft's SPI.
  *
  * <p>The election timers count from the end of the member's last vote write, and a candidate also allows for the latency
- * of its previous election. Otherwise slow disks or links would make every election time out.
+ * of the votes. Otherwise slow disks or links would make every election time out.
  */
 @SPI(name = "nightjar", priority = 100)
 public final class JraftTimerFactory implements RaftTimerFactory {
@@ -37,7 +37,8 @@ public final class JraftTimerFactory implements RaftTimerFactory {
     @Override
     public Timer getVoteTimer(boolean shared, String name) {
         JraftTasks.Owner owner = JraftTasks.OWNER.get();
-        return new MemberTimer(() -> owner.vote().idleNanos() - owner.latency().voteNanos());
+        return new MemberTimer(() -> owner.vote().idleNanos()
+                - owner.latency().voteNanos(owner.vote().lastWriteNanos()));
     }
 
     @Override

@@ -44,9 +44,9 @@ public final class PeerLatency {
         this.allowanceEndNanos = new AtomicLong(nanoClock.getAsLong());
     }
 
-    /** Returns the latency of the last vote, which includes the voter's sync. */
-    public long voteNanos() {
-        return voteNanos;
+    /** Returns how long a vote is expected to take: as long as the last one, or as this member's own write. */
+    public long voteNanos(long ownWriteNanos) {
+        return Math.max(voteNanos, capped(ownWriteNanos));
     }
 
     /**

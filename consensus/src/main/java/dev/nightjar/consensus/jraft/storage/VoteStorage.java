@@ -53,6 +53,7 @@ public final class VoteStorage implements RaftMetaStorage {
 
     // Written under this object's monitor, which is held during a write.
     private volatile long durableTerm;
+    private volatile long lastWriteNanos;
     private volatile long lastWriteEndNanos;
 
     private VoteStorage(StateFile file, LongSupplier nanoClock) {
@@ -158,6 +159,11 @@ public final class VoteStorage implements RaftMetaStorage {
         return leaderTerm <= durableTerm || persist(leaderTerm, PeerId.emptyPeer());
     }
 
+    /** Returns how long the last write took. */
+    public long lastWriteNanos() {
+        return lastWriteNanos;
+    }
+
     /** Returns the time since the last write ended, or 0 during a write. */
     public long idleNanos() {
         return writing.step() == null ? nanoClock.getAsLong() - lastWriteEndNanos : 0;
@@ -186,6 +192,7 @@ public final class VoteStorage implements RaftMetaStorage {
         String id = peer.toString();
         String padding = "0".repeat(Math.max(0, PEER_ID_CHARS - id.length()));
         byte[] name = id.replace(":", ":" + padding).getBytes(StandardCharsets.UTF_8);
+        long startNanos = nanoClock.getAsLong();
         writing.begin();
         try {
             file.overwrite(ByteBuffer.allocate(Long.BYTES + name.length)
@@ -195,6 +202,7 @@ public final class VoteStorage implements RaftMetaStorage {
             durableTerm = newTerm;
         } finally {
             lastWriteEndNanos = nanoClock.getAsLong();
+            lastWriteNanos = lastWriteEndNanos - startNanos;
             writing.end();
         }
     }
