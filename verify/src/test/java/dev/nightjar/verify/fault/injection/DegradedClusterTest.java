@@ -45,6 +45,7 @@ class DegradedClusterTest {
 
     @ParameterizedTest
     @EnumSource
+    @Tag("timing")
     void large_put_commits_over_slow_links_without_being_resent(Role receiver) throws Exception {
         int valueBytes = 1_400_000;
         try (ProxiedCluster cluster = new ProxiedCluster(ClusterSettings.of(3))) {
@@ -84,6 +85,7 @@ class DegradedClusterTest {
 
     @Test
     @Timeout(60)
+    @Tag("timing")
     void cluster_bootstraps_and_fails_over_with_a_long_round_trip() throws Exception {
         try (ProxiedCluster cluster = new ProxiedCluster(ClusterSettings.of(3))) {
             cluster.delayAll(Duration.ofMillis(550));
