@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -23,7 +24,8 @@ class CitedTestsTest {
     private static final Pattern CITATION = Pattern.compile("`(\\w+Test)(?:#(\\w+))?`");
 
     @ParameterizedTest
-    @ValueSource(strings = {"docs/operating/guarantees.md", "docs/reference/compatibility.md"})
+    @ValueSource(
+            strings = {"docs/internals/jraft.md", "docs/operating/guarantees.md", "docs/reference/compatibility.md"})
     void every_cited_test_exists(String page) throws IOException {
         List<Path> sources = new ArrayList<>();
         for (String module : List.of("consensus", "core", "launcher", "server", "testkit", "verify")) {
@@ -42,5 +44,13 @@ class CitedTestsTest {
                     .as(citation.group())
                     .anySatisfy(file -> assertThat(file).content().contains(declaration));
         }
+    }
+
+    @Test
+    void every_jraft_workaround_cites_a_test() throws IOException {
+        assertThat(Files.readAllLines(ROOT.resolve("docs/internals/jraft.md")))
+                .filteredOn(line -> line.startsWith("| ") && !line.startsWith("| Class |"))
+                .isNotEmpty()
+                .allMatch(CITATION.asPredicate(), "cites a test");
     }
 }
