@@ -146,7 +146,6 @@ final class ChunkedSender {
         } else if (response.hasChunk()) {
             write(watcher, response);
         } else if (acceptsChunk(stream, response)) {
-
             state.beingRead = response;
             scheduler.readHistory(reads, response::read, _ -> onRead(watcher, response));
         } else if (!state.stalled) {

@@ -25,7 +25,8 @@ import org.jspecify.annotations.Nullable;
  * others wait for another pass.
  *
  * <p>Two passes can be in progress. The one for recent watchers reads from memory on the event loop. The one for old
- * watchers runs on a history reader, and is throttled while the store is being written. If it waits for the disk, another one starts.
+ * watchers runs on a history reader, and is throttled while the store is being written. If it waits for the disk,
+ * another one starts.
  */
 final class SyncWatchersLoop {
     /** Generous, because recent watchers must catch up faster than new writes arrive. */
@@ -126,7 +127,6 @@ final class SyncWatchersLoop {
     }
 
     private void onOldPassRead(CatchUpPass<Watcher> pass, long readNanos) {
-
         observer.catchUpPassCompleted(pass.changes());
         oldPasses.add(pass);
         if (pass instanceof HistoryScan<?> scan) {
@@ -193,7 +193,13 @@ final class SyncWatchersLoop {
             case RETRY -> watchers.retry(watcher);
             case NOT_WRITABLE -> watchers.toVictim(watcher);
             case OVERSIZED -> watchers.toChunked(watcher);
-            case NOT_CACHED -> watchers.toCold(watcher);
+            case NOT_CACHED -> {
+                if (pass.mode() == CatchUpPass.Mode.COLD) {
+                    watchers.toChunked(watcher); // the values do not stay cached, so another pass might fail too
+                } else {
+                    watchers.toCold(watcher);
+                }
+            }
         }
         return true;
     }

@@ -6,6 +6,7 @@ package dev.nightjar.core.watch;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.core.watch.history.EventHistory;
 import dev.nightjar.core.watch.model.WatchLimits;
 import org.junit.jupiter.api.Test;
 
@@ -58,6 +59,27 @@ class WatchChunkedResponseTest {
                 > txn put a1 five, put a2 five
                 s 0 @5 PUT a1=five c2 m5 v3; PUT a2=five c3 m5 v3
                 """);
+    }
+
+    @Test
+    void previous_values_that_do_not_stay_in_the_page_cache_are_sent_in_chunks() {
+        String value = "v".repeat(EventHistory.SMALL_PREVIOUS_BYTES + 1);
+        script.check("""
+                > put a %s
+                > s create a fragment prev
+                s 0 created @2
+                """.formatted(value));
+        evictAfterEveryRead();
+        script.check("""
+                > del a
+                s 0 @3 DELETE a m3 was a=%s c2 m2 v1
+                > put a 4
+                s 0 @4 PUT a=4 c4 m4 v1
+                """.formatted(value));
+    }
+
+    private void evictAfterEveryRead() {
+        script.store().evict(this::evictAfterEveryRead);
     }
 
     @Test

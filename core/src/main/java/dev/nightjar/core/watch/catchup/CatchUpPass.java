@@ -76,6 +76,10 @@ public abstract sealed class CatchUpPass<W> permits HistoryScan, KeyLookup {
         collector = new MatchCollector<>(limits.revision());
     }
 
+    public final Mode mode() {
+        return mode;
+    }
+
     /** Adds a watcher before the pass runs. */
     public final void add(W watcher, KeyRangeSet keys, long nextRevision, WatchOptions options) {
         entries.add(new Entry<>(watcher, keys, nextRevision));
