@@ -117,6 +117,20 @@ final class UnknownPeerTest {
         }
     }
 
+    @Test
+    void only_other_voter_takes_a_wiped_first_member_for_a_rebuilt_cluster() throws Exception {
+        try (LocalCluster cluster = LocalCluster.start(ClusterSettings.of(1).with("strict-reconfig-check", "false"))) {
+            LocalMember first = cluster.member(0);
+            LocalMember second = addVoter(cluster, new AdminClient(first));
+            first.wipe();
+
+            first.start();
+
+            assertThat(second.stopped().get()).hasMessageContaining("back up this data directory");
+            assertThat(first.isRunning()).isTrue();
+        }
+    }
+
     private static LocalMember addVoter(LocalCluster cluster, AdminClient admin) throws StartupException {
         MemberPorts ports = MemberPorts.free();
         long id = admin.add(ports.peerUrl(), true);
