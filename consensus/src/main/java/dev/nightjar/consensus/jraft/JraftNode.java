@@ -13,9 +13,7 @@ import com.alipay.sofa.jraft.entity.PeerId;
 import com.alipay.sofa.jraft.entity.RaftOutter.EntryMeta;
 import com.alipay.sofa.jraft.rpc.RpcRequestClosure;
 import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesRequest;
-import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesResponse;
 import com.alipay.sofa.jraft.rpc.RpcRequests.InstallSnapshotRequest;
-import com.alipay.sofa.jraft.rpc.RpcRequests.InstallSnapshotResponse;
 import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteResponse;
 import com.alipay.sofa.jraft.util.RepeatedTimer;
@@ -38,9 +36,9 @@ import org.jspecify.annotations.Nullable;
  *       {@link #ensureElectionAfterStepDown}.
  *   <li>A node that starts as a learner has no election timer, even after its promotion. See
  *       {@link #startElectionTimer}.
- *   <li>A follower rejects entries that precede its own snapshot, as well as the older snapshot that the leader then
- *       offers. This happens after its responses were lost for a while. A snapshot covers only committed entries, which
- *       are identical on all members, so both requests are accepted here. JRaft still checks the sender's term.
+ *   <li>A follower rejects entries that precede its own snapshot. This happens after its responses were lost for a
+ *       while. A snapshot covers only committed entries, which are identical on all members, so they are accepted here.
+ *       JRaft still checks the sender's term.
  * </ul>
  *
  * <p>Thread-safe.
@@ -220,29 +218,9 @@ final class JraftNode extends NodeImpl {
         return trimmed.build();
     }
 
-    /** Treats a snapshot that is not newer than the local one as a heartbeat, and reports it as installed. */
     @Override
     public @Nullable Message handleInstallSnapshot(InstallSnapshotRequest request, RpcRequestClosure done) {
         persistTerm(request.getTerm());
-        LogId snapshot = lastSnapshot.get();
-        if (request.getMeta().getLastIncludedIndex() > snapshot.getIndex()) {
-            return super.handleInstallSnapshot(request, done);
-        }
-        AppendEntriesRequest heartbeat = AppendEntriesRequest.newBuilder()
-                .setGroupId(request.getGroupId())
-                .setServerId(request.getServerId())
-                .setPeerId(request.getPeerId())
-                .setTerm(request.getTerm())
-                .setPrevLogIndex(snapshot.getIndex())
-                .setPrevLogTerm(snapshot.getTerm())
-                .setCommittedIndex(snapshot.getIndex())
-                .build();
-        Message result = super.handleAppendEntriesRequest(heartbeat, done);
-        return result instanceof AppendEntriesResponse response
-                ? InstallSnapshotResponse.newBuilder()
-                        .setTerm(response.getTerm())
-                        .setSuccess(response.getSuccess())
-                        .build()
-                : result;
+        return super.handleInstallSnapshot(request, done);
     }
 }
