@@ -9,25 +9,19 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.api.etcdserverpb.AlarmRequest;
 import dev.nightjar.api.etcdserverpb.AlarmType;
-import dev.nightjar.core.backup.StoreRestore;
-import dev.nightjar.core.bbolt.Database;
 import dev.nightjar.server.NightjarServer;
 import dev.nightjar.server.StartupException;
-import dev.nightjar.server.bootstrap.Bootstrap;
-import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.Version;
-import dev.nightjar.server.node.datadir.MemberInitializer;
 import dev.nightjar.testkit.ClusterSettings;
 import dev.nightjar.testkit.ClusterSettings.MemberPorts;
 import dev.nightjar.testkit.LocalCluster;
 import dev.nightjar.testkit.LocalMember;
+import dev.nightjar.verify.backup.Snapshots;
 import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.Await;
 import dev.nightjar.verify.driver.Commands;
 import dev.nightjar.verify.driver.Seeds;
-import java.lang.foreign.MemorySegment;
 import java.net.URI;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -176,12 +170,12 @@ final class RunbookTest {
         voters.forEach(LocalMember::kill);
 
         for (LocalMember other : others) {
-            restore(other, backup);
+            Snapshots.restore(backup, other, voters);
         }
         startTogether(others);
 
         assertStopsOnReturn(member, "different histories");
-        restore(member, backup);
+        Snapshots.restore(backup, member, voters);
         member.start();
         assertStopsOnReturn(nonVoter, "different histories");
         assertServes(voters, "old");
@@ -218,20 +212,6 @@ final class RunbookTest {
         cluster.rejoin(lost.index(), current.stream().map(LocalMember::index).toList());
         assertThat(ctl("get", "key")).contains("old");
         ctl("member", "promote", idOf(lost));
-    }
-
-    private void restore(LocalMember target, Path backup) throws Exception {
-        String name = "m" + target.index();
-        String initial = voters.stream()
-                .map(voter -> "m" + voter.index() + "=" + voter.peerUrl())
-                .collect(Collectors.joining(","));
-        ServerConfig config = ServerConfig.of(
-                Map.of("name", name, "initial-cluster", initial, "initial-advertise-peer-urls", target.peerUrl()));
-        Bootstrap bootstrap = Bootstrap.forNewCluster(config.cluster().initial(), name);
-        Database database = Database.open(MemorySegment.ofArray(Files.readAllBytes(backup)), _ -> {});
-        target.wipe();
-        var _ = new MemberInitializer(target.dataDirectory(), null, bootstrap.identity(), bootstrap.members())
-                .restore(StoreRestore.from(database, Version.ETCD), 0);
     }
 
     private void takeAway(LocalMember stale) {
