@@ -106,8 +106,9 @@ final class Liveness {
 
     /** Runs all checks to their end, and reports every failure. */
     static void runConcurrently(List<Runnable> checks) {
+        // Virtual threads would stall PeerLinks, by pinning its carrier threads during class initialization.
         List<CompletableFuture<Void>> results = checks.stream()
-                .map(check -> CompletableFuture.runAsync(check, Thread::startVirtualThread))
+                .map(check -> CompletableFuture.runAsync(check, Thread.ofPlatform()::start))
                 .toList();
         Assertions.assertAll(results.stream().map(result -> result::join));
     }
