@@ -15,6 +15,7 @@ import dev.nightjar.core.apply.LeaseCommand.LeaseRenewals;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.lease.Lease;
 import dev.nightjar.core.lease.Lessor;
+import dev.nightjar.server.peer.PeerException;
 import dev.nightjar.server.peer.PeerQueries;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -26,6 +27,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -48,6 +50,9 @@ public final class RenewalRouter {
 
     /** Small enough that applying one batch does not noticeably delay other writes. */
     static final int MAX_BATCH_LEASES = 1000;
+
+    /** Outlasts the first reconnect backoff of a peer link, during which requests fail immediately. */
+    private static final long RESEND_DELAY_MILLIS = 50;
 
     private final Lessor lessor;
     private final Consensus consensus;
@@ -131,7 +136,10 @@ public final class RenewalRouter {
         MemberId leader = status.leader();
         CompletableFuture<long[]> ttls = leader == null || status.isLeader()
                 ? append(leases)
-                : queries.send(leader, PeerQueries.Topic.RENEWALS, encode(leases), Transport.STALL_TIMEOUT)
+                : resendIfLost(
+                                () -> queries.send(
+                                        leader, PeerQueries.Topic.RENEWALS, encode(leases), Transport.STALL_TIMEOUT),
+                                resend -> tasks.executeAfter(RESEND_DELAY_MILLIS, resend))
                         .thenApply(RenewalRouter::decode);
         CompletableFuture<Void> renewed = ttls.thenAccept(ttlSeconds -> {
             if (ttlSeconds.length != leases.length) {
@@ -145,6 +153,18 @@ public final class RenewalRouter {
                 eventLoop.execute(() -> callback.accept(new Result.Failed(ApiError.NO_LEADER)));
             }
         });
+    }
+
+    /**
+     * Sends a request once more if its connection fails. The second route may have been lost at the same time, and
+     * would report that only after the request timeout. Renewing twice is harmless.
+     */
+    static CompletableFuture<ByteBuffer> resendIfLost(
+            Supplier<CompletableFuture<ByteBuffer>> request, Executor delayed) {
+        return request.get()
+                .exceptionallyCompose(failure -> PeerException.reasonOf(failure) == PeerException.Reason.LOST
+                        ? CompletableFuture.runAsync(() -> {}, delayed).thenCompose(_ -> request.get())
+                        : CompletableFuture.failedFuture(failure));
     }
 
     private CompletableFuture<ByteBuffer> onPeerRequest(MemberId from, ByteBuffer request) {

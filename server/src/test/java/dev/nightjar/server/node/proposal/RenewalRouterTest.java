@@ -8,9 +8,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.Result;
+import dev.nightjar.server.peer.PeerException;
+import dev.nightjar.server.peer.PeerException.Reason;
+import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
@@ -104,5 +108,22 @@ class RenewalRouterTest {
         slow.succeed();
         fallbacks.getFirst().onComplete(99, null);
         assertThat(outcomes).containsExactly("1: 10");
+    }
+
+    @Test
+    void request_is_resent_once_and_only_if_it_was_lost() {
+        assertThat(sendAfterFailures(Reason.LOST)).isCompleted();
+        assertThat(sendAfterFailures(Reason.LOST, Reason.LOST)).isCompletedExceptionally();
+        assertThat(sendAfterFailures(Reason.REFUSED)).isCompletedExceptionally();
+        assertThat(sendAfterFailures(Reason.UNREACHABLE)).isCompletedExceptionally();
+    }
+
+    private static CompletableFuture<ByteBuffer> sendAfterFailures(Reason... reasons) {
+        var failures = new ArrayDeque<>(List.of(reasons));
+        return RenewalRouter.resendIfLost(
+                () -> failures.isEmpty()
+                        ? CompletableFuture.completedFuture(ByteBuffer.allocate(0))
+                        : CompletableFuture.failedFuture(new PeerException(failures.remove(), "no response", null)),
+                Runnable::run);
     }
 }
