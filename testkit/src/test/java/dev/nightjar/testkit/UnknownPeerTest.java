@@ -32,6 +32,8 @@ import java.util.Locale;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Peers that are missing from a member's view of the cluster: outsiders, and members that were added meanwhile. */
 @Timeout(120)
@@ -59,6 +61,7 @@ final class UnknownPeerTest {
         try (LocalCluster cluster = LocalCluster.start(1);
                 TextClient client = new TextClient(cluster.member(0))) {
             LocalMember member = cluster.member(0);
+            client.put("key", "before"); // a sole member with an unused store may be a wiped one
             ResponseHeader ids = new AdminClient(member).status().getHeader();
             for (byte[] hello : List.of(new byte[0], hello(OUTSIDER), hello(OUTSIDER, ids.getMemberId()))) {
                 for (PeerChannel channel : PeerChannel.values()) {
@@ -96,12 +99,16 @@ final class UnknownPeerTest {
         }
     }
 
-    @Test
-    void wiped_first_member_of_a_grown_cluster_exits_although_it_knows_no_peer() throws Exception {
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void wiped_first_member_of_a_grown_cluster_exits_although_it_knows_no_peer(boolean quorumRemains) throws Exception {
         try (LocalCluster cluster = LocalCluster.start(ClusterSettings.of(1).with("strict-reconfig-check", "false"))) {
             LocalMember first = cluster.member(0);
             AdminClient admin = new AdminClient(first);
             List<LocalMember> added = List.of(addVoter(cluster, admin), addVoter(cluster, admin));
+            if (!quorumRemains) {
+                added.getLast().pause();
+            }
             first.wipe();
 
             Throwable reason;
@@ -118,13 +125,18 @@ final class UnknownPeerTest {
     }
 
     @Test
-    void only_other_voter_takes_a_wiped_first_member_for_a_rebuilt_cluster() throws Exception {
+    void rebuilt_single_member_with_data_outlives_a_voter_of_the_old_cluster() throws Exception {
         try (LocalCluster cluster = LocalCluster.start(ClusterSettings.of(1).with("strict-reconfig-check", "false"))) {
             LocalMember first = cluster.member(0);
             LocalMember second = addVoter(cluster, new AdminClient(first));
+            second.pause();
             first.wipe();
-
             first.start();
+            try (TextClient client = new TextClient(first)) {
+                client.put("key", "value");
+            }
+
+            second.resume();
 
             assertThat(second.stopped().get()).hasMessageContaining("back up this data directory");
             assertThat(first.isRunning()).isTrue();

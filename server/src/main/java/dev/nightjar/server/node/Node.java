@@ -248,6 +248,7 @@ public final class Node implements AutoCloseable {
                 events::leader,
                 consensus.membership()::isRequired,
                 stateMachine::lastApplied,
+                () -> store.publishedRevision() <= 1,
                 events::onError);
         queries = new PeerQueries(network);
         watchdog = new Watchdog(self, consensus, queries, files.reserve()::isFull, election);

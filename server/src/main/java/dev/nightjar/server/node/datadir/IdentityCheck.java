@@ -19,6 +19,7 @@ import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
@@ -42,7 +43,7 @@ import org.slf4j.LoggerFactory;
  *   <li>It has no leader, and at least half of its voters have one in a conflicting history. Until a restored
  *       member has had a leader, survivors of the old cluster count even without one.
  *   <li>It has no peer on its side, and two voters that have a leader know it from another data directory. This is a
- *       wiped member whose flags name none of the current members.
+ *       wiped member whose flags name none of the current members. One voter suffices while its store is unused.
  * </ul>
  *
  * <p>The local membership may be stale. A member without a leader therefore takes Raft messages, and nothing else, from
@@ -83,6 +84,7 @@ public final class IdentityCheck implements Handshake {
     private final Supplier<@Nullable MemberId> leader;
     private final Predicate<MemberId> isRequired;
     private final Supplier<Applied> lastApplied;
+    private final BooleanSupplier isUnused;
     private final Consumer<Throwable> stop;
 
     // The remaining fields are guarded by this.
@@ -102,6 +104,7 @@ public final class IdentityCheck implements Handshake {
 
     /**
      * @param isRequired whether a peer is the leader or a voter according to Raft, which can be ahead of the registry
+     * @param isUnused whether no key has ever been written to the store
      * @param stop receives the cause if this member must stop
      */
     public IdentityCheck(
@@ -111,8 +114,10 @@ public final class IdentityCheck implements Handshake {
             Supplier<@Nullable MemberId> leader,
             Predicate<MemberId> isRequired,
             Supplier<Applied> lastApplied,
+            BooleanSupplier isUnused,
             Consumer<Throwable> stop) {
         this.isRequired = isRequired;
+        this.isUnused = isUnused;
         this.lastApplied = lastApplied;
         this.leader = leader;
         this.self = self;
@@ -315,7 +320,11 @@ public final class IdentityCheck implements Handshake {
     /** Counts an unknown witness; returns whether a live cluster still counts on this member, which is on its own. */
     private boolean isOutnumbered(MemberId peer, Hello local, Hello remote) {
         boolean alone = !local.joined() || voterCount() <= 1;
-        if (alone && !identities.isRestored() && remote.voter() && remote.hasLeader()) {
+        boolean isWitness = alone && !identities.isRestored() && remote.voter();
+        if (isWitness && voterCount() <= 1 && isUnused.getAsBoolean()) {
+            return true; // stopping loses nothing, whereas serving might hide the cluster's data
+        }
+        if (isWitness && remote.hasLeader()) {
             unknownWitnesses.add(peer.value());
         } else {
             unknownWitnesses.remove(peer.value());

@@ -94,6 +94,7 @@ final class IdentityCheckTest {
                         () -> leaders.get(id),
                         _ -> false,
                         () -> new Applied(0, 0),
+                        () -> false,
                         stopped::complete),
                 stopped);
     }
