@@ -23,7 +23,6 @@ import dev.nightjar.consensus.Transport;
 import dev.nightjar.consensus.jraft.rpc.PeerIds;
 import dev.nightjar.consensus.jraft.rpc.PeerMessages;
 import dev.nightjar.consensus.log.FaultyLogFileSystem;
-import io.netty.channel.Channel;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
