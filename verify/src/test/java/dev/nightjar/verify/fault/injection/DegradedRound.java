@@ -62,8 +62,8 @@ final class DegradedRound {
     /** Votes are often split when they take half of the election timeout. */
     private static final int MAX_ELECTIONS_PER_FAILOVER = 8;
 
-    /** A request that is lost with a connection or a leader is retried only after this time. */
-    private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(7);
+    /** A request that is lost with a connection or a leader is retried only after this time: 7 s, checked twice a second. */
+    private static final Duration REQUEST_TIMEOUT = Duration.ofMillis(7500);
 
     /** Keeps the clients' traffic below the lowest bandwidth. */
     private static final Duration THINK_TIME = Duration.ofMillis(100);
@@ -147,6 +147,7 @@ final class DegradedRound {
                             heal();
                         }
                         Liveness.awaitService(voters, failoverBound());
+                        awaitExit(stale);
                     });
         }
     }
@@ -163,7 +164,9 @@ final class DegradedRound {
             LockSupport.parkNanos(PROBE_INTERVAL.toNanos());
             Liveness.awaitService(voters, bound());
         } while (endNanos - System.nanoTime() > 0);
-        Await.until("the exit of stale " + stale, bound(), () -> stale.stream().noneMatch(LocalMember::isRunning));
+        if (!faults.contains(Degradation.BLOCKED_PEER_PORT)) { // may hide the only member that knows the stale one
+            awaitExit(stale);
+        }
         assertThat(Liveness.term(local) - term)
                 .as("elections while the leader was connected")
                 .isZero();
@@ -176,6 +179,10 @@ final class DegradedRound {
             Liveness.awaitUnhealthy(
                     voters.stream().filter(LocalMember::isRunning).toList(), bound().plus(REQUEST_TIMEOUT));
         }
+    }
+
+    private void awaitExit(List<LocalMember> stale) {
+        Await.until("the exit of stale " + stale, bound(), () -> stale.stream().noneMatch(LocalMember::isRunning));
     }
 
     /** Injects a fault with a random severity, and describes it. */
