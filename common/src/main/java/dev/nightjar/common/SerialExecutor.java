@@ -8,7 +8,6 @@ import java.util.ArrayDeque;
 import java.util.Queue;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -57,35 +56,6 @@ public class SerialExecutor implements Executor {
             running = true;
         }
         scheduleDrain();
-    }
-
-    /**
-     * Runs a task on the calling thread, unless another task is running or queued.
-     *
-     * @param task returns false if it declines to run on this thread
-     * @return whether the task ran; if not, the caller usually passes it to {@link #execute}
-     */
-    public final boolean tryRunInline(BooleanSupplier task) {
-        synchronized (tasks) {
-            if (running) {
-                return false;
-            }
-            running = true;
-        }
-        boolean ran = true;
-        try {
-            ran = task.getAsBoolean();
-        } catch (RuntimeException | Error e) {
-            LOG.error("a serial task failed", e);
-        }
-        synchronized (tasks) {
-            running = !tasks.isEmpty();
-            if (!running) {
-                return ran;
-            }
-        }
-        scheduleDrain();
-        return ran;
     }
 
     private void scheduleDrain() {

@@ -17,48 +17,26 @@ final class SerialExecutorTest {
     private final List<String> completed = new ArrayList<>();
     private final SerialExecutor executor = new SerialExecutor(delegate::add, 10);
 
-    private boolean tryRunInline(String name) {
-        return executor.tryRunInline(() -> completed.add(name));
-    }
-
     @Test
-    void task_runs_inline_when_the_queue_is_empty() {
-        assertThat(tryRunInline("one")).isTrue();
-        assertThat(completed).containsExactly("one");
+    void tasks_run_in_order_in_one_task_of_the_delegate() {
+        executor.execute(() -> {
+            executor.execute(() -> completed.add("three"));
+            completed.add("one");
+        });
+        executor.execute(() -> completed.add("two"));
+        assertThat(completed).isEmpty();
+        delegate.remove().run();
+        assertThat(completed).containsExactly("one", "two", "three");
         assertThat(delegate).isEmpty();
     }
 
     @Test
-    void inline_task_does_not_overtake_queued_tasks() {
-        executor.execute(() -> completed.add("one"));
-        assertThat(tryRunInline("two")).isFalse();
-
-        delegate.remove().run();
-        assertThat(completed).containsExactly("one");
-        assertThat(tryRunInline("two")).isTrue();
-    }
-
-    @Test
-    void task_submitted_during_an_inline_task_runs_afterwards_on_the_delegate() {
-        boolean ranInline = executor.tryRunInline(() -> {
-            executor.execute(() -> completed.add("two"));
-            assertThat(tryRunInline("three")).isFalse();
-            return completed.add("one");
+    void task_that_throws_does_not_affect_later_ones() {
+        executor.execute(() -> {
+            throw new IllegalStateException("thrown on purpose");
         });
-        assertThat(ranInline).isTrue();
-        assertThat(completed).containsExactly("one");
-
+        executor.execute(() -> completed.add("one"));
         delegate.remove().run();
-        assertThat(completed).containsExactly("one", "two");
-    }
-
-    @Test
-    void declined_or_failed_inline_task_does_not_block_the_executor() {
-        assertThat(executor.tryRunInline(() -> false)).isFalse();
-        assertThat(executor.tryRunInline(() -> {
-                    throw new IllegalStateException("expected by the test");
-                }))
-                .isTrue();
-        assertThat(tryRunInline("one")).isTrue();
+        assertThat(completed).containsExactly("one");
     }
 }

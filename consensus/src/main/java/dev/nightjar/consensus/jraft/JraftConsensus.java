@@ -185,7 +185,6 @@ public final class JraftConsensus implements Consensus {
                 transport,
                 eligibility::canSend,
                 executor::isClosed,
-                JraftTasks::runInline,
                 this::sendHeartbeats,
                 () -> membership().members().learners(),
                 () -> stateMachine.lastSnapshot().getIndex());
@@ -234,7 +233,7 @@ public final class JraftConsensus implements Consensus {
         if (membership.isLearner()) {
             node.startElectionTimer();
         }
-        receiver.open(node, this::tryHandleInline, earlyElection::onPeerExit);
+        receiver.open(node, earlyElection::onPeerExit);
         earlyElection.start();
         retransmitHeartbeats();
     }
@@ -400,17 +399,9 @@ public final class JraftConsensus implements Consensus {
         var _ = readBarriers.next();
     }
 
-    /**
-     * Handles a request on the transport's thread if it comes from the known leader. Other senders may bring a new
-     * term, which JRaft writes to disk. So may a re-elected leader, but that is rare.
-     */
-    private boolean tryHandleInline(MemberId from, Runnable handler) {
-        return eligibility.isEligible() && from.equals(leader()) && node.tryRunInline(handler);
-    }
-
     private void onConflict(Throwable cause) {
         stateMachine.recordFailure(cause);
-        executor.execute(() -> stopNode(cause)); // the caller may be an event loop that holds JRaft's lock
+        executor.execute(() -> stopNode(cause)); // the caller may hold JRaft's lock
     }
 
     private void stopNode(Throwable cause) {

@@ -70,21 +70,6 @@ final class JraftNode extends NodeImpl {
         this.vote = vote;
     }
 
-    /**
-     * Runs a short call into this node on the calling thread, unless another thread holds the node lock and may be
-     * blocked on the disk.
-     *
-     * @return whether the call ran
-     */
-    boolean tryRunInline(Runnable call) {
-        if (!writeLock.tryLock()) {
-            return false;
-        }
-        writeLock.unlock(); // only a probe: parts of the call must run without the lock
-        JraftTasks.runInline(call);
-        return true;
-    }
-
     /** Sets the listener that runs after this node has adopted the configuration of a snapshot. */
     void setSnapshotListener(Runnable listener) {
         snapshotListener = listener;

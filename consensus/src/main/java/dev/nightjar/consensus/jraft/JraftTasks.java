@@ -8,14 +8,12 @@ import dev.nightjar.common.TaskRunner;
 import dev.nightjar.common.ThreadTracker;
 import dev.nightjar.consensus.jraft.rpc.PeerLatency;
 import dev.nightjar.consensus.jraft.storage.VoteStorage;
-import java.util.ArrayDeque;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.ThreadFactory;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -26,9 +24,6 @@ import org.slf4j.LoggerFactory;
  */
 public final class JraftTasks {
     private static final Logger LOG = LoggerFactory.getLogger(JraftTasks.class);
-
-    /** The tasks that the current thread has deferred inside {@link #runInline}. */
-    private static final ThreadLocal<@Nullable ArrayDeque<Runnable>> DEFERRED = new ThreadLocal<>();
 
     private static final Map<String, Executor> GROUPS = new ConcurrentHashMap<>();
 
@@ -55,36 +50,6 @@ public final class JraftTasks {
     /** Returns a thread factory for the member that is being initialized, if any. */
     public static ThreadFactory threadFactory(String prefix) {
         return (OWNER.isBound() ? OWNER.get().threads() : new ThreadTracker()).factory(prefix);
-    }
-
-    /**
-     * Runs a short call into JRaft, followed on the same thread by the tasks that it submits. This avoids thread
-     * hand-offs.
-     */
-    static void runInline(Runnable call) {
-        if (DEFERRED.get() != null) {
-            call.run(); // nested; the outermost call drains the queue
-            return;
-        }
-        ArrayDeque<Runnable> deferred = new ArrayDeque<>();
-        DEFERRED.set(deferred);
-        try {
-            call.run();
-        } finally {
-            for (Runnable task = deferred.poll(); task != null; task = deferred.poll()) {
-                task.run(); // a FutureTask, which does not throw
-            }
-            DEFERRED.remove();
-        }
-    }
-
-    /**
-     * Runs a task outside of JRaft's locks: after the current {@linkplain #runInline inline call}, or on another
-     * thread.
-     */
-    public static Future<?> submit(String group, Runnable task) {
-        ArrayDeque<Runnable> deferred = DEFERRED.get();
-        return deferred == null ? fork(group, task) : submit(deferred::add, task);
     }
 
     /** Runs a task on another thread. */

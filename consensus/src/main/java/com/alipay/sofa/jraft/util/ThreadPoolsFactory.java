@@ -6,7 +6,6 @@ package com.alipay.sofa.jraft.util;
 
 import com.alipay.sofa.jraft.Closure;
 import com.alipay.sofa.jraft.Status;
-import com.alipay.sofa.jraft.closure.InternalClosure;
 import com.alipay.sofa.jraft.rpc.RpcUtils;
 import dev.nightjar.consensus.jraft.JraftTasks;
 import java.util.concurrent.Future;
@@ -19,7 +18,7 @@ public final class ThreadPoolsFactory {
     private ThreadPoolsFactory() {}
 
     public static Future<?> runInThread(String groupId, Runnable task) {
-        return JraftTasks.submit(groupId, task);
+        return JraftTasks.fork(groupId, task);
     }
 
     public static @Nullable Future<?> runClosureInThread(String groupId, @Nullable Closure done) {
@@ -27,11 +26,6 @@ public final class ThreadPoolsFactory {
     }
 
     public static @Nullable Future<?> runClosureInThread(String groupId, @Nullable Closure done, Status status) {
-        if (done == null) {
-            return null;
-        }
-        Runnable task = RpcUtils.toTask(done, status);
-        // Internal closures may wait for the disk, so an event loop must not run them.
-        return done instanceof InternalClosure ? JraftTasks.fork(groupId, task) : JraftTasks.submit(groupId, task);
+        return done == null ? null : runInThread(groupId, RpcUtils.toTask(done, status));
     }
 }

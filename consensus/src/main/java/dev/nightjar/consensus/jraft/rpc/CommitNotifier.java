@@ -44,12 +44,6 @@ final class CommitNotifier {
         followers.computeIfAbsent(follower, Follower::new).onSent(entries);
     }
 
-    /** Returns whether at most one request with entries is in flight to a follower. */
-    boolean isKeepingUp(MemberId follower) {
-        Follower state = followers.get(follower);
-        return state != null && state.isKeepingUp();
-    }
-
     /** Called after JRaft has processed the response to a request with entries, or its failure. */
     void onResponse(MemberId follower, AppendEntriesRequest entries, boolean accepted) {
         followers.computeIfAbsent(follower, Follower::new).onResponse(entries, accepted);
@@ -72,8 +66,6 @@ final class CommitNotifier {
     private final class Follower {
         private final MemberId id;
 
-        private int inFlight;
-
         /** The template for notifications. Its previous log index is the highest index that they may commit. */
         private AppendEntriesRequest template = AppendEntriesRequest.getDefaultInstance();
 
@@ -86,7 +78,6 @@ final class CommitNotifier {
 
         void onSent(AppendEntriesRequest entries) {
             synchronized (this) {
-                inFlight++;
                 matched &= entries.getTerm() == template.getTerm();
                 if (matched) {
                     extendTo(entries);
@@ -95,13 +86,8 @@ final class CommitNotifier {
             maybeNotify(); // the commit index may have advanced since JRaft built the request
         }
 
-        synchronized boolean isKeepingUp() {
-            return inFlight <= 1;
-        }
-
         void onResponse(AppendEntriesRequest entries, boolean accepted) {
             synchronized (this) {
-                inFlight--;
                 matched = accepted && lastOf(entries).getTerm() == entries.getTerm();
                 if (accepted) {
                     extendTo(entries);

@@ -48,8 +48,8 @@ import org.slf4j.LoggerFactory;
 /**
  * Decodes and validates requests from peers and passes them to JRaft, replacing JRaft's RPC server. Thread-safe.
  *
- * <p>A peer's requests on the log channel are handled in order, and all others concurrently. Heartbeats and small
- * appends run on the transport's thread if that cannot block; everything else runs on the executor.
+ * <p>A peer's requests on the log channel are handled in order, and all others concurrently. All run on the
+ * executor, because JRaft may wait for a lock or the disk.
  */
 public final class RequestReceiver implements Transport.Receiver {
     private static final Logger LOG = LoggerFactory.getLogger(RequestReceiver.class);
@@ -69,9 +69,6 @@ public final class RequestReceiver implements Transport.Receiver {
     /** Separate, so that snapshot transfers to many learners cannot crowd out votes and read barriers. */
     private static final int MAX_FILE_REQUESTS = 64;
 
-    /** Requests up to this size are handled in a fraction of a millisecond, so they may run on an event loop. */
-    private static final int MAX_INLINE_BYTES = 64 << 10;
-
     private final Executor executor;
     private final Predicate<Message> eligibility;
     private final Predicate<Message> appliedStateGuard;
@@ -90,14 +87,7 @@ public final class RequestReceiver implements Transport.Receiver {
 
     private long chunkStartNanos;
     private volatile @Nullable RaftServerService service;
-    private volatile InlineDispatcher inlineDispatcher = (_, _) -> false;
     private volatile Consumer<MemberId> exitListener = _ -> {};
-
-    /** Runs a request handler on the transport's thread if that cannot block. */
-    public interface InlineDispatcher {
-        /** Returns false, without running the handler, if it must run on another thread. */
-        boolean tryRunInline(MemberId from, Runnable request);
-    }
 
     /**
      * @param appliedIndex returns JRaft's applied index, which includes internal entries
@@ -130,9 +120,7 @@ public final class RequestReceiver implements Transport.Receiver {
     }
 
     /** Starts accepting requests. Earlier ones are rejected. */
-    public void open(
-            RaftServerService newService, InlineDispatcher newInlineDispatcher, Consumer<MemberId> newExitListener) {
-        inlineDispatcher = newInlineDispatcher;
+    public void open(RaftServerService newService, Consumer<MemberId> newExitListener) {
         exitListener = newExitListener;
         service = newService;
     }
@@ -161,11 +149,7 @@ public final class RequestReceiver implements Transport.Receiver {
             switch (channel) {
                 case LOG -> {
                     SerialExecutor queue = logQueues.get(Math.floorMod(from.hashCode(), LOG_QUEUES));
-                    Runnable task = () -> handle(current, from, request, context);
-                    if (request.remaining() > MAX_INLINE_BYTES
-                            || !queue.tryRunInline(() -> inlineDispatcher.tryRunInline(from, task))) {
-                        queue.execute(task);
-                    }
+                    queue.execute(() -> handle(current, from, request, context));
                 }
                 case CONTROL, FILES -> {
                     Semaphore permits = channel == Channel.FILES ? filePermits : controlPermits;
@@ -173,11 +157,7 @@ public final class RequestReceiver implements Transport.Receiver {
                         throw new RejectedExecutionException("too many requests on channel " + channel);
                     }
                     var _ = context.response.whenComplete((_, _) -> permits.release());
-                    Runnable task = () -> handle(current, from, request, context);
-                    boolean isHeartbeat = PeerMessages.isAppend(request) && request.remaining() <= MAX_INLINE_BYTES;
-                    if (!isHeartbeat || !inlineDispatcher.tryRunInline(from, task)) {
-                        executor.execute(task);
-                    }
+                    executor.execute(() -> handle(current, from, request, context));
                 }
             }
         } catch (RejectedExecutionException e) {

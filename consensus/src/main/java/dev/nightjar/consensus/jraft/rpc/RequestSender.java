@@ -14,7 +14,6 @@ import com.alipay.sofa.jraft.rpc.RpcRequests.InstallSnapshotResponse;
 import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteRequest;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
-import dev.nightjar.common.SerialExecutor;
 import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.LogObserver;
 import dev.nightjar.consensus.MemberId;
@@ -42,7 +41,7 @@ import org.slf4j.LoggerFactory;
  * Sends JRaft's requests through the {@link Transport}, and tracks each follower's progress from the responses.
  * Thread-safe.
  *
- * <p>Callbacks run on the executor that JRaft specifies, except that cheap ones run on the transport's thread.
+ * <p>Callbacks run on the executor that JRaft specifies, never on the transport's thread.
  *
  * <p>JRaft's short timeouts are replaced by {@link Transport#STALL_TIMEOUT}. A request is lost only with its connection,
  * which the transport detects. Giving up earlier would discard a late response and send the same data again.
@@ -61,7 +60,6 @@ public final class RequestSender {
 
     private final Predicate<Message> filter;
     private final BooleanSupplier closed;
-    private final Executor inlineExecutor;
     private final LogObserver observer;
     private final LongSupplier nanoClock;
     private final SendWindow sendWindow;
@@ -83,7 +81,6 @@ public final class RequestSender {
     /**
      * @param filter selects the requests that may be sent; others fail as if the peer were unreachable
      * @param closed returns whether the member's threads have stopped, after which responses are dropped
-     * @param inlineExecutor runs a callback on the calling thread
      * @param heartbeatRound sends a heartbeat to every follower
      * @param learners returns the learners of the current configuration
      * @param snapshotIndex returns the index of the latest snapshot
@@ -93,14 +90,12 @@ public final class RequestSender {
             Transport transport,
             Predicate<Message> filter,
             BooleanSupplier closed,
-            Executor inlineExecutor,
             Runnable heartbeatRound,
             Supplier<List<MemberId>> learners,
             LongSupplier snapshotIndex) {
         this.transport = transport;
         this.filter = filter;
         this.closed = closed;
-        this.inlineExecutor = inlineExecutor;
         this.learners = learners;
         this.snapshotIndex = snapshotIndex;
         usableBytes = () -> config.environment().fileSystem().usableBytes(config.snapshotDirectory());
@@ -175,7 +170,6 @@ public final class RequestSender {
             heartbeatsInFlight.put(target, call);
         }
         var _ = response.whenComplete(call::onResponse);
-        call.sendingThread = null;
     }
 
     private CompletableFuture<ByteBuffer> send(MemberId target, Message request, Duration timeout) {
@@ -244,9 +238,6 @@ public final class RequestSender {
         private final InvokeCallback callback;
         private final long sentNanos = nanoClock.getAsLong();
 
-        /** Set until {@link #invoke} returns. That thread holds JRaft locks, so it must not run the callback. */
-        private volatile @Nullable Thread sendingThread = Thread.currentThread();
-
         Call(MemberId target, Message request, InvokeCallback callback) {
             this.target = target;
             this.request = request;
@@ -266,32 +257,7 @@ public final class RequestSender {
                 return; // a late response must not start a new thread
             }
             Executor executor = Objects.requireNonNull(callback.executor());
-            if (bytes == null) {
-                execute(executor, () -> complete(null, failure));
-                return;
-            }
-            Message response = decodeOrNull(bytes);
-            Runnable completion = () -> complete(response, null);
-            boolean ranInline = canCompleteInline(response)
-                    && executor instanceof SerialExecutor serial
-                    && serial.tryRunInline(() -> {
-                        inlineExecutor.execute(completion);
-                        return true;
-                    });
-            if (!ranInline) {
-                execute(executor, completion);
-            }
-        }
-
-        /**
-         * Returns whether JRaft handles a response without disk I/O. It reads the log after a probe or for a lagging
-         * follower, and a rejection may make it persist a new term.
-         */
-        private boolean canCompleteInline(@Nullable Message response) {
-            return sendingThread != Thread.currentThread()
-                    && isSuccessfulAppend(response)
-                    && !PeerMessages.isProbe(request)
-                    && commitNotifier.isKeepingUp(target);
+            execute(executor, () -> complete(bytes == null ? null : decodeOrNull(bytes), failure));
         }
 
         private void complete(@Nullable Message response, @Nullable Throwable failure) {

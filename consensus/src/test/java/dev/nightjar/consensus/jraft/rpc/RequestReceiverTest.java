@@ -53,7 +53,7 @@ class RequestReceiverTest {
 
     @BeforeEach
     void open() {
-        receiver.open(service, (_, _) -> false, _ -> {});
+        receiver.open(service, _ -> {});
     }
 
     private static ByteBuffer append(long index, MemberId sender) {

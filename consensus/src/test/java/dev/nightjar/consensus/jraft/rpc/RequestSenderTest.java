@@ -66,7 +66,6 @@ final class RequestSenderTest {
             new Network(),
             _ -> true,
             () -> false,
-            Runnable::run,
             () -> {},
             () -> learners,
             () -> snapshotIndex);
@@ -85,24 +84,12 @@ final class RequestSenderTest {
     }
 
     @Test
-    void response_of_an_up_to_date_follower_is_handled_inline() {
+    void response_is_never_handled_on_the_thread_of_the_transport() {
         send(append());
         respond(true);
-        assertThat(results).containsExactly("true");
-    }
-
-    @Test
-    void rejection_or_response_of_a_lagging_follower_is_handled_on_the_executor() {
-        send(append());
-        send(append());
-        respond(true);
-        assertThat(results).as("a lagging follower").isEmpty();
+        assertThat(results).isEmpty();
         queuedTasks.remove().run();
         assertThat(results).containsExactly("true");
-        respond(false);
-        assertThat(results).as("a rejection").hasSize(1);
-        queuedTasks.remove().run();
-        assertThat(results).containsExactly("true", "false");
     }
 
     @Test
@@ -154,10 +141,12 @@ final class RequestSenderTest {
     void follower_advances_only_while_it_acknowledges_new_entries() {
         send(append());
         respond(true);
+        queuedTasks.remove().run();
         assertThat(sender.progress().isAdvancing(FOLLOWER)).isTrue();
         nowNanos += Duration.ofMinutes(2).toNanos();
         send(append());
         respond(true);
+        queuedTasks.remove().run();
         assertThat(sender.progress().isAdvancing(FOLLOWER)).isFalse();
     }
 
