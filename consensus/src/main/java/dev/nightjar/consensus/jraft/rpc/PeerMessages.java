@@ -113,6 +113,11 @@ public final class PeerMessages {
         return request instanceof AppendEntriesRequest append && append.getEntriesCount() == 0 && !append.hasData();
     }
 
+    /** Returns whether an encoded message has the AppendEntries type, without validating it. */
+    static boolean isAppend(ByteBuffer bytes) {
+        return bytes.remaining() >= HEADER_BYTES && bytes.get(bytes.position() + 4) == Type.APPEND_ENTRIES.number;
+    }
+
     /**
      * Returns whether a request is a probe for the follower's match index, which JRaft marks with an empty data field.
      */

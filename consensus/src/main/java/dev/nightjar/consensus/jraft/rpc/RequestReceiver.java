@@ -48,8 +48,8 @@ import org.slf4j.LoggerFactory;
 /**
  * Decodes and validates requests from peers and passes them to JRaft, replacing JRaft's RPC server. Thread-safe.
  *
- * <p>A peer's requests on the log channel are handled in order, and all others concurrently. All run on the
- * executor, because JRaft may wait for a lock or the disk.
+ * <p>A peer's requests on the log channel are handled in order, as are heartbeats, and all others concurrently. All
+ * run on the executor, because JRaft may wait for a lock or the disk.
  */
 public final class RequestReceiver implements Transport.Receiver {
     private static final Logger LOG = LoggerFactory.getLogger(RequestReceiver.class);
@@ -77,6 +77,10 @@ public final class RequestReceiver implements Transport.Receiver {
     private final LogObserver observer;
     private final ApplyBacklog backlog;
     private final List<SerialExecutor> logQueues;
+
+    /** Heartbeats exclude each other anyway, so a burst of them needs only one thread. Limited by the permits. */
+    private final Executor heartbeatQueue;
+
     private final Consumer<MemberId> snapshotReadListener;
     private final Semaphore controlPermits = new Semaphore(MAX_CONTROL_REQUESTS);
     private final Semaphore filePermits = new Semaphore(MAX_FILE_REQUESTS);
@@ -114,6 +118,7 @@ public final class RequestReceiver implements Transport.Receiver {
         this.backlog = new ApplyBacklog(config.limits().backlogBytes(), appliedIndex);
         this.snapshotThrottle = new Throttle(1, config.timing().maxThrottleDelay());
         this.chunkStartNanos = nanoClock.getAsLong();
+        this.heartbeatQueue = new SerialExecutor(executor);
         this.logQueues = Stream.generate(() -> new SerialExecutor(executor, MAX_LOG_REQUESTS))
                 .limit(LOG_QUEUES)
                 .toList();
@@ -157,7 +162,8 @@ public final class RequestReceiver implements Transport.Receiver {
                         throw new RejectedExecutionException("too many requests on channel " + channel);
                     }
                     var _ = context.response.whenComplete((_, _) -> permits.release());
-                    executor.execute(() -> handle(current, from, request, context));
+                    Executor target = PeerMessages.isAppend(request) ? heartbeatQueue : executor;
+                    target.execute(() -> handle(current, from, request, context));
                 }
             }
         } catch (RejectedExecutionException e) {
