@@ -198,7 +198,8 @@ public final class MembershipRequests {
 
     /**
      * Waits until the members have applied the change, because serializable member lists and joining members read local
-     * state. An unresponsive member delays this by at most one election timeout, plus an allowance for slow links: twice the duration of a local read barrier. Other read replicas are not awaited.
+     * state. An unresponsive member delays this by at most one election timeout, plus twice the duration of a local
+     * read barrier for slow links. Other read replicas are not awaited.
      */
     private void awaitApplied(List<Member> members) {
         long startNanos = System.nanoTime();
