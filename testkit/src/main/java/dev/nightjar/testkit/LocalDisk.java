@@ -65,7 +65,10 @@ public final class LocalDisk {
         storeFrozen = true;
     }
 
-    /** Fails the next sync. The member then stops, because the file contents are undefined after a failed fsync. */
+    /**
+     * Fails the next sync of a Raft log segment. The member then stops, because the file contents are undefined after a
+     * failed fsync. Files that are written in the background and discarded on failure are not affected.
+     */
     public synchronized void failNextSync() {
         nextSyncFails = true;
     }
@@ -180,6 +183,13 @@ public final class LocalDisk {
         }
     }
 
+    synchronized void beforeLogSegmentSync() throws IOException {
+        if (nextSyncFails) {
+            nextSyncFails = false;
+            throw new IOException("Input/output error");
+        }
+    }
+
     /** Syncs a file or a directory. */
     @FunctionalInterface
     interface Sync {
@@ -196,12 +206,6 @@ public final class LocalDisk {
     void sync(Sync real) throws IOException {
         awaitSyncDelay();
         beforeChange(0);
-        synchronized (this) {
-            if (nextSyncFails) {
-                nextSyncFails = false;
-                throw new IOException("Input/output error");
-            }
-        }
         if (persistent) {
             real.run();
         }

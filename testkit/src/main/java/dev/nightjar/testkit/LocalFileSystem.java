@@ -39,7 +39,7 @@ final class LocalFileSystem extends ForwardingFileSystem {
             beforeChange(path);
             disk.onDelete(path);
         }
-        return new LocalFile(path, delegate.open(path, mode));
+        return new LocalFile(path, delegate.open(path, mode), mode);
     }
 
     @Override
@@ -93,10 +93,12 @@ final class LocalFileSystem extends ForwardingFileSystem {
 
     private final class LocalFile extends CachedFile {
         private final UnsyncedChanges changes;
+        private final boolean logSegment;
 
-        LocalFile(Path path, FileHandle file) {
+        LocalFile(Path path, FileHandle file, OpenMode mode) {
             super(path, file);
             this.changes = disk.changesOf(path);
+            this.logSegment = mode == OpenMode.SHARED; // no other file is written in this mode
         }
 
         @Override
@@ -118,6 +120,9 @@ final class LocalFileSystem extends ForwardingFileSystem {
 
         @Override
         public void sync() throws IOException {
+            if (logSegment) {
+                disk.beforeLogSegmentSync();
+            }
             disk.sync(changes, file::sync);
         }
     }
