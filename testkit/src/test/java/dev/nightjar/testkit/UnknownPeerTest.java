@@ -6,6 +6,10 @@ package dev.nightjar.testkit;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.api.etcdserverpb.AuthGrpc;
+import dev.nightjar.api.etcdserverpb.AuthRoleAddRequest;
+import dev.nightjar.api.etcdserverpb.LeaseGrantRequest;
+import dev.nightjar.api.etcdserverpb.LeaseGrpc;
 import dev.nightjar.api.etcdserverpb.ResponseHeader;
 import dev.nightjar.server.StartupException;
 import dev.nightjar.server.peer.PeerChannel;
@@ -33,6 +37,7 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Peers that are missing from a member's view of the cluster: outsiders, and members that were added meanwhile. */
@@ -56,13 +61,37 @@ final class UnknownPeerTest {
         }
     };
 
-    @Test
-    void outsider_is_rejected_on_every_channel_and_stops_nobody() throws Exception {
-        try (LocalCluster cluster = LocalCluster.start(1);
+    /** What distinguishes a cluster from a first member that was wiped. */
+    enum Content {
+        PEER,
+        KEY,
+        LEASE,
+        ROLE,
+        REPLICA
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void outsider_is_rejected_on_every_channel_and_stops_nobody(Content content) throws Exception {
+        try (LocalCluster cluster = LocalCluster.start(content == Content.PEER ? 3 : 1);
                 TextClient client = new TextClient(cluster.member(0))) {
             LocalMember member = cluster.member(0);
-            client.put("key", "before"); // a sole member with an unused store may be a wiped one
-            ResponseHeader ids = new AdminClient(member).status().getHeader();
+            AdminClient admin = new AdminClient(member);
+            switch (content) {
+                case PEER -> {}
+                case KEY -> client.put("key", "before");
+                case LEASE ->
+                    admin.call(channel -> LeaseGrpc.newBlockingStub(channel)
+                            .leaseGrant(
+                                    LeaseGrantRequest.newBuilder().setTTL(600).build()));
+                case ROLE ->
+                    admin.call(channel -> AuthGrpc.newBlockingStub(channel)
+                            .roleAdd(AuthRoleAddRequest.newBuilder()
+                                    .setName("role")
+                                    .build()));
+                case REPLICA -> admin.addReplica(MemberPorts.free().peerUrl());
+            }
+            ResponseHeader ids = admin.status().getHeader();
             for (byte[] hello : List.of(new byte[0], hello(OUTSIDER), hello(OUTSIDER, ids.getMemberId()))) {
                 for (PeerChannel channel : PeerChannel.values()) {
                     assertThat(openStream(member, ids, channel, hello))

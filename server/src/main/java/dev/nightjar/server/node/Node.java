@@ -248,7 +248,9 @@ public final class Node implements AutoCloseable {
                 events::leader,
                 consensus.membership()::isRequired,
                 stateMachine::lastApplied,
-                () -> store.publishedRevision() <= 1,
+                () -> store.publishedRevision() <= 1
+                        && registries.auth().view().revision() <= 1
+                        && lessor.all().isEmpty(),
                 events::onError);
         queries = new PeerQueries(network);
         watchdog = new Watchdog(self, consensus, queries, files.reserve()::isFull, election);

@@ -104,7 +104,7 @@ public final class IdentityCheck implements Handshake {
 
     /**
      * @param isRequired whether a peer is the leader or a voter according to Raft, which can be ahead of the registry
-     * @param isUnused whether no key has ever been written to the store
+     * @param isUnused whether no key, user or role has ever been written, and there is no lease
      * @param stop receives the cause if this member must stop
      */
     public IdentityCheck(
@@ -204,6 +204,14 @@ public final class IdentityCheck implements Handshake {
     private boolean isVoter(MemberId member) {
         Member registered = registry.find(member.value());
         return registered != null && !registered.getIsLearner();
+    }
+
+    /** The registry alone does not tell, because a member that joins starts with an empty one. */
+    private boolean isOnlyMember() {
+        MemberId currentLeader = leader.get();
+        return registry.all().size() <= 1
+                && isRequired.test(self)
+                && (currentLeader == null || currentLeader.equals(self));
     }
 
     private long voterCount() {
@@ -321,7 +329,7 @@ public final class IdentityCheck implements Handshake {
     private boolean isOutnumbered(MemberId peer, Hello local, Hello remote) {
         boolean alone = !local.joined() || voterCount() <= 1;
         boolean isWitness = alone && !identities.isRestored() && remote.voter();
-        if (isWitness && voterCount() <= 1 && isUnused.getAsBoolean()) {
+        if (isWitness && isOnlyMember() && isUnused.getAsBoolean()) {
             return true; // stopping loses nothing, whereas serving might hide the cluster's data
         }
         if (isWitness && remote.hasLeader()) {
