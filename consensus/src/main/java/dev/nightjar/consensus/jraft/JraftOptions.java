@@ -38,10 +38,7 @@ final class JraftOptions extends NodeOptions implements PeerRpcFactory.Options {
     /** The size limit of one group commit. Smaller groups need more fsyncs. */
     private static final int MAX_GROUP_COMMIT_BYTES = 4 << 20;
 
-    /**
-     * The size limit of one message to a lagging follower. Larger ones delay the clients on the same event loop, and
-     * are humongous allocations for G1.
-     */
+    /** The size limit of one message to a lagging follower. Larger ones are humongous allocations for G1. */
     private static final int MAX_APPEND_BYTES = 256 << 10;
 
     /** More than a leader can leave uncommitted. {@code ApplyBacklog} explains why, and enforces the actual limit. */

@@ -118,7 +118,7 @@ public final class RequestReceiver implements Transport.Receiver {
         this.backlog = new ApplyBacklog(config.limits().backlogBytes(), appliedIndex);
         this.snapshotThrottle = new Throttle(1, config.timing().maxThrottleDelay());
         this.chunkStartNanos = nanoClock.getAsLong();
-        this.heartbeatQueue = new SerialExecutor(executor);
+        this.heartbeatQueue = new SerialExecutor(executor, MAX_CONTROL_REQUESTS / 2); // the rest is left for votes
         this.logQueues = Stream.generate(() -> new SerialExecutor(executor, MAX_LOG_REQUESTS))
                 .limit(LOG_QUEUES)
                 .toList();

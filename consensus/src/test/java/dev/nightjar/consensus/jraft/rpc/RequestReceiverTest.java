@@ -128,6 +128,16 @@ class RequestReceiverTest {
     }
 
     @Test
+    void blocked_heartbeats_leave_capacity_for_votes() throws Exception {
+        for (int i = 0; i < RequestReceiver.MAX_CONTROL_REQUESTS; i++) {
+            var _ = receiver.receive(SENDER, Channel.CONTROL, append(0, SENDER));
+        }
+        CompletableFuture<ByteBuffer> vote = receiver.receive(SENDER, Channel.CONTROL, vote());
+        service.release.countDown();
+        assertThat(awaitResponse(vote)).isInstanceOf(RequestVoteResponse.class);
+    }
+
+    @Test
     void spoofed_sender_is_rejected() throws Exception {
         service.release.countDown();
         assertThat(errorOf(receiver.receive(SENDER, Channel.LOG, append(1, new MemberId(3)))))
