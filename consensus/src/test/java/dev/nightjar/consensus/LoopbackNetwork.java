@@ -29,8 +29,6 @@ import java.util.function.BiPredicate;
  * drops requests and responses, which the sender learns after a delay, as from a keepalive timeout.
  */
 final class LoopbackNetwork implements AutoCloseable {
-    private static final long LOSS_DETECTION_MILLIS = 400;
-
     private final Map<MemberId, Port> ports = new ConcurrentHashMap<>();
     private final Set<Link> cut = new HashSet<>();
     private final Map<Link, Duration> delays = new ConcurrentHashMap<>();
@@ -40,6 +38,7 @@ final class LoopbackNetwork implements AutoCloseable {
 
     private final AtomicLong fileBytes = new AtomicLong();
     private volatile long fileBytesLimit = Long.MAX_VALUE;
+    private volatile Duration lossDetection = Duration.ofMillis(400);
 
     private volatile BiPredicate<MemberId, Message> filter = (_, _) -> true;
 
@@ -70,6 +69,11 @@ final class LoopbackNetwork implements AutoCloseable {
     /** Shows each request and its target to the filter, and drops those that it rejects. */
     void filter(BiPredicate<MemberId, Message> newFilter) {
         filter = newFilter;
+    }
+
+    /** Sets how long a dropped request appears to be in flight. */
+    void detectLossAfter(Duration delay) {
+        lossDetection = delay;
     }
 
     /** Drops all requests on a channel. */
@@ -136,8 +140,8 @@ final class LoopbackNetwork implements AutoCloseable {
         return cut.contains(link);
     }
 
-    private static void drop(CompletableFuture<ByteBuffer> response) {
-        var _ = response.orTimeout(LOSS_DETECTION_MILLIS, TimeUnit.MILLISECONDS);
+    private void drop(CompletableFuture<ByteBuffer> response) {
+        var _ = response.orTimeout(lossDetection.toMillis(), TimeUnit.MILLISECONDS);
     }
 
     /** Runs the delivery, subject to the link's cut or delay. */

@@ -66,6 +66,7 @@ class WorkaroundsTest {
             long lastSmall = cluster.propose(leader, "first").get() + 10;
             cluster.awaitAgreement(1);
             AtomicLong lastSent = new AtomicLong();
+            cluster.network.detectLossAfter(Duration.ofMinutes(10));
             cluster.network.filter((target, request) -> {
                 if (target.equals(slow)
                         && request instanceof AppendEntriesRequest append

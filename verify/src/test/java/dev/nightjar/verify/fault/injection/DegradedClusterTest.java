@@ -28,6 +28,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 /** Three members with the default timeouts stay available when links or disks are slow, or a peer port is blocked. */
 @Tag("full")
+@Tag("timing")
 class DegradedClusterTest {
     /** Each case needs a few seconds; the rest is slack for a busy machine. */
     private static final Duration BOUND = Duration.ofSeconds(20);
@@ -45,7 +46,6 @@ class DegradedClusterTest {
 
     @ParameterizedTest
     @EnumSource
-    @Tag("timing")
     void large_put_commits_over_slow_links_without_being_resent(Role receiver) throws Exception {
         int valueBytes = 1_400_000;
         try (ProxiedCluster cluster = new ProxiedCluster(ClusterSettings.of(3))) {
@@ -85,7 +85,6 @@ class DegradedClusterTest {
 
     @Test
     @Timeout(60)
-    @Tag("timing")
     void cluster_bootstraps_and_fails_over_with_a_long_round_trip() throws Exception {
         try (ProxiedCluster cluster = new ProxiedCluster(ClusterSettings.of(3))) {
             cluster.delayAll(Duration.ofMillis(550));
