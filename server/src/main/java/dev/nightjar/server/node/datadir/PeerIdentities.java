@@ -78,7 +78,14 @@ public final class PeerIdentities implements AutoCloseable {
      *
      * @param checksum the command's CRC32C; the command includes a random number of its proposer
      */
-    public record TermStart(long term, long index, int checksum) {}
+    public record TermStart(long term, long index, int checksum) {
+        /** Returns whether no log can contain both. */
+        boolean conflictsWith(TermStart other) {
+            return term == other.term
+                    ? !equals(other)
+                    : Long.compare(term, other.term) != Long.compare(index, other.index);
+        }
+    }
 
     private PeerIdentities(FileSystem files, Path directory, long incarnation) {
         this.file = new StateFile(files, directory.resolve(NAME), true);
@@ -279,11 +286,12 @@ public final class PeerIdentities implements AutoCloseable {
             return !other.terms.isEmpty() && terms.contains(other.terms.getLast());
         }
 
-        /** Returns whether a term starts differently for the two senders. */
+        /** Returns whether the senders have applied different branches of a history. */
         boolean conflictsWith(Hello other) {
-            return terms.stream()
-                    .anyMatch(local -> other.terms.stream()
-                            .anyMatch(remote -> local.term == remote.term && !local.equals(remote)));
+            return other.terms.stream()
+                    .filter(remote -> !terms.contains(remote))
+                    .anyMatch(remote -> terms.stream()
+                            .anyMatch(local -> local.conflictsWith(remote) && !other.terms.contains(local)));
         }
 
         ByteBuffer encodeForPeer() {

@@ -33,6 +33,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 @Timeout(60)
@@ -207,6 +208,21 @@ final class IdentityCheckTest {
 
         assertStops(a, "different histories");
         dial(start(B, "b"), c);
+    }
+
+    /** A power loss can roll back the store, so that only the recorded terms show the fork. */
+    @ParameterizedTest
+    @CsvSource({"4, 30", "4, 29", "2, 30", "2, 31"})
+    void fork_is_detected_if_the_branches_have_no_term_in_common(long term, long index) throws Exception {
+        Peer a = start(A, "a").applied(3, 111);
+        Peer c = start(C, "c").applied(1, 222);
+        dial(a, c);
+        c.identities.onTermStarted(new PeerIdentities.TermStart(term, index, 333));
+        leaders.put(C, C);
+
+        assertBothReject(a, c);
+
+        assertStops(a, "different histories");
     }
 
     @Test
