@@ -248,6 +248,9 @@ public final class MembershipRequests {
      * of the leader an election and three. Not thread-safe.
      */
     private final class Deadline {
+        /** The election gets this many timeouts, because on slow links a round can end before the votes arrive. */
+        private static final int ELECTION_ROUNDS = 3;
+
         private final MemberId member;
 
         /** Each stage restarts the timeout only once, so that a change that is reverted repeatedly still times out. */
@@ -273,8 +276,11 @@ public final class MembershipRequests {
         }
 
         boolean isExpired() {
-            if (reached.add(stage())) {
-                endNanos = System.nanoTime() + timeout.toNanos();
+            Stage current = stage();
+            if (reached.add(current)) {
+                boolean electsSuccessor =
+                        current.leader == null && reached.stream().anyMatch(stage -> member.equals(stage.leader));
+                endNanos = System.nanoTime() + timeout.toNanos() * (electsSuccessor ? ELECTION_ROUNDS : 1);
             }
             return System.nanoTime() - endNanos >= 0;
         }
