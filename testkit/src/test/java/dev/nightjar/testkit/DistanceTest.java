@@ -13,6 +13,7 @@ import dev.nightjar.api.etcdserverpb.LeaseGrantRequest;
 import dev.nightjar.api.etcdserverpb.LeaseGrpc;
 import dev.nightjar.api.etcdserverpb.PutRequest;
 import dev.nightjar.api.etcdserverpb.PutResponse;
+import dev.nightjar.api.etcdserverpb.RangeRequest;
 import io.grpc.ManagedChannel;
 import io.grpc.netty.NettyChannelBuilder;
 import java.time.Duration;
@@ -126,18 +127,36 @@ class DistanceTest {
     @Test
     void lease_command_overtakes_a_burst_of_puts() throws Exception {
         ManagedChannel channel = connect(leader);
+        RangeRequest read = RangeRequest.newBuilder()
+                .setKey(ByteString.copyFromUtf8("key"))
+                .setSerializable(true)
+                .build();
+        Runnable awaitArrival = () -> KVGrpc.newBlockingStub(channel).range(read);
+        // Nothing commits, so the congestion window stays at 1 MiB and the other puts queue up.
+        cluster.member((leader + 1) % 3).disk().freeze();
+        cluster.member((leader + 2) % 3).disk().freeze();
+        List<Future<PutResponse>> puts = new ArrayList<>();
+        for (int i = 0; i < 50; i++) {
+            puts.add(put(channel, ByteString.copyFrom(new byte[40_000])));
+            awaitArrival.run();
+        }
+
+        var grant = LeaseGrpc.newFutureStub(channel)
+                .leaseGrant(LeaseGrantRequest.newBuilder().setTTL(60).build());
+        awaitArrival.run();
+        cluster.members().forEach(member -> member.disk().repair());
+
+        assertThat(grant.get().getHeader().getRevision())
+                .isLessThan(puts.get(40).get().getHeader().getRevision());
+    }
+
+    @Test
+    void burst_of_puts_completes_within_the_request_timeout() throws Exception {
+        ManagedChannel channel = connect(leader);
         addLatency(leader);
         ByteString value = ByteString.copyFrom(new byte[40_000]);
         List<ListenableFuture<PutResponse>> puts =
                 IntStream.range(0, 500).mapToObj(_ -> put(channel, value)).toList();
-        var _ = puts.getFirst().get();
-
-        var _ = LeaseGrpc.newBlockingStub(channel)
-                .leaseGrant(LeaseGrantRequest.newBuilder().setTTL(5).build());
-        assertThat(puts)
-                .as("most puts are still queued")
-                .filteredOn(Future::isDone)
-                .hasSizeLessThan(400);
         for (Future<PutResponse> put : puts) {
             var _ = put.get(); // at four entries per round trip they would time out
         }
