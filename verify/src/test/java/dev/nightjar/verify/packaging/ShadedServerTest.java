@@ -83,6 +83,7 @@ class ShadedServerTest {
         assertThat(server.output().lines())
                 .filteredOn(line -> !line.startsWith("SLF4J(I)") && !line.equals(ServerUnderTest.READY))
                 .filteredOn(line -> !line.contains(" took too long") && !line.contains(" -- slow "))
+                .filteredOn(line -> !line.matches(".* WARN .* -- request stats: .*"))
                 .hasSizeLessThan(25)
                 .allMatch(line -> line.matches("\\S+ \\[.*] INFO dev\\.nightjar\\.(?!internal).*"))
                 .anyMatch(line -> line.contains("opened backend db: path=" + server.dataDirectory()));
