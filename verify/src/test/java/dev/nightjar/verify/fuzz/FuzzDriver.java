@@ -23,7 +23,13 @@ public final class FuzzDriver {
         ORACLE.check(input);
     }
 
+    /** Runs in a shutdown hook, where Jazzer would respond to an exception with a System.exit that blocks forever. */
     public static void fuzzerTearDown() {
-        TARGET.close();
+        try {
+            TARGET.close();
+        } catch (RuntimeException | Error e) {
+            e.printStackTrace(); // the test reports the end of standard error
+            Runtime.getRuntime().halt(1);
+        }
     }
 }

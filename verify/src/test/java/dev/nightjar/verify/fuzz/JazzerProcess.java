@@ -118,8 +118,6 @@ final class JazzerProcess {
                 "-Dio.netty.leakDetection.level=disabled",
                 "-Djdk.net.hosts.file=/dev/null", // prevents DNS lookups of fuzzed host names
                 "-D" + FuzzDriver.TARGET_PROPERTY + "=" + target,
-                "-cp",
-                classPath(),
                 Jazzer.class.getName(),
                 "--target_class=" + FuzzDriver.class.getName(),
                 "--instrumentation_includes=" + String.join(":", INSTRUMENTED),
@@ -134,7 +132,9 @@ final class JazzerProcess {
                 "-entropic_scale_per_exec_time=1",
                 "-reload=0"));
         command.addAll(List.of(arguments));
-        Commands.Result result = Commands.tryRun(ToolCache.module(), timeout, command, Map.of());
+        // As an argument, the class path would bury the output in the report of a timeout.
+        Commands.Result result =
+                Commands.tryRun(ToolCache.module(), timeout, command, Map.of("CLASSPATH", classPath()));
         String output = result.output() + result.errors();
         Path log = Files.writeString(directory.resolve("jazzer.log"), output);
         if (result.exitCode() != 0) {
