@@ -5,6 +5,7 @@
 package dev.nightjar.verify.fuzz;
 
 import dev.nightjar.consensus.MemberId;
+import dev.nightjar.consensus.jraft.rpc.PeerMessages;
 import dev.nightjar.server.NightjarServer;
 import dev.nightjar.server.ServerEnvironment;
 import dev.nightjar.server.StartupException;
@@ -85,6 +86,7 @@ final class FuzzedServer {
         if ((reset && connections > 0)
                 || current == null
                 || current.hasPeers().get()
+                || current.server().leaderTerm() > PeerMessages.MAX_TERM // every Raft message would be stale
                 || current.server().stopped().isDone()
                 || connections >= MAX_CONNECTIONS
                 || transferredBytes >= MAX_BYTES) {

@@ -30,6 +30,7 @@ import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.api.etcdserverpb.PutRequest;
 import dev.nightjar.api.etcdserverpb.TxnRequest;
 import dev.nightjar.consensus.MemberId;
+import dev.nightjar.consensus.jraft.rpc.PeerMessages;
 import dev.nightjar.core.apply.AuthChange;
 import dev.nightjar.core.apply.CommandCodec;
 import dev.nightjar.core.apply.CommandCodec.EntryOrigin;
@@ -75,7 +76,7 @@ final class PeerTarget implements FuzzTarget {
     private static final String STATUS_OK = "\0";
 
     /** The maximum term. A mutation to a higher one would make the server ignore all later inputs. */
-    private static final long TERM = Long.MAX_VALUE;
+    private static final long TERM = PeerMessages.MAX_TERM;
 
     /** Far below the limit of the peer port, but enough to expose the per-byte cost. */
     private static final int MAX_MESSAGE_BYTES = 4 << 20;
@@ -175,6 +176,8 @@ final class PeerTarget implements FuzzTarget {
                                 raft(RequestVoteRequest.newBuilder().setPreVote(true))),
                         Map.entry(
                                 TIMEOUT_NOW, raft(TimeoutNowRequest.newBuilder().setTerm(1))),
+                        Map.entry(
+                                TIMEOUT_NOW, raft(TimeoutNowRequest.newBuilder().setTerm(Long.MAX_VALUE))),
                         Map.entry(READ_INDEX, raft(ReadIndexRequest.newBuilder().addEntries(ByteString.EMPTY))),
                         Map.entry(
                                 READ_INDEX,

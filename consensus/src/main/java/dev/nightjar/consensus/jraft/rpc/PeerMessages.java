@@ -47,6 +47,9 @@ public final class PeerMessages {
     /** The size of a snapshot chunk: large, to need few round trips, but below G1's threshold for humongous objects. */
     public static final int MAX_CHUNK_BYTES = 896 << 10;
 
+    /** The highest term that is accepted. JRaft can neither step down nor shut down once its term has overflowed. */
+    public static final long MAX_TERM = 1L << 62;
+
     /** The limit on known fields at all depths. JRaft sends up to 1,024 entries of about five fields in a message. */
     static final int MAX_FIELDS = 65_536;
 
@@ -196,7 +199,26 @@ public final class PeerMessages {
         if (decoded instanceof AppendEntriesRequest request) {
             checkEntryLengths(request);
         }
+        long term = termOf(decoded);
+        if (term > MAX_TERM) {
+            throw new InvalidProtocolBufferException("term " + term + " is out of range");
+        }
         return decoded;
+    }
+
+    /** Returns the term that the receiver of a message may adopt, or 0 if it has none. */
+    private static long termOf(Message message) {
+        return switch (message) {
+            case AppendEntriesRequest request -> request.getTerm();
+            case AppendEntriesResponse response -> response.getTerm();
+            case RequestVoteRequest request -> request.getTerm();
+            case RequestVoteResponse response -> response.getTerm();
+            case TimeoutNowRequest request -> request.getTerm();
+            case TimeoutNowResponse response -> response.getTerm();
+            case InstallSnapshotRequest request -> request.getTerm();
+            case InstallSnapshotResponse response -> response.getTerm();
+            default -> 0;
+        };
     }
 
     /**

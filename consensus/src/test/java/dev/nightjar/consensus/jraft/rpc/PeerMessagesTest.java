@@ -12,17 +12,24 @@ import com.alipay.sofa.jraft.entity.RaftOutter.EntryMeta;
 import com.alipay.sofa.jraft.entity.RaftOutter.SnapshotMeta;
 import com.alipay.sofa.jraft.option.RaftOptions;
 import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesRequest;
+import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesResponse;
 import com.alipay.sofa.jraft.rpc.RpcRequests.ErrorResponse;
 import com.alipay.sofa.jraft.rpc.RpcRequests.InstallSnapshotRequest;
+import com.alipay.sofa.jraft.rpc.RpcRequests.InstallSnapshotResponse;
 import com.alipay.sofa.jraft.rpc.RpcRequests.PingRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteRequest;
+import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteResponse;
+import com.alipay.sofa.jraft.rpc.RpcRequests.TimeoutNowRequest;
+import com.alipay.sofa.jraft.rpc.RpcRequests.TimeoutNowResponse;
 import com.google.protobuf.ByteString;
+import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
 import dev.nightjar.consensus.Transport.Channel;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.Collections;
+import java.util.List;
 import java.util.zip.CRC32C;
 import org.junit.jupiter.api.Test;
 
@@ -119,6 +126,38 @@ class PeerMessagesTest {
         assertThatThrownBy(() -> PeerMessages.decode(withSuffix(request, copies)))
                 .isInstanceOf(InvalidProtocolBufferException.class)
                 .hasMessageContaining("repeats");
+    }
+
+    @Test
+    void term_near_overflow_is_rejected_in_every_message() throws Exception {
+        for (Message prototype : List.of(
+                AppendEntriesRequest.getDefaultInstance(),
+                AppendEntriesResponse.getDefaultInstance(),
+                RequestVoteRequest.getDefaultInstance(),
+                RequestVoteResponse.getDefaultInstance(),
+                TimeoutNowRequest.getDefaultInstance(),
+                TimeoutNowResponse.getDefaultInstance(),
+                InstallSnapshotRequest.getDefaultInstance(),
+                InstallSnapshotResponse.getDefaultInstance())) {
+            Message valid = withTerm(prototype, PeerMessages.MAX_TERM);
+            assertThat(PeerMessages.decode(PeerMessages.encode(valid))).isEqualTo(valid);
+            ByteBuffer invalid = PeerMessages.encode(withTerm(prototype, PeerMessages.MAX_TERM + 1));
+            assertThatThrownBy(() -> PeerMessages.decode(invalid))
+                    .isInstanceOf(InvalidProtocolBufferException.class)
+                    .hasMessageContaining("out of range");
+        }
+    }
+
+    /** Builds a message with the term, and with defaults in its other required fields. */
+    private static Message withTerm(Message prototype, long term) {
+        Message.Builder message = prototype.toBuilder();
+        for (FieldDescriptor field : prototype.getDescriptorForType().getFields()) {
+            if (field.isRequired()) {
+                Object value = field.getName().equals("term") ? term : prototype.getField(field);
+                message.setField(field, value instanceof Message nested ? withTerm(nested, term) : value);
+            }
+        }
+        return message.build();
     }
 
     /** Encodes a message with extra trailing bytes and a valid checksum. */
