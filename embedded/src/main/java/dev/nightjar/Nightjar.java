@@ -206,6 +206,14 @@ public interface Nightjar extends AutoCloseable {
             return flag("quota-backend-bytes", Long.toString(bytes));
         }
 
+        /**
+         * Sets how much of the heap the server divides among its memory limits, in bytes: from 40 MiB to the maximum
+         * heap size, which is the default. Network buffers and the key index each get half as much outside the heap.
+         */
+        public Builder memoryBudgetBytes(long bytes) {
+            return flag("memory-budget-bytes", Long.toString(bytes));
+        }
+
         /** Compacts history that is older than this. By default history is kept until {@link Store#compact}. */
         public Builder historyRetention(Duration retention) {
             return flag("auto-compaction-mode", "periodic")

@@ -120,16 +120,14 @@ public record ConsensusConfig(
             }
         }
 
-        /**
-         * Returns the defaults, with the backlog capped at 1/16 of the heap. A large array may occupy twice its size.
-         */
-        public static Limits forHeap(long heapBytes) {
+        /** Returns the defaults with another backlog. */
+        public static Limits withBacklog(long backlogBytes) {
             return new Limits(
                     DEFAULT.segmentBytes,
                     DEFAULT.maxEntryBytes,
                     DEFAULT.proposalsInFlight,
                     DEFAULT.proposalBytesInFlight,
-                    Math.min(DEFAULT.backlogBytes, heapBytes / 16));
+                    backlogBytes);
         }
     }
 

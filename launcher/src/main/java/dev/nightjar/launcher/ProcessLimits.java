@@ -5,6 +5,7 @@
 package dev.nightjar.launcher;
 
 import com.sun.management.UnixOperatingSystemMXBean;
+import dev.nightjar.server.budget.ResourceBudget;
 import java.lang.management.ManagementFactory;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -33,7 +34,7 @@ final class ProcessLimits {
     static void checkLimits(long maxRequestBytes) {
         if (ManagementFactory.getOperatingSystemMXBean() instanceof UnixOperatingSystemMXBean system) {
             checkDescriptorLimit(system.getMaxFileDescriptorCount());
-            checkMemory(system.getTotalMemorySize(), Runtime.getRuntime().maxMemory(), maxRequestBytes);
+            checkMemory(system.getTotalMemorySize(), ResourceBudget.maxHeapBytes(), maxRequestBytes);
         }
     }
 

@@ -248,7 +248,7 @@ final class ServerStartup {
         WatchLimits watch = new WatchLimits(
                 Math.min(
                         Long.getLong(HISTORY_BYTES_PROPERTY, WatchLimits.DEFAULT.historyBytes()),
-                        Runtime.getRuntime().maxMemory() / 8),
+                        config.budget().historyBytes()),
                 WatchLimits.Dispatch.DEFAULT,
                 WatchLimits.CatchUp.DEFAULT,
                 WatchLimits.Revision.DEFAULT,
@@ -276,7 +276,8 @@ final class ServerStartup {
                 compaction(config.storage().compaction(), config.maxThrottleDelay()),
                 new NodeSettings.ReadReplicas(
                         config.cluster().readReplica(),
-                        config.cluster().reconfig().maxReadReplicas()));
+                        config.cluster().reconfig().maxReadReplicas()),
+                config.budget());
     }
 
     private static CompactionSettings compaction(ServerConfig.Compaction settings, Duration maxThrottleDelay) {

@@ -39,8 +39,8 @@ public final class RequestBudget {
      * penalize well-behaved clients, so the pool evicts the reservations with the highest product of size and time
      * without progress, until an eighth of it is free. Eviction runs on the victim's event loop.
      *
-     * 3. Hard limit. Until the victims have released their memory, the pool may be overdrawn by half. Beyond that
-     * only the smallest consumers are admitted.
+     * 3. Hard limit. Until the victims have released their memory, the pool may be overdrawn: by an eighth for calls,
+     * and by half for requests, which are larger. Beyond that only the smallest consumers are admitted.
      */
 
     /** The status of a call that is rejected because too many connections or calls are open. */
@@ -57,12 +57,6 @@ public final class RequestBudget {
     public static final int HEADER_BYTES = 96;
 
     private static final Logger LOG = LoggerFactory.getLogger(RequestBudget.class);
-
-    /** Enough for hundreds of concurrent requests of the default maximum size, regardless of the heap size. */
-    private static final long MAX_REQUEST_POOL_BYTES = 512L << 20;
-
-    /** Enough for thousands of TLS connections that have not authenticated yet. */
-    private static final long MAX_UNAUTHENTICATED_CALL_POOL_BYTES = 512L << 20;
 
     /** Enough for a TLS connection with a few dozen calls. */
     private static final long SMALL_CALL_BYTES = 128 << 10;
@@ -92,35 +86,35 @@ public final class RequestBudget {
 
     private record Tier(Pool calls, Pool requests) {}
 
-    RequestBudget(long heapBytes, long requestBytes, LongSupplier nanoTime) {
+    /**
+     * The sizes of the pools for one kind of connection, including their overdrafts.
+     *
+     * @param oneRequestBytes memory that the largest permitted request needs; one such request always fits
+     */
+    public record Limits(long callBytes, long requestBytes, long oneRequestBytes) {}
+
+    public RequestBudget(Limits authenticated, Limits unauthenticated, LongSupplier nanoTime) {
         this.nanoTime = nanoTime;
         nextLogNanos = new AtomicLong(nanoTime.getAsLong());
-        long calls = heapBytes / 4;
-        long requests = Math.min(heapBytes / 4, MAX_REQUEST_POOL_BYTES);
-        authenticated = tier("", calls, requests, requestBytes);
-        unauthenticated = tier(
-                "unauthenticated ",
-                Math.min(calls / 4, MAX_UNAUTHENTICATED_CALL_POOL_BYTES),
-                requests / 4,
-                requestBytes);
+        this.authenticated = tier("", authenticated);
+        this.unauthenticated = tier("unauthenticated ", unauthenticated);
     }
 
-    /**
-     * Returns a budget derived from the maximum heap size.
-     *
-     * @param requestBytes memory that the largest permitted request needs; one such request always fits
-     */
-    public static RequestBudget ofHeap(long requestBytes) {
-        return new RequestBudget(Runtime.getRuntime().maxMemory(), requestBytes, System::nanoTime);
+    /** Returns a budget that only counts. */
+    public static RequestBudget unlimited() {
+        var limits = new Limits(Long.MAX_VALUE / 4, Long.MAX_VALUE / 4, Integer.MAX_VALUE);
+        return new RequestBudget(limits, limits, System::nanoTime);
     }
 
-    private Tier tier(String name, long callBytes, long requestBytes, long oneRequestBytes) {
+    private Tier tier(String name, Limits limits) {
         return new Tier(
-                new Pool(name + "calls", callBytes, SMALL_CALL_BYTES, SMALL_CALL_BYTES),
+                new Pool(
+                        name + "calls", limits.callBytes / 9 * 8, limits.callBytes, SMALL_CALL_BYTES, SMALL_CALL_BYTES),
                 new Pool(
                         name + "requests",
-                        Math.max(requestBytes, oneRequestBytes),
-                        oneRequestBytes,
+                        Math.max(limits.requestBytes / 3 * 2, limits.oneRequestBytes),
+                        Math.max(limits.requestBytes, limits.oneRequestBytes),
+                        limits.oneRequestBytes,
                         SMALL_REQUEST_BYTES));
     }
 
@@ -133,9 +127,9 @@ public final class RequestBudget {
         return pools().stream().mapToLong(pool -> pool.usedBytes.get()).sum();
     }
 
-    /** Returns the size of the budget in bytes. */
+    /** Returns the size of the budget in bytes, including the overdrafts. */
     public long limitBytes() {
-        return pools().stream().mapToLong(pool -> pool.limitBytes).sum();
+        return pools().stream().mapToLong(pool -> pool.hardLimitBytes).sum();
     }
 
     /** Returns the number of calls, requests and connections that were rejected or evicted so far. */
@@ -340,6 +334,7 @@ public final class RequestBudget {
     private final class Pool {
         private final String name;
         private final long limitBytes;
+        private final long hardLimitBytes;
 
         /** A connection that holds no more than this is exempt from the fair share. */
         private final long largeBytes;
@@ -356,9 +351,10 @@ public final class RequestBudget {
         private final AtomicBoolean scanning = new AtomicBoolean();
         private volatile long nextScanNanos = nanoTime.getAsLong();
 
-        Pool(String name, long limitBytes, long largeBytes, long smallBytes) {
+        Pool(String name, long limitBytes, long hardLimitBytes, long largeBytes, long smallBytes) {
             this.name = name;
             this.limitBytes = limitBytes;
+            this.hardLimitBytes = hardLimitBytes;
             this.largeBytes = largeBytes;
             this.smallBytes = smallBytes;
         }
@@ -368,7 +364,7 @@ public final class RequestBudget {
             if (fairShare && heldByConnection > Math.max(free, largeBytes)) {
                 return false;
             }
-            return heldByConnection <= smallBytes || free >= -limitBytes / 2;
+            return heldByConnection <= smallBytes || free >= limitBytes - hardLimitBytes;
         }
 
         void evictIfOverdrawn() {

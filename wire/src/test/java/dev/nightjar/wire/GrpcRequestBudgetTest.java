@@ -27,7 +27,10 @@ class GrpcRequestBudgetTest {
     private static final int MESSAGE_BYTES = 100_000;
 
     /** Has 256 KiB in each pool for unauthenticated connections; the echo service never authenticates. */
-    private final RequestBudget budget = new RequestBudget(4 << 20, MESSAGE_BYTES, System::nanoTime);
+    private final RequestBudget budget = new RequestBudget(
+            new RequestBudget.Limits(1152 << 10, 1536 << 10, MESSAGE_BYTES),
+            new RequestBudget.Limits(288 << 10, Math.max(384 << 10, MESSAGE_BYTES / 2 * 3), MESSAGE_BYTES),
+            System::nanoTime);
 
     private final TestServer port = TestServer.open(
             builder -> builder.budget(budget).limits(Limits.with(all -> all.maxMessageBytes(MESSAGE_BYTES))));

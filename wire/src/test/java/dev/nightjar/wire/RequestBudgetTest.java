@@ -23,7 +23,10 @@ class RequestBudgetTest {
     private long nowNanos;
 
     /** Each pool has 16 MiB for authenticated connections, and 4 MiB for the others. */
-    private final RequestBudget budget = new RequestBudget(64L * MIB, MIB, () -> nowNanos);
+    private final RequestBudget budget = new RequestBudget(
+            new RequestBudget.Limits(18 * MIB, 24 * MIB, MIB),
+            new RequestBudget.Limits(9 * MIB / 2, 6 * MIB, MIB),
+            () -> nowNanos);
 
     @BeforeEach
     void freezeTime() {
@@ -156,7 +159,8 @@ class RequestBudgetTest {
 
     @Test
     void one_request_fits_regardless_of_heap_size() {
-        RequestBudget tiny = new RequestBudget(1000, MIB, () -> 0);
+        var limits = new RequestBudget.Limits(1000, 1000, MIB);
+        RequestBudget tiny = new RequestBudget(limits, limits, () -> 0);
         assertThat(tiny.open(loop.eventLoop(), "a", () -> {}).reserve(() -> {}).tryResize(MIB))
                 .isTrue();
     }

@@ -80,10 +80,11 @@ public final class MvccStore implements AutoCloseable {
     /** Apply thread only. */
     private boolean holdsBatchPermit;
 
-    private MvccStore(RecordStore records, Executor preallocator, Executor background, RowTable... tables)
+    private MvccStore(
+            RecordStore records, Executor preallocator, Executor background, long maxListedBytes, RowTable... tables)
             throws IOException {
         this.background = background;
-        writeState = StoreState.open(records, this::acquireBatchPermit, preallocator, tables);
+        writeState = StoreState.open(records, this::acquireBatchPermit, preallocator, maxListedBytes, tables);
         state = writeState;
         changes = new StoreChanges(
                 this::openScope,
@@ -98,14 +99,17 @@ public final class MvccStore implements AutoCloseable {
      * @throws IOException if the records cannot be read
      */
     public static MvccStore open(RecordStore records, RowTable... tables) throws IOException {
-        return new MvccStore(records, _ -> {}, Runnable::run, tables);
+        return new MvccStore(records, _ -> {}, Runnable::run, WriteBatch.DEFAULT_LISTED_BYTES, tables);
     }
 
     /**
      * Like {@link #open(RecordStore, RowTable...)}, with an executor that allocates and frees memory in the background.
+     *
+     * @param maxListedBytes the limit on the changes that a commit returns
      */
-    public static MvccStore open(RecordStore records, Executor background, RowTable... tables) throws IOException {
-        return new MvccStore(records, background, background, tables);
+    public static MvccStore open(RecordStore records, Executor background, long maxListedBytes, RowTable... tables)
+            throws IOException {
+        return new MvccStore(records, background, background, maxListedBytes, tables);
     }
 
     // ---- any thread

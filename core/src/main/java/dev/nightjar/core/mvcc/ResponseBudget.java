@@ -21,18 +21,11 @@ public final class ResponseBudget {
     /** For reads that are known to be small. */
     public static final ResponseBudget UNLIMITED = new ResponseBudget(Long.MAX_VALUE);
 
-    private static final int HEAP_DIVISOR = 4;
-
     private final long limitBytes;
     private final AtomicLong usedBytes = new AtomicLong();
 
     public ResponseBudget(long limitBytes) {
         this.limitBytes = limitBytes;
-    }
-
-    /** Returns a budget of a quarter of the heap, capped at the maximum size of a gRPC message. */
-    public static ResponseBudget ofHeap(long maxHeapBytes) {
-        return new ResponseBudget(Math.min(maxHeapBytes / HEAP_DIVISOR, Integer.MAX_VALUE));
     }
 
     /** Acquires all of the bytes, or none and returns false. */

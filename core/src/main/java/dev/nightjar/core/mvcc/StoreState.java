@@ -37,17 +37,19 @@ final class StoreState {
     final Compaction compaction;
 
     private final CompactionHashes hashes;
+    private final long maxListedBytes;
 
     /** Size of the change records that have not been dropped by compaction. */
     private final AtomicLong changeBytesInUse = new AtomicLong();
 
-    private StoreState(RecordStore records, KeyIndex index, Rows rows, Runnable beforeFirstWrite) {
+    private StoreState(RecordStore records, KeyIndex index, Rows rows, Runnable beforeFirstWrite, long maxListedBytes) {
+        this.maxListedBytes = maxListedBytes;
         this.records = records;
         this.index = index;
         this.rows = rows;
         published = new PublishedState(index, records.last());
         scopes = new ReadScope.Factory(records, index, rows, published);
-        batch = new WriteBatch(records, rows, scopes, changeBytesInUse, beforeFirstWrite);
+        batch = new WriteBatch(records, rows, scopes, changeBytesInUse, beforeFirstWrite, maxListedBytes);
         hashes = new CompactionHashes(scopes, published, records, CompactionHashes.MAX_STORE_BYTES);
         compaction = new Compaction(records, index, published, changeBytesInUse, hashes, this::newSnapshotWriter);
     }
@@ -57,7 +59,12 @@ final class StoreState {
      *
      * @param beforeFirstWrite runs on the apply thread before each batch changes anything
      */
-    static StoreState open(RecordStore records, Runnable beforeFirstWrite, Executor preallocator, RowTable... tables)
+    static StoreState open(
+            RecordStore records,
+            Runnable beforeFirstWrite,
+            Executor preallocator,
+            long maxListedBytes,
+            RowTable... tables)
             throws IOException {
         KeyIndex index = null;
         boolean opened = false;
@@ -76,7 +83,7 @@ final class StoreState {
             if (index == null) {
                 index = new KeyIndex();
             }
-            StoreState state = new StoreState(records, index, rows, beforeFirstWrite);
+            StoreState state = new StoreState(records, index, rows, beforeFirstWrite, maxListedBytes);
             state.replay(loadedRevision);
             opened = true;
             return state;
@@ -118,7 +125,7 @@ final class StoreState {
             throw new IOException("the snapshot in " + checkpoint + " is not newer than the store: it ends at " + next
                     + ", the store at " + current);
         }
-        return open(successor, beforeFirstWrite, _ -> {}, tables);
+        return open(successor, beforeFirstWrite, _ -> {}, maxListedBytes, tables);
     }
 
     long sizeInUseBytes() {

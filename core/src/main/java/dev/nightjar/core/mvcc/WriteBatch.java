@@ -22,12 +22,11 @@ import org.jspecify.annotations.Nullable;
  */
 final class WriteBatch implements IndexSnapshot.FrameCounter {
 
-    /**
-     * Limit on the changes that a commit returns. The watch engine's in-memory history holds no more by default, and
-     * watchers read the others from the log.
-     */
-    static final long MAX_LISTED_BYTES =
-            Math.min(32L << 20, Runtime.getRuntime().maxMemory() / 8);
+    /** The limit for a store that is opened without one. Fits the smallest supported heap. */
+    static final long DEFAULT_LISTED_BYTES = 8 << 20;
+
+    /** Limit on the changes that a commit returns. Watchers read the others from the log. */
+    private final long maxListedBytes;
 
     private final RecordStore records;
     private final Rows rows;
@@ -55,7 +54,9 @@ final class WriteBatch implements IndexSnapshot.FrameCounter {
             Rows rows,
             ReadScope.Factory scopes,
             AtomicLong bytesInUse,
-            Runnable beforeFirstWrite) {
+            Runnable beforeFirstWrite,
+            long maxListedBytes) {
+        this.maxListedBytes = maxListedBytes;
         this.records = records;
         this.rows = rows;
         this.scopes = scopes;
@@ -110,7 +111,7 @@ final class WriteBatch implements IndexSnapshot.FrameCounter {
             Change change =
                     new Change(revision, fields.sub, delete, key, pending.body(address), previousAddress, scopes);
             listedBytes += change.chargedBytes();
-            if (listedBytes > MAX_LISTED_BYTES) {
+            if (listedBytes > maxListedBytes) {
                 omittedRevision = revision;
                 changes = new ArrayList<>();
                 listedBytes = 0;

@@ -34,12 +34,12 @@ public final class Frame {
     /** Twice the size of a typical full batch. */
     private static final int INITIAL_BYTES = 128 << 10;
     /** A larger buffer is freed after use. Smaller ones count towards the direct memory limit, which may be low. */
-    static final int RETAINED_BYTES =
-            (int) Math.min(8 << 20, Runtime.getRuntime().maxMemory() / 16);
+    static final int RETAINED_BYTES = 8 << 20;
     /** Offsets within a frame are ints. Exceeding this stops the member, so batches must stay far below it. */
     private static final int MAX_BYTES = Integer.MAX_VALUE - 64;
 
     private final int maxBytes;
+    private final long retainedBytes;
     private final Allocator allocator;
     private final CRC32C crc = new CRC32C();
     private ByteBuffer buffer = allocate(INITIAL_BYTES);
@@ -65,14 +65,16 @@ public final class Frame {
 
     /** Creates a frame that uses native memory at any size. */
     public Frame() {
-        this(Arena::allocate);
+        this(Arena::allocate, RETAINED_BYTES);
     }
 
-    public Frame(Allocator allocator) {
-        this(MAX_BYTES, allocator);
+    /** @param retainedBytes lowers the size of the largest buffer that is kept for reuse */
+    public Frame(Allocator allocator, long retainedBytes) {
+        this(MAX_BYTES, allocator, retainedBytes);
     }
 
-    Frame(int maxBytes, Allocator allocator) {
+    Frame(int maxBytes, Allocator allocator, long retainedBytes) {
+        this.retainedBytes = Math.min(RETAINED_BYTES, retainedBytes);
         this.maxBytes = maxBytes;
         this.allocator = allocator;
     }
@@ -323,7 +325,7 @@ public final class Frame {
         }
         int capacity = (int) Math.min(maxBytes, Math.max(needed, 2L * buffer.capacity()));
         Arena previousArena = arena;
-        arena = capacity > RETAINED_BYTES ? Arena.ofShared() : null;
+        arena = capacity > retainedBytes ? Arena.ofShared() : null;
         ByteBuffer larger = arena == null
                 ? allocate(capacity)
                 : allocator.allocate(arena, capacity).asByteBuffer().order(ByteOrder.LITTLE_ENDIAN);

@@ -35,13 +35,14 @@ public final class WatchableStore {
     private final List<WatchShard> shards = new CopyOnWriteArrayList<>();
     private final AtomicLong streamNumbers = new AtomicLong();
 
-    public WatchableStore(ChangeSource store, WatchLimits limits, WatchObserver observer) {
+    /** @param watcherBytes the memory for all watchers */
+    public WatchableStore(ChangeSource store, WatchLimits limits, WatchObserver observer, long watcherBytes) {
         this(
                 store,
                 limits,
                 observer,
                 new EventHistory(limits.historyBytes(), store.publishedRevision()),
-                WatcherMemory.ofHeap());
+                new WatcherMemory(watcherBytes));
     }
 
     WatchableStore(

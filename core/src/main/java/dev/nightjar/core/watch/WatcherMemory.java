@@ -12,8 +12,8 @@ import java.util.concurrent.atomic.AtomicLong;
  * concurrent shards may exceed the limit by one watcher each.
  */
 final class WatcherMemory {
-    /** Half of a watcher's real overhead, so that watchers with short keys can fill half of the heap. */
-    private static final int WATCHER_BYTES = 96;
+    /** The heap of a watcher and its index entry, without the key. */
+    private static final int WATCHER_BYTES = 136;
 
     private final long limitBytes;
     private final int watcherBytes;
@@ -24,9 +24,8 @@ final class WatcherMemory {
         this.watcherBytes = watcherBytes;
     }
 
-    /** Returns a limit of a quarter of the maximum heap size. */
-    static WatcherMemory ofHeap() {
-        return new WatcherMemory(Runtime.getRuntime().maxMemory() / 4, WATCHER_BYTES);
+    WatcherMemory(long limitBytes) {
+        this(limitBytes, WATCHER_BYTES);
     }
 
     boolean hasCapacityFor(KeyRangeSet keys) {

@@ -113,11 +113,4 @@ final class ResponseBudgetTest {
         assertThat(state.store.keyCount()).isEqualTo(3);
         assertThat(state.budget.usedBytes()).isZero();
     }
-
-    @Test
-    void limit_is_derived_from_the_heap() {
-        assertThat(ResponseBudget.ofHeap(400).tryAcquire(100)).isTrue();
-        assertThat(ResponseBudget.ofHeap(400).tryAcquire(101)).isFalse();
-        assertThat(ResponseBudget.ofHeap(Long.MAX_VALUE).tryAcquire(1L << 31)).isFalse();
-    }
 }

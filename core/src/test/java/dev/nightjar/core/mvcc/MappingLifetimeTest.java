@@ -67,7 +67,7 @@ class MappingLifetimeTest {
 
     private static MvccStore open(Path root, Executor background) throws IOException {
         var options = new SegmentLog.Options(FileSystem.real(), root, 1 << 15, 7, background);
-        return MvccStore.open(SegmentLog.open(options), background);
+        return MvccStore.open(SegmentLog.open(options), background, WriteBatch.DEFAULT_LISTED_BYTES);
     }
 
     @AfterEach

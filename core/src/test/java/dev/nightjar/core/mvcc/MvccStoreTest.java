@@ -349,7 +349,7 @@ class MvccStoreTest {
     @Test
     void commit_replaces_an_oversized_revision_with_a_gap_marker() throws IOException {
         try (MvccStore store = MvccStore.open(records)) {
-            int keys = (int) (WriteBatch.MAX_LISTED_BYTES / Change.OVERHEAD_BYTES);
+            int keys = (int) (WriteBatch.DEFAULT_LISTED_BYTES / Change.OVERHEAD_BYTES);
             WriteTxn large = store.begin();
             for (int i = 0; i < keys; i++) {
                 large.put(bytes("%06d".formatted(i)), ByteBuffer.wrap(bytes("v")), 0);

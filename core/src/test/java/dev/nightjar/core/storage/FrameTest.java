@@ -96,7 +96,7 @@ class FrameTest {
 
     @Test
     void frame_over_the_size_limit_is_rejected() {
-        Frame frame = new Frame(2 << 20, Arena::allocate);
+        Frame frame = new Frame(2 << 20, Arena::allocate, Frame.RETAINED_BYTES);
         frame.reset(1L << 32);
         TestRecords.put(frame, 2, "a", "x".repeat(1 << 20));
         assertThatThrownBy(() -> TestRecords.put(frame, 3, "b", "x".repeat(1 << 20)))

@@ -26,7 +26,8 @@ class IdleWatcherMemoryTest {
     private static final long MAX_BYTES_PER_WATCHER = 260;
 
     private final TaskQueue loop = new TaskQueue();
-    private final WatchShard shard = new WatchableStore(new SequenceStore(), WatchLimits.DEFAULT, WatchObserver.NONE)
+    private final WatchShard shard = new WatchableStore(
+                    new SequenceStore(), WatchLimits.DEFAULT, WatchObserver.NONE, Long.MAX_VALUE)
             .openShard(new WatchEnvironment(loop, loop, (task, delay) -> {}, System::nanoTime, new Random(1)));
     private final CountingSink sink = new CountingSink();
 

@@ -25,7 +25,7 @@ final class ModelServer {
         WatchLimits limits = limits(random);
         long trimmedBytes = random.nextBoolean() ? 0 : random.nextLong(limits.historyBytes());
         history = new InterceptingHistory(limits.historyBytes(), trimmedBytes, store.publishedRevision());
-        watchable = new WatchableStore(store, limits, counters, history, WatcherMemory.ofHeap());
+        watchable = new WatchableStore(store, limits, counters, history, new WatcherMemory(Long.MAX_VALUE));
         shard = watchable.openShard(new WatchEnvironment(loop, reader, timer, timer::now, random));
     }
 

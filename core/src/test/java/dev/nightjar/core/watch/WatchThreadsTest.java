@@ -217,7 +217,7 @@ class WatchThreadsTest {
                 WatchLimits.DEFAULT,
                 WatchObserver.NONE,
                 new EventHistory(HISTORY_BYTES, HISTORY_BYTES / 8, 1),
-                WatcherMemory.ofHeap());
+                new WatcherMemory(Long.MAX_VALUE));
         List<Client> clients = new ArrayList<>();
         CountDownLatch ready = new CountDownLatch(loops.size());
         for (ExecutorService thread : loops) {

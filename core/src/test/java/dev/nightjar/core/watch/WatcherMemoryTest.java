@@ -14,9 +14,9 @@ import org.junit.jupiter.api.Test;
 class WatcherMemoryTest {
     @Test
     void watchers_with_tiny_keys_exhaust_the_budget_before_the_heap() {
-        WatcherMemory budget = WatcherMemory.ofHeap();
+        WatcherMemory budget = new WatcherMemory(1 << 20);
         KeyRangeSet key = KeyRangeSet.of(Objects.requireNonNull(KeyRange.of(new byte[] {'k'}, new byte[0])));
-        long watchersThatFillTheHeap = Runtime.getRuntime().maxMemory() / 260;
+        long watchersThatFillTheHeap = (1 << 20) / 130;
         long admitted = 0;
         while (admitted < watchersThatFillTheHeap && budget.hasCapacityFor(key)) {
             budget.acquire(key);

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.config;
 
+import dev.nightjar.server.budget.ResourceBudget;
 import dev.nightjar.server.config.ServerConfig.CompactionMode;
 import dev.nightjar.server.config.StartRequest.Notice;
 import java.math.BigInteger;
@@ -79,6 +80,7 @@ final class ConfigReader {
                 raft(),
                 storage(),
                 requests(),
+                budget(),
                 log,
                 monitoring(),
                 flags.get(Flags.SOCKET_REUSE_PORT),
@@ -114,6 +116,14 @@ final class ConfigReader {
         }
         warnings.addAll(TlsConfigReader.warnings(config.client()));
         return warnings;
+    }
+
+    private ResourceBudget budget() throws ConfigException {
+        try {
+            return ResourceBudget.of(flags.get(Flags.MEMORY_BUDGET_BYTES));
+        } catch (IllegalArgumentException e) {
+            throw new ConfigException(String.valueOf(e.getMessage()));
+        }
     }
 
     private ServerConfig.Member member() {

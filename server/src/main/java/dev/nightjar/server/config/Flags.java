@@ -321,6 +321,10 @@ final class Flags {
             .help("Serve JVM profiles at /debug/pprof/, on the client port and without authentication. Implied by"
                     + " --log-level=debug.");
 
+    static final Flag<Long> MEMORY_BUDGET_BYTES = define(LIMITS, "memory-budget-bytes", UINT, "0")
+            .help(
+                    "Heap that the server divides among its memory limits; at least 40 MiB. Network buffers and the key"
+                            + " index each get half as much outside the heap. 0 means all memory of the JVM. Not an etcd flag.");
     static final Flag<Long> MAX_REQUEST_BYTES =
             define(LIMITS, "max-request-bytes", UINT, "1572864").help("Maximum size of a client request, in bytes.");
     static final Flag<Long> MAX_TXN_OPS =

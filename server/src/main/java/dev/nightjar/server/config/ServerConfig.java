@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.config;
 
+import dev.nightjar.server.budget.ResourceBudget;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -27,6 +28,7 @@ public record ServerConfig(
         Raft raft,
         Storage storage,
         Requests requests,
+        ResourceBudget budget,
         Log log,
         Monitoring monitoring,
         boolean reusePort,

@@ -5,6 +5,7 @@
 package dev.nightjar.server.http;
 
 import dev.nightjar.consensus.ConsensusStatus;
+import dev.nightjar.server.budget.ResourceBudget;
 import dev.nightjar.server.config.CommandLine;
 import dev.nightjar.server.logging.JsonValues;
 import dev.nightjar.server.metrics.RuntimeMetrics;
@@ -61,7 +62,7 @@ public final class DebugHandler implements HttpHandler {
 
         Map<String, Object> variables = new LinkedHashMap<>();
         variables.put("cmdline", commandLine());
-        variables.put("file_descriptor_limit", RuntimeMetrics.descriptorLimit());
+        variables.put("file_descriptor_limit", ResourceBudget.descriptorLimit());
         variables.put("memstats", RuntimeMetrics.memStats());
         variables.put("raft.status", raft);
         return variables;

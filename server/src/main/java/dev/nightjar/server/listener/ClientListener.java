@@ -5,11 +5,11 @@
 package dev.nightjar.server.listener;
 
 import dev.nightjar.common.ThreadTracker;
+import dev.nightjar.server.budget.ResourceBudget;
 import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerUrl;
 import dev.nightjar.server.metrics.Metrics;
-import dev.nightjar.server.metrics.RuntimeMetrics;
 import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.HttpHandler;
 import dev.nightjar.wire.RequestBudget;
@@ -36,9 +36,6 @@ public final class ClientListener {
 
     /** File descriptors reserved for the server's own files. */
     private static final int RESERVED_DESCRIPTORS = 150;
-
-    /** A JSON request can be twice the size of its message, and is then converted into that message. */
-    private static final int REQUEST_COPIES = 3;
 
     /** Long enough for calls that a client sent before it received the GOAWAY to arrive. */
     private static final long DRAIN_IDLE_MILLIS = 200;
@@ -75,7 +72,7 @@ public final class ClientListener {
     /** Returns the memory budget that the client and metrics listeners share, and exports its metrics. */
     public static RequestBudget newBudget(ServerConfig config, Metrics metrics) {
         RequestBudget budget =
-                RequestBudget.ofHeap((long) REQUEST_COPIES * config.requests().maxMessageBytes());
+                config.budget().newClientRequestBudget(config.requests().maxMessageBytes());
         metrics.requestBudgetUsed.bind(budget::usedBytes);
         metrics.requestBudgetLimit.bind(budget::limitBytes);
         metrics.requestBudgetRejections.bind(budget::rejections);
@@ -116,6 +113,7 @@ public final class ClientListener {
         WireServer.Builder builder = WireServer.builder(loops)
                 .limits(limits(config))
                 .budget(budget)
+                .directMemory(config.budget().directBytes())
                 .reusePort(config.reusePort())
                 .tlsPingPolicy(false);
         ListenUrls.toAddresses(urls).forEach(builder::listen);
@@ -132,7 +130,7 @@ public final class ClientListener {
                 config.requests().maxMessageBytes(),
                 defaults.maxHeaderListBytes(),
                 grpc.maxConcurrentStreams(),
-                Math.max(1, RuntimeMetrics.descriptorLimit() - RESERVED_DESCRIPTORS),
+                Math.max(1, ResourceBudget.descriptorLimit() - RESERVED_DESCRIPTORS),
                 grpc.keepaliveMinTime(),
                 grpc.keepaliveInterval(),
                 grpc.keepaliveTimeout(),

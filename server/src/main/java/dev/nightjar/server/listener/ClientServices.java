@@ -181,7 +181,12 @@ public final class ClientServices {
 
     InProcessChannel newInProcessChannel(EventLoops loops, RequestBudget budget) {
         return new InProcessChannel(
-                handlers, loops, calls, budget, config.requests().maxMessageBytes());
+                handlers,
+                loops,
+                calls,
+                budget,
+                config.requests().maxMessageBytes(),
+                config.budget().inProcessResponseBytes());
     }
 
     private static ServerMethodDefinition<?, ?> reflection() {

@@ -4,13 +4,14 @@
  */
 package dev.nightjar.server.listener;
 
+import dev.nightjar.consensus.Transport;
+import dev.nightjar.server.budget.ResourceBudget;
 import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerUrl;
 import dev.nightjar.server.config.TlsConfig;
 import dev.nightjar.server.metrics.Metrics;
 import dev.nightjar.server.metrics.PeerMetrics;
-import dev.nightjar.server.metrics.RuntimeMetrics;
 import dev.nightjar.server.node.datadir.Identity;
 import dev.nightjar.server.peer.AddressBook;
 import dev.nightjar.server.peer.PeerConnections;
@@ -52,7 +53,8 @@ public final class PeerListener implements AutoCloseable {
                 identity.memberId(),
                 addresses,
                 loops,
-                config.peer().outbound().readTimeout(),
+                new PeerConnections.Limits(
+                        config.peer().outbound().readTimeout(), config.budget().peerStreamBytes()),
                 loops::runBlocking,
                 new LazyClientTls(config.peer().outbound()),
                 new PeerMetrics(metrics, identity.memberId(), addresses));
@@ -63,10 +65,12 @@ public final class PeerListener implements AutoCloseable {
             ServerConfig config, EventLoops loops, HttpHandler handler, PeerConnections connections)
             throws ConfigException, ListenException {
         List<ServerUrl> urls = config.peer().listenUrls();
-        int maxConnections = Math.max(1, RuntimeMetrics.descriptorLimit() / DESCRIPTOR_DIVISOR);
+        int maxConnections = Math.max(1, ResourceBudget.descriptorLimit() / DESCRIPTOR_DIVISOR);
         try {
             WireServer.Builder builder = connections
                     .register(WireServer.builder(loops), maxConnections)
+                    .budget(config.budget().newPeerRequestBudget(Transport.MAX_MESSAGE_BYTES))
+                    .directMemory(config.budget().directBytes())
                     .http(handler)
                     .reusePort(config.reusePort());
             ListenUrls.toAddresses(urls).forEach(builder::listen);

@@ -46,13 +46,6 @@ public final class RuntimeMetrics {
         runtime.registerMemory();
     }
 
-    /** Returns the file descriptor limit of the process, or the common default of 1024 if it is unknown. */
-    public static int descriptorLimit() {
-        return ManagementFactory.getOperatingSystemMXBean() instanceof UnixOperatingSystemMXBean os
-                ? Math.clamp(os.getMaxFileDescriptorCount(), 1, Integer.MAX_VALUE)
-                : 1024;
-    }
-
     /** Returns the fields of Go's {@code runtime.MemStats} that have a JVM equivalent, for {@code /debug/vars}. */
     public static Map<String, Object> memStats() {
         Map<String, Object> stats = new LinkedHashMap<>();

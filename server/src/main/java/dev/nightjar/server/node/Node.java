@@ -34,6 +34,8 @@ import dev.nightjar.core.watch.WatchObserver;
 import dev.nightjar.core.watch.WatchShard;
 import dev.nightjar.core.watch.WatchableStore;
 import dev.nightjar.core.watch.stats.WatchStats;
+import dev.nightjar.server.budget.ResourceBudget;
+import dev.nightjar.server.budget.ResourceBudget.Share;
 import dev.nightjar.server.node.Watchdog.StorageFault;
 import dev.nightjar.server.node.datadir.Corruption;
 import dev.nightjar.server.node.datadir.DataDirectory;
@@ -113,8 +115,7 @@ public final class Node implements AutoCloseable {
     private final PeerQueries queries;
     private final MaintenanceObserver observer;
     private final CompletableFuture<Throwable> stopped = new CompletableFuture<>();
-    private final ResponseBudget responseBudget =
-            ResponseBudget.ofHeap(Runtime.getRuntime().maxMemory());
+    private final ResponseBudget responseBudget;
     private final Registries registries;
     private final WatchableStore watches;
     private final WatchShards watchShards;
@@ -172,7 +173,8 @@ public final class Node implements AutoCloseable {
                     directory,
                     disk,
                     logFiles -> consensusConfig(settings, directory, logFiles, observers),
-                    threads.maintenance);
+                    threads.maintenance,
+                    settings.budget());
             node = new Node(settings, files, threads, network, observers);
             node.startBackgroundTasks();
             eventLoops.forEach(node.watchShards::open);
@@ -198,7 +200,7 @@ public final class Node implements AutoCloseable {
                 directory.wal(),
                 directory.snapshots(),
                 settings.timing(),
-                ConsensusConfig.Limits.forHeap(Runtime.getRuntime().maxMemory()),
+                ConsensusConfig.Limits.withBacklog(settings.budget().bytes(Share.REPLICATION) / 2),
                 settings.fsync(),
                 new ConsensusConfig.Environment(System::nanoTime, observers.log(), disk));
     }
@@ -206,6 +208,7 @@ public final class Node implements AutoCloseable {
     private Node(NodeSettings settings, NodeFiles files, NodeThreads threads, PeerNetwork network, Observers observers)
             throws UnusableFilesException {
         this.settings = settings;
+        this.responseBudget = new ResponseBudget(budget().bytes(Share.RESPONSES));
         this.files = files;
         this.threads = threads;
         this.network = network;
@@ -231,7 +234,7 @@ public final class Node implements AutoCloseable {
                 observer);
         events = new NodeEvents(
                 self, lessor, maintenance, start -> files.peerIdentities().onTermStarted(start), stopped);
-        watches = new WatchableStore(store.changes(), settings.watchLimits(), observers.watch());
+        watches = newWatchableStore(observers.watch());
         watchShards = new WatchShards(watches, threads.history, events::onError);
         Applier applier = new Applier(store, watches, registries, responseBudget, observers.apply());
         counts = applier.counts();
@@ -256,10 +259,10 @@ public final class Node implements AutoCloseable {
         watchdog = new Watchdog(self, consensus, queries, files.reserve()::isFull, election);
 
         // Reads and writes.
-        readBarrier = new ReadBarrier(consensus, tasks, stopped::isDone, timeouts.request());
-        quota = new StoreQuota(
-                files, registries, readBarrier, this::submit, watchdog::isClusterOutOfSpace, tasks, quotaBytes());
-        proposer = new Proposer(pending, consensus, lessor::timestamp, network, tasks, ticker, timeouts, quota);
+        readBarrier = newReadBarrier();
+        quota = newQuota();
+        var limits = new Proposer.Limits(timeouts, budget().pendingWriteBytes());
+        proposer = new Proposer(pending, consensus, lessor::timestamp, network, tasks, ticker, limits, quota);
         leaseExpirer = new LeaseExpirer(lessor, System::nanoTime, proposer::submitAsLeader, ticker);
         renewals = new RenewalRouter(lessor, consensus, proposer, queries, tasks, election);
         commits = new CommitMonitor(consensus, queries, this::isWaitingForCommits, election.plus(election));
@@ -273,6 +276,32 @@ public final class Node implements AutoCloseable {
         lifecycle = new MemberLifecycle(identity(), consensus, members, network, proposer, ticker, stopped::complete);
         replicaRole = new ReplicaRole(self, settings.replicas().requested(), members, membership, ticker);
         memberStatuses = new MemberStatusCollector(self, members::all, queries, this::localStatus, System::nanoTime);
+    }
+
+    private WatchableStore newWatchableStore(WatchObserver watchObserver) {
+        return new WatchableStore(
+                store().changes(), settings.watchLimits(), watchObserver, budget().bytes(Share.WATCHERS));
+    }
+
+    private ReadBarrier newReadBarrier() {
+        return new ReadBarrier(
+                consensus,
+                threads.tasks,
+                stopped::isDone,
+                settings.requestTimeout(),
+                budget().bytes(Share.WAITING_READS));
+    }
+
+    private StoreQuota newQuota() {
+        return new StoreQuota(
+                files,
+                registries,
+                readBarrier,
+                this::submit,
+                watchdog::isClusterOutOfSpace,
+                threads.tasks,
+                quotaBytes(),
+                budget());
     }
 
     private void startBackgroundTasks() {
@@ -572,6 +601,10 @@ public final class Node implements AutoCloseable {
 
     public int watchersPerConnection() {
         return settings.watchLimits().stream().watchersPerConnection();
+    }
+
+    public ResourceBudget budget() {
+        return settings.budget();
     }
 
     public ResponseBudget responseBudget() {

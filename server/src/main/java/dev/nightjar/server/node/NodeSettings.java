@@ -8,6 +8,7 @@ import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.core.watch.model.WatchLimits;
+import dev.nightjar.server.budget.ResourceBudget;
 import dev.nightjar.server.node.datadir.Identity;
 import dev.nightjar.server.node.maintenance.CompactionSettings;
 import java.nio.file.Path;
@@ -40,7 +41,8 @@ public record NodeSettings(
         WatchLimits watchLimits,
         boolean fsync,
         CompactionSettings compaction,
-        ReadReplicas replicas) {
+        ReadReplicas replicas,
+        ResourceBudget budget) {
 
     /**
      * The settings for read replicas.

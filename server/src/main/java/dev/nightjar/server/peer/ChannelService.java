@@ -36,10 +36,8 @@ import org.slf4j.LoggerFactory;
 final class ChannelService implements RawHandler {
     private static final Logger LOG = LoggerFactory.getLogger(ChannelService.class);
 
-    /** The flow-control window, which limits the bytes per round trip. */
-    private static final int WINDOW_BYTES = (int) Math.min(16L << 20, PeerStream.MAX_PENDING_BYTES / 2);
-
     private final long clusterId;
+    private final long maxPendingBytes;
     private final MemberId self;
     private final PeerChannel channel;
     private final AddressBook addressBook;
@@ -57,7 +55,9 @@ final class ChannelService implements RawHandler {
             PeerChannel channel,
             AddressBook addressBook,
             PeerObserver observer,
-            Function<MemberId, PeerLink> links) {
+            Function<MemberId, PeerLink> links,
+            long maxPendingBytes) {
+        this.maxPendingBytes = maxPendingBytes;
         this.links = links;
         this.clusterId = clusterId;
         this.self = self;
@@ -189,7 +189,14 @@ final class ChannelService implements RawHandler {
         private final @Nullable InetAddress remoteAddress;
 
         InboundStream(RawCall call, MemberId peer, PeerLink link, boolean duplexOffered) {
-            super(peer, false, call.eventLoop(), observer.forPeer(peer), ChannelService.this::handle, link);
+            super(
+                    peer,
+                    false,
+                    call.eventLoop(),
+                    observer.forPeer(peer),
+                    ChannelService.this::handle,
+                    link,
+                    maxPendingBytes);
             this.call = call;
             this.link = link;
             this.duplexOffered = duplexOffered;
@@ -198,7 +205,7 @@ final class ChannelService implements RawHandler {
 
         void accept(ByteBuffer hello) {
             if (!isClosed()) {
-                call.expandWindow(WINDOW_BYTES);
+                call.expandWindow((int) Math.min(SendQueue.MAX_WINDOW_BYTES, maxPendingBytes / 2));
                 call.send(PeerProtocol.handshakeResponse(PeerProtocol.OK, System.currentTimeMillis(), hello));
                 if (duplexOffered) {
                     call.send(PeerProtocol.signal(PeerProtocol.KEEPALIVE));

@@ -72,11 +72,18 @@ public final class PeerConnections implements PeerNetwork {
     };
 
     /**
+     * The limits of each stream.
+     *
+     * @param deadPeerTimeout how long a peer may be silent before its connection is considered dead
+     * @param maxPendingBytes the size of the requests in progress at which reading pauses
+     */
+    public record Limits(Duration deadPeerTimeout, long maxPendingBytes) {}
+
+    /**
      * Creates the network and starts connecting to the members in {@code addressBook}.
      *
      * @param clusterId the cluster that peers must belong to
      * @param eventLoops the peer event loop, on which the peer port must run too
-     * @param deadPeerTimeout how long a peer may be silent before its connection is considered dead
      * @param lookupExecutor runs blocking DNS lookups
      * @param tls supplies the TLS context for each new connection to a secure URL
      */
@@ -85,7 +92,7 @@ public final class PeerConnections implements PeerNetwork {
             MemberId self,
             AddressBook addressBook,
             EventLoops eventLoops,
-            Duration deadPeerTimeout,
+            Limits limits,
             Executor lookupExecutor,
             Supplier<SslContext> tls,
             PeerObserver observer) {
@@ -96,6 +103,7 @@ public final class PeerConnections implements PeerNetwork {
         this.addressBook = addressBook;
         this.eventLoop = eventLoops.all().getFirst();
         this.observer = observer;
+        Duration deadPeerTimeout = limits.deadPeerTimeout();
         // Duration.dividedBy initializes BigDecimal, which would add 30 ms to startup.
         this.pingInterval = Duration.ofMillis(deadPeerTimeout.toMillis() / 2);
         var client = new StreamClient(
@@ -108,14 +116,22 @@ public final class PeerConnections implements PeerNetwork {
         for (PeerChannel channel : PeerChannel.values()) {
             services.put(
                     channel,
-                    new ChannelService(clusterId, self, channel, addressBook, observer, peer -> link(peer, channel)));
+                    new ChannelService(
+                            clusterId,
+                            self,
+                            channel,
+                            addressBook,
+                            observer,
+                            peer -> link(peer, channel),
+                            limits.maxPendingBytes()));
         }
         dialer = new PeerDialer(
                 new PeerProtocol.Sender(clusterId, self),
                 addressBook,
                 client,
                 tls,
-                service(PeerChannel.CONTROL)::addressOf);
+                service(PeerChannel.CONTROL)::addressOf,
+                limits.maxPendingBytes());
         tickTask = eventLoop.scheduleWithFixedDelay(this::tick, 0, RemotePeer.TICK_MILLIS, TimeUnit.MILLISECONDS);
     }
 

@@ -25,13 +25,15 @@ import java.util.function.Supplier;
  *
  * @param self the identity that is presented to peers
  * @param inboundAddresses returns the source address of a member's connection to this one, if it has one
+ * @param maxPendingBytes see {@link PeerConnections.Limits}
  */
 record PeerDialer(
         PeerProtocol.Sender self,
         AddressBook addressBook,
         StreamClient client,
         Supplier<SslContext> tls,
-        Function<MemberId, Optional<InetAddress>> inboundAddresses) {
+        Function<MemberId, Optional<InetAddress>> inboundAddresses,
+        long maxPendingBytes) {
 
     /**
      * Opens a stream.

@@ -432,7 +432,7 @@ final class PeerLink implements PeerStream.Listener {
         private boolean open;
 
         DialedStream() {
-            super(target, true, eventLoop, observer.forPeer(target), handler, PeerLink.this);
+            super(target, true, eventLoop, observer.forPeer(target), handler, PeerLink.this, dialer.maxPendingBytes());
         }
 
         @Override

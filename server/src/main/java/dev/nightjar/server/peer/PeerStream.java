@@ -24,9 +24,6 @@ import org.jspecify.annotations.Nullable;
  * Confined to the peer event loop.
  */
 abstract class PeerStream {
-    /** Reading pauses while the requests in progress exceed this. The sender may have a larger heap. */
-    static final long MAX_PENDING_BYTES =
-            Math.min(64L << 20, Runtime.getRuntime().maxMemory() / 16);
 
     /** Requests wait while the unsent responses exceed this, which is the read-ahead of a snapshot transfer. */
     private static final long MAX_UNSENT_RESPONSE_BYTES = 8 << 20;
@@ -50,6 +47,9 @@ abstract class PeerStream {
 
     final MemberId peer;
     final PeerObserver.Traffic traffic;
+    /** Reading pauses while the requests in progress exceed this. The sender may have a larger heap. */
+    private final long maxPendingBytes;
+
     private final boolean dialed;
     private final Executor eventLoop;
     private final PeerHandler handler;
@@ -80,7 +80,9 @@ abstract class PeerStream {
             Executor eventLoop,
             PeerObserver.Traffic traffic,
             PeerHandler handler,
-            Listener listener) {
+            Listener listener,
+            long maxPendingBytes) {
+        this.maxPendingBytes = maxPendingBytes;
         this.peer = peer;
         this.dialed = dialed;
         this.eventLoop = eventLoop;
@@ -267,7 +269,7 @@ abstract class PeerStream {
             deferred.remove().run();
         }
         if (!closed) {
-            setAutoRead(pendingRequests < PeerLink.MAX_REQUESTS && pendingBytes < MAX_PENDING_BYTES);
+            setAutoRead(pendingRequests < PeerLink.MAX_REQUESTS && pendingBytes < maxPendingBytes);
         }
     }
 }

@@ -9,6 +9,7 @@ import dev.nightjar.core.apply.Registries;
 import dev.nightjar.core.auth.AuthView;
 import dev.nightjar.core.auth.Caller;
 import dev.nightjar.core.auth.RequestPermissions;
+import dev.nightjar.server.budget.ResourceBudget.Share;
 import dev.nightjar.server.node.Node;
 import dev.nightjar.server.security.tls.CertificateNames;
 import dev.nightjar.server.security.token.AuthHeaders;
@@ -173,11 +174,6 @@ public final class Authenticator {
         /** Estimated heap use of a waiting call with a small request. */
         private static final int CALL_BYTES = 2048;
 
-        private static final int HEAP_DIVISOR = 32;
-
-        /** Also bounds the retries of waiting calls while there is no leader. */
-        private static final int MAX_LIMIT_BYTES = 32 << 20;
-
         enum Wait {
             /** For calls that can be decided without a quorum; fails at once if there is no leader. */
             BRIEF,
@@ -216,8 +212,7 @@ public final class Authenticator {
                     callback.accept(ApiError.NO_LEADER);
                 }
             };
-            return new AuthBarrier(
-                    source, (int) Math.min(Runtime.getRuntime().maxMemory() / HEAP_DIVISOR, MAX_LIMIT_BYTES));
+            return new AuthBarrier(source, Math.toIntExact(node.budget().bytes(Share.WAITING_LOGINS) / 2));
         }
 
         /** Calls back on the event loop, possibly before returning, with null or the reason why the barrier failed. */

@@ -132,6 +132,7 @@ class EtcdFlagsTest {
 
     private static final List<String> NIGHTJAR_FLAGS = List.of(
             "max-unread-bytes",
+            "memory-budget-bytes",
             "enable-console",
             "enable-grpc-reflection",
             "scrub-interval",

@@ -78,7 +78,8 @@ final class NodeStateMachineTest {
 
     private void open(MvccStore opened) {
         store = opened;
-        WatchableStore watches = new WatchableStore(store.changes(), WatchLimits.DEFAULT, WatchObserver.NONE);
+        WatchableStore watches =
+                new WatchableStore(store.changes(), WatchLimits.DEFAULT, WatchObserver.NONE, Long.MAX_VALUE);
         machine = new NodeStateMachine(
                 store,
                 new Applier(

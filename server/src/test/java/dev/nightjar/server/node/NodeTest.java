@@ -14,6 +14,7 @@ import dev.nightjar.core.ApiError;
 import dev.nightjar.core.watch.model.WatchLimits;
 import dev.nightjar.server.Polling;
 import dev.nightjar.server.ServerThreads;
+import dev.nightjar.server.budget.ResourceBudget;
 import dev.nightjar.server.node.datadir.Identity;
 import dev.nightjar.server.node.datadir.MemberDisk;
 import dev.nightjar.server.node.datadir.UnusableFilesException;
@@ -83,7 +84,8 @@ final class NodeTest {
                         WatchLimits.DEFAULT,
                         false,
                         TestNodes.DEFAULT_COMPACTION,
-                        new NodeSettings.ReadReplicas(false, 0)),
+                        new NodeSettings.ReadReplicas(false, 0),
+                        ResourceBudget.of(0)),
                 eventLoops,
                 TestNodes.noNetwork(),
                 MemberDisk.REAL,

@@ -12,6 +12,7 @@ import dev.nightjar.core.mvcc.KvView;
 import dev.nightjar.core.mvcc.RangeQuery;
 import dev.nightjar.core.watch.model.WatchLimits;
 import dev.nightjar.server.Polling;
+import dev.nightjar.server.budget.ResourceBudget;
 import dev.nightjar.server.node.datadir.Identity;
 import dev.nightjar.server.node.datadir.MemberDisk;
 import dev.nightjar.server.node.datadir.UnusableFilesException;
@@ -73,7 +74,8 @@ public final class ThreeNodeCluster implements AutoCloseable {
                         WatchLimits.DEFAULT,
                         false,
                         TestNodes.DEFAULT_COMPACTION,
-                        new NodeSettings.ReadReplicas(false, 0)),
+                        new NodeSettings.ReadReplicas(false, 0),
+                        ResourceBudget.of(0)),
                 List.of(loop(member)),
                 network.connect(member),
                 disk,

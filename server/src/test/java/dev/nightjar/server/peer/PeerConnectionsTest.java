@@ -204,7 +204,8 @@ class PeerConnectionsTest {
                     () -> {
                         throw new IllegalStateException("no TLS");
                     },
-                    _ -> Optional.empty());
+                    _ -> Optional.empty(),
+                    64 << 20);
             loop.execute(() -> {
                 try {
                     stream.complete(dialer.dial(TWO, PeerChannel.LOG, 0, loop, this));

@@ -76,7 +76,15 @@ public final class TestPeers implements AddressBook, AutoCloseable {
             }
             return links.context();
         };
-        var network = new PeerConnections(cluster, id, this, loops, deadPeerTimeout, Runnable::run, tls, observer);
+        var network = new PeerConnections(
+                cluster,
+                id,
+                this,
+                loops,
+                new PeerConnections.Limits(deadPeerTimeout, 64 << 20),
+                Runnable::run,
+                tls,
+                observer);
         var builder = WireServer.builder(loops);
         if (port != null) {
             builder.tls(port);

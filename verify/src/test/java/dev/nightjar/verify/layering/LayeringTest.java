@@ -131,20 +131,21 @@ class LayeringTest {
         "core, core.lease, core core.mvcc",
         "core, core.auth, core core.mvcc",
         "consensus, consensus.log, consensus",
-        "server, server.config, ''",
+        "server, server.budget, ''",
+        "server, server.config, server.budget",
         "server, server.logging, server.config",
         "server, server.metrics, server.config server.logging server.node server.peer server.rpc",
-        "server, server.http, server.config server.logging server.metrics server.node",
+        "server, server.http, server.budget server.config server.logging server.metrics server.node",
         "server, server.listener, server.config server.gateway server.metrics server.node server.peer server.rpc"
-                + " server.security",
+                + " server.security server.budget",
         "server, server.gateway, ''",
         "server, server.dns, ''",
         "server, server.security, server.config server.dns server.logging",
         "server, server.peer, server.config server.logging",
-        "server, server.node, server.peer",
+        "server, server.node, server.budget server.peer",
         "server, server.integrity, server.node server.peer",
         "server, server.bootstrap, server.config server.dns server.http server.node server.security",
-        "server, server.rpc, server.node server.config server.security",
+        "server, server.rpc, server.budget server.node server.config server.security",
         "server, server.trace, server.config server.dns server.rpc",
         "ctl, ctl.client, ''",
         "ctl, ctl.print, ctl.client",
@@ -209,6 +210,20 @@ class LayeringTest {
                 .dependOnClassesThat()
                 .resideInAnyPackage("picocli..", "dev.nightjar.cli..")
                 .check(ALL);
+    }
+
+    @Test
+    void only_the_resource_budget_reads_the_memory_limits_of_the_jvm() {
+        noClasses()
+                .that()
+                .doNotHaveSimpleName("ResourceBudget")
+                .should()
+                .accessTargetWhere(describe("is a memory limit", LayeringTest::isMemoryLimit))
+                .check(ALL);
+    }
+
+    private static boolean isMemoryLimit(JavaAccess<?> access) {
+        return access.getName().matches("max(Direct)?Memory");
     }
 
     /** An embedded server must not change state that it shares with the host application. */

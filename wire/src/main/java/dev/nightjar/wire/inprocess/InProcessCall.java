@@ -26,11 +26,9 @@ import org.slf4j.LoggerFactory;
 final class InProcessCall implements RawCall {
     private static final Logger LOG = LoggerFactory.getLogger(InProcessCall.class);
 
-    /** The caller holds a response about three times on the heap: serialized, parsed and converted. */
-    private static final long MAX_RESPONSE_BYTES = Runtime.getRuntime().maxMemory() / 6;
-
     private final InProcessConnection connection;
     private final String method;
+    private final long maxResponseBytes;
     private final InProcessResponses responses;
     private final RequestBudget.Reservation reservation;
     private final long startNanos = System.nanoTime();
@@ -45,7 +43,8 @@ final class InProcessCall implements RawCall {
     /** The response that is being assembled from parts. */
     private @Nullable ByteBuf partial;
 
-    InProcessCall(InProcessConnection connection, String method, byte[] request) {
+    InProcessCall(InProcessConnection connection, String method, byte[] request, long maxResponseBytes) {
+        this.maxResponseBytes = maxResponseBytes;
         this.connection = connection;
         this.method = method;
         this.request = request;
@@ -168,7 +167,7 @@ final class InProcessCall implements RawCall {
     private @Nullable ByteBuf allocate(ByteBuf bytes) {
         long length = bytes.getUnsignedInt(bytes.readerIndex() + 1);
         bytes.skipBytes(MessageDeframer.PREFIX_BYTES);
-        if (length > Math.min(MAX_RESPONSE_BYTES, Integer.MAX_VALUE - 8)) {
+        if (length > Math.min(maxResponseBytes, Integer.MAX_VALUE - 8)) {
             fail(Status.RESOURCE_EXHAUSTED.withDescription(
                     "a response of " + length + " bytes does not fit into a sixth of the heap"));
             return null;

@@ -34,6 +34,7 @@ public final class InProcessChannel {
     private final Map<String, RawHandler> handlers;
     private final List<InProcessConnection> connections;
     private final int maxMessageBytes;
+    private final long maxResponseBytes;
     private final AtomicInteger nextConnection = new AtomicInteger();
 
     /** @param handlers by full method name */
@@ -42,12 +43,14 @@ public final class InProcessChannel {
             EventLoops loops,
             WireObserver observer,
             RequestBudget budget,
-            int maxMessageBytes) {
+            int maxMessageBytes,
+            long maxResponseBytes) {
         this.handlers = Map.copyOf(handlers);
         this.connections = loops.all().stream()
                 .map(loop -> new InProcessConnection(loop, observer, budget))
                 .toList();
         this.maxMessageBytes = maxMessageBytes;
+        this.maxResponseBytes = maxResponseBytes;
     }
 
     /**
@@ -60,7 +63,7 @@ public final class InProcessChannel {
     public InProcessResponses call(String method, Map<String, String> metadata, byte[] request) {
         InProcessConnection connection =
                 connections.get(Math.floorMod(nextConnection.getAndIncrement(), connections.size()));
-        InProcessCall call = new InProcessCall(connection, method, request);
+        InProcessCall call = new InProcessCall(connection, method, request, maxResponseBytes);
         RawHandler handler = handlers.get(method);
         if (handler == null) {
             call.responses().end(Status.UNIMPLEMENTED.withDescription("unknown method " + method));

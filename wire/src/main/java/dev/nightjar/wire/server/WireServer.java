@@ -12,7 +12,6 @@ import dev.nightjar.wire.WireLimits;
 import dev.nightjar.wire.WireObserver;
 import dev.nightjar.wire.WireTls;
 import dev.nightjar.wire.grpc.GrpcRouter;
-import dev.nightjar.wire.grpc.MessageDeframer;
 import dev.nightjar.wire.grpc.ServerCallAdapter;
 import dev.nightjar.wire.http2.Http2ServerHandler;
 import dev.nightjar.wire.transport.AbstractHttpExchange;
@@ -34,7 +33,6 @@ import io.netty.channel.group.ChannelGroup;
 import io.netty.channel.group.DefaultChannelGroup;
 import io.netty.channel.unix.DomainSocketAddress;
 import io.netty.util.concurrent.ImmediateEventExecutor;
-import io.netty.util.internal.PlatformDependent;
 import java.io.IOException;
 import java.net.Inet6Address;
 import java.net.InetSocketAddress;
@@ -262,7 +260,8 @@ public final class WireServer {
         private WireObserver observer = new WireObserver() {};
         private PortConfig.Tuning tuning = PortConfig.Tuning.defaults();
         private @Nullable WireTls tls;
-        private @Nullable RequestBudget budget;
+        private RequestBudget budget = RequestBudget.unlimited();
+        private long directBytes = PortConfig.Tuning.DEFAULT_DIRECT_BYTES;
         private boolean reusePort;
         private boolean tlsPingPolicy = true;
 
@@ -335,7 +334,13 @@ public final class WireServer {
             return this;
         }
 
-        /** Sets a request budget shared with other servers. By default the server has its own. */
+        /** Sets the direct memory from which the limits on unread responses are derived. */
+        public Builder directMemory(long bytes) {
+            directBytes = bytes;
+            return tuning(PortConfig.Tuning.of(bytes));
+        }
+
+        /** Sets the request budget, which other servers may share. The default is unlimited. */
         public Builder budget(RequestBudget shared) {
             budget = shared;
             return this;
@@ -384,11 +389,10 @@ public final class WireServer {
                     && (listen.containsValue(Encryption.REQUIRED) || listen.containsValue(Encryption.OPTIONAL))) {
                 throw new IllegalStateException("a listen address uses TLS, but TLS is not configured");
             }
-            var backlog = new ResponseLimiter.Backlog(limits.backlogBytes(), PlatformDependent.maxDirectMemory());
-            long requestBytes = (long) limits.maxMessageBytes() + MessageDeframer.PREFIX_BYTES;
-            RequestBudget requestBudget = budget == null ? RequestBudget.ofHeap(requestBytes) : budget;
+            var backlog = new ResponseLimiter.Backlog(limits.backlogBytes(), directBytes);
+
             var idle = new IdleConnections(limits.maxConnections());
-            var config = new PortConfig(http, limits, observer, tuning, backlog, requestBudget, idle, tlsPingPolicy);
+            var config = new PortConfig(http, limits, observer, tuning, backlog, budget, idle, tlsPingPolicy);
             var server = new WireServer(loops, config, new GrpcRouter(methods), tls, reusePort);
             try {
                 for (Map.Entry<SocketAddress, Encryption> entry : listen.entrySet()) {

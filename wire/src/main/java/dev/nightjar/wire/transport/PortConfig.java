@@ -8,7 +8,6 @@ import dev.nightjar.wire.HttpHandler;
 import dev.nightjar.wire.RequestBudget;
 import dev.nightjar.wire.WireLimits;
 import dev.nightjar.wire.WireObserver;
-import io.netty.util.internal.PlatformDependent;
 import java.time.Duration;
 
 /**
@@ -54,8 +53,15 @@ public record PortConfig(
         /** Permits clients that cancel many short watches; a rapid reset attack sends thousands per second. */
         private static final int MAX_RST_FRAMES = 50_000;
 
+        /** The direct memory of a port that is given no size. */
+        public static final long DEFAULT_DIRECT_BYTES = 2L << 30;
+
         public static Tuning defaults() {
-            var responses = ResponseLimiter.Limits.of(PlatformDependent.maxDirectMemory());
+            return of(DEFAULT_DIRECT_BYTES);
+        }
+
+        public static Tuning of(long directBytes) {
+            var responses = ResponseLimiter.Limits.of(directBytes);
             return new Tuning(HANDSHAKE_TIMEOUT, MAX_PENDING_HANDSHAKES, HEADER_TIMEOUT, responses, MAX_RST_FRAMES);
         }
     }

@@ -22,7 +22,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class Http1InputMeterTest {
     private static final String HEAD = "POST / HTTP/1.1\r\nHost: h\r\n";
 
-    private final RequestBudget budget = RequestBudget.ofHeap(1 << 20);
+    private final RequestBudget budget = RequestBudget.unlimited();
     private final EmbeddedChannel channel = new EmbeddedChannel();
 
     @BeforeEach

@@ -49,7 +49,7 @@ class PingAcknowledgerTest {
                 new WireObserver() {},
                 PortConfig.Tuning.defaults(),
                 new ResponseLimiter.Backlog(1 << 20, Long.MAX_VALUE),
-                RequestBudget.ofHeap(1 << 20),
+                RequestBudget.unlimited(),
                 new IdleConnections(1),
                 true);
         var router = new GrpcRouter(Map.of("test.Echo/Unary", new EchoHandlers()::unary));

@@ -25,7 +25,7 @@ class InProcessChannelTest {
     private static final long TIMEOUT = TimeUnit.MINUTES.toNanos(1);
 
     private final EventLoops loops = EventLoops.create(2);
-    private final RequestBudget budget = RequestBudget.ofHeap(1 << 20);
+    private final RequestBudget budget = RequestBudget.unlimited();
     private final CompletableFuture<Status> cancelled = new CompletableFuture<>();
 
     @AfterEach
@@ -106,6 +106,7 @@ class InProcessChannelTest {
                 cancelled.complete(status);
             }
         };
-        return new InProcessChannel(Map.of("test/Call", handler), loops, new WireObserver() {}, budget, 1 << 20);
+        return new InProcessChannel(
+                Map.of("test/Call", handler), loops, new WireObserver() {}, budget, 1 << 20, 256 << 20);
     }
 }

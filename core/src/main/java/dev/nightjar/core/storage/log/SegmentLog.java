@@ -47,9 +47,6 @@ public final class SegmentLog implements RecordStore {
 
     private static final Logger LOG = LoggerFactory.getLogger(SegmentLog.class);
 
-    /** No share of the memory limit is set aside for frames, so only a small one may be in native memory. */
-    private static final long MAX_NATIVE_FRAME_BYTES = Runtime.getRuntime().maxMemory() / 8;
-
     private final Options options;
     private final StoreDirectory directory;
     private final Frame frame;
@@ -90,8 +87,22 @@ public final class SegmentLog implements RecordStore {
      * @param segmentBytes target segment size, normally {@link #SEGMENT_BYTES}
      * @param newStoreId random ID to use if the log has to be created
      * @param background runs fsyncs, unmapping and parallel recovery scans
+     * @param nativeFrameBytes a larger frame is backed by a temporary file
      */
-    public record Options(FileSystem files, Path directory, long segmentBytes, long newStoreId, Executor background) {}
+    public record Options(
+            FileSystem files,
+            Path directory,
+            long segmentBytes,
+            long newStoreId,
+            Executor background,
+            long nativeFrameBytes) {
+        /** Fits the smallest supported memory limit. */
+        private static final long DEFAULT_NATIVE_FRAME_BYTES = 8 << 20;
+
+        public Options(FileSystem files, Path directory, long segmentBytes, long newStoreId, Executor background) {
+            this(files, directory, segmentBytes, newStoreId, background, DEFAULT_NATIVE_FRAME_BYTES);
+        }
+    }
 
     private SegmentLog(
             Options options,
@@ -336,7 +347,9 @@ public final class SegmentLog implements RecordStore {
     }
 
     private static Frame newFrame(Options options, String temporaryFile) {
-        return new Frame(new FrameAllocator(options.files, options.directory, temporaryFile, MAX_NATIVE_FRAME_BYTES));
+        return new Frame(
+                new FrameAllocator(options.files, options.directory, temporaryFile, options.nativeFrameBytes),
+                options.nativeFrameBytes / 2);
     }
 
     // ---- startup, before the first frame

@@ -188,7 +188,8 @@ public final class MemberInitializer {
                 backup.writeHistory(SegmentLog.open(options), revisionBump);
             }
             LeaseTable leases = new LeaseTable();
-            try (MvccStore store = MvccStore.open(SegmentLog.open(options), syncExecutor, leases)) {
+            try (MvccStore store =
+                    MvccStore.open(SegmentLog.open(options), syncExecutor, /* maxListedBytes= */ 0, leases)) {
                 RestoredState state = new RestoredState(
                         store,
                         new Registries(store, leases, LoginListener.NONE),

@@ -20,6 +20,7 @@ import dev.nightjar.core.cluster.MemberRegistry;
 import dev.nightjar.core.lease.LeaseTable;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.storage.log.SegmentLog;
+import dev.nightjar.server.budget.ResourceBudget;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -57,7 +58,8 @@ public final class NodeFiles implements AutoCloseable {
             DataDirectory directory,
             MemberDisk disk,
             Function<FileSystem, ConsensusConfig> consensusConfig,
-            Executor syncExecutor)
+            Executor syncExecutor,
+            ResourceBudget budget)
             throws IOException {
         this.directory = directory;
         this.disk = disk;
@@ -69,7 +71,7 @@ public final class NodeFiles implements AutoCloseable {
         this.log = LogLoader.start(consensusConfig.apply(disk.log(reserve::reclaimSpace)));
         boolean opened = false;
         try {
-            this.store = openStore(syncExecutor);
+            this.store = openStore(syncExecutor, budget);
             opened = true;
         } finally {
             if (!opened) {
@@ -88,11 +90,12 @@ public final class NodeFiles implements AutoCloseable {
             DataDirectory directory,
             MemberDisk disk,
             Function<FileSystem, ConsensusConfig> consensusConfig,
-            Executor syncExecutor)
+            Executor syncExecutor,
+            ResourceBudget budget)
             throws UnusableFilesException {
         NodeFiles files = null;
         try {
-            files = new NodeFiles(directory, disk, consensusConfig, syncExecutor);
+            files = new NodeFiles(directory, disk, consensusConfig, syncExecutor, budget);
             return files;
         } catch (IOException | RuntimeException e) {
             throw new UnusableFilesException(
@@ -104,16 +107,17 @@ public final class NodeFiles implements AutoCloseable {
         }
     }
 
-    private MvccStore openStore(Executor syncExecutor) throws IOException {
+    private MvccStore openStore(Executor syncExecutor, ResourceBudget budget) throws IOException {
         long startNanos = System.nanoTime();
         SegmentLog segments = SegmentLog.open(new SegmentLog.Options(
                 disk.store(reserve::reclaimSpace),
                 directory.store(),
                 Long.getLong(SEGMENT_BYTES_PROPERTY, SegmentLog.SEGMENT_BYTES),
                 ThreadLocalRandom.current().nextLong(),
-                syncExecutor));
+                syncExecutor,
+                budget.nativeFrameBytes()));
         long checkedNanos = System.nanoTime();
-        MvccStore opened = MvccStore.open(segments, syncExecutor, leases);
+        MvccStore opened = MvccStore.open(segments, syncExecutor, budget.historyBytes(), leases);
         LOG.atInfo()
                 .addKeyValue("path", directory.store().toString())
                 .addKeyValue("keys", opened.keyCount())

@@ -11,6 +11,8 @@ import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.Registries;
 import dev.nightjar.core.apply.Result;
+import dev.nightjar.server.budget.ResourceBudget;
+import dev.nightjar.server.budget.ResourceBudget.Share;
 import dev.nightjar.server.node.datadir.NodeFiles;
 import dev.nightjar.server.node.proposal.PendingWrite;
 import dev.nightjar.server.node.proposal.Proposer;
@@ -37,20 +39,11 @@ import org.slf4j.LoggerFactory;
 public final class StoreQuota implements Proposer.SpaceGuard {
     private static final Logger LOG = LoggerFactory.getLogger(StoreQuota.class);
 
-    /** The heap that a member needs regardless of its state. */
-    private static final long BASE_HEAP_BYTES = 32 << 20;
-
     /** There is {@link Headroom} while at least this fraction (1/n) of a limit is unused. */
     private static final int HEADROOM_DIVISOR = 10;
 
     /** A defragmentation is worthwhile if at least this fraction (1/n) of the store is garbage. */
     private static final int GARBAGE_DIVISOR = 16;
-
-    /**
-     * The system property that limits the off-heap key index, in bytes. The start script derives it from the memory
-     * limit.
-     */
-    private static final String MAX_INDEX_BYTES_PROPERTY = "nightjar.maxIndexBytes";
 
     private final NodeFiles files;
     private final Registries registries;
@@ -60,7 +53,7 @@ public final class StoreQuota implements Proposer.SpaceGuard {
     private final Executor tasks;
     private final long quotaBytes;
     private final long heapQuotaBytes;
-    private final long indexQuotaBytes = Long.getLong(MAX_INDEX_BYTES_PROPERTY, Long.MAX_VALUE);
+    private final long indexQuotaBytes;
     private long lastHeapBytes;
     private long lastIndexBytes;
     private long lastAdditions;
@@ -92,7 +85,8 @@ public final class StoreQuota implements Proposer.SpaceGuard {
             Consumer<PendingWrite> proposer,
             Supplier<CompletableFuture<Boolean>> isClusterOutOfSpace,
             Executor tasks,
-            long quotaBytes) {
+            long quotaBytes,
+            ResourceBudget budget) {
         this.files = files;
         this.registries = registries;
         this.readBarrier = readBarrier;
@@ -100,8 +94,8 @@ public final class StoreQuota implements Proposer.SpaceGuard {
         this.isClusterOutOfSpace = isClusterOutOfSpace;
         this.tasks = tasks;
         this.quotaBytes = quotaBytes;
-        long maxHeapBytes = Runtime.getRuntime().maxMemory();
-        this.heapQuotaBytes = Math.max(maxHeapBytes - BASE_HEAP_BYTES, maxHeapBytes / 2) / 2;
+        this.heapQuotaBytes = budget.bytes(Share.STATE);
+        this.indexQuotaBytes = budget.indexBytes();
         this.lastHeapBytes = heapBytes();
         this.lastIndexBytes = files.store().indexBytes();
     }
@@ -176,8 +170,8 @@ public final class StoreQuota implements Proposer.SpaceGuard {
     }
 
     /**
-     * Raises the alarm if the replicated state on the heap (leases, leased keys and long keys) grows beyond about half
-     * of it, or the key index beyond its limit. Each member checks its own memory, so the smallest that is not a read
+     * Raises the alarm if the replicated state on the heap (leases, leased keys and long keys) grows beyond its
+     * share, or the key index beyond its limit. Each member checks its own memory, so the smallest that is not a read
      * replica sets the limit. Only growth triggers the alarm: a deleted key is freed by a compaction at a later
      * revision, which requires another write.
      */
@@ -185,7 +179,7 @@ public final class StoreQuota implements Proposer.SpaceGuard {
         long heapBytes = heapBytes();
         long indexBytes = files.store().indexBytes();
         if (heapBytes > heapQuotaBytes && heapBytes > lastHeapBytes) {
-            onMemoryExceeded("leases and long keys take half of the heap", ticker);
+            onMemoryExceeded("leases and long keys have reached their memory limit", ticker);
         } else if (indexBytes > indexQuotaBytes && indexBytes > lastIndexBytes) {
             onMemoryExceeded("the key index has reached its memory limit", ticker);
         } else if (!exceedsMemory() || isAlarmRaised()) {

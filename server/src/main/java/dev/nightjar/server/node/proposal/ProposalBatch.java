@@ -56,12 +56,9 @@ final class ProposalBatch {
             };
         }
 
-        /**
-         * Returns the bytes that may be queued or in flight. Data writes get an eighth of the heap and may occupy a
-         * quarter, because G1 allocates a whole region for an array larger than half a region.
-         */
-        long maxPendingBytes(long heapBytes) {
-            return this == DATA ? Math.min(128L << 20, heapBytes / 8) : Math.min(8L << 20, heapBytes / 128);
+        /** Returns the bytes that may be queued or in flight, given the memory for data writes. */
+        long maxPendingBytes(long dataBytes) {
+            return Math.min(128L << 20, dataBytes) / (this == DATA ? 1 : 16);
         }
     }
 

@@ -41,6 +41,9 @@ public final class Proposer {
     /** The election timeout, and how long a request may wait for Raft. */
     public record Timeouts(Duration election, Duration request) {}
 
+    /** @param pendingBytes the limit on data writes that are queued or in flight */
+    public record Limits(Timeouts timeouts, long pendingBytes) {}
+
     /** Restricts writes while the disk is full or nearly full. Thread-safe. */
     public interface SpaceGuard {
         /** Returns how many bytes of entries may be in flight without overflowing the disk. */
@@ -67,15 +70,15 @@ public final class Proposer {
             PeerNetwork network,
             Executor callbackExecutor,
             ScheduledExecutorService ticker,
-            Timeouts timeouts,
+            Limits limits,
             SpaceGuard spaceGuard) {
-        this.timeouts = timeouts;
+        this.timeouts = limits.timeouts();
         this.spaceGuard = spaceGuard;
         this.appender = new LeaderAppender(consensus, leaseClock, callbackExecutor);
         this.router = new ProposalRouter(pending, consensus, appender, network, System::nanoTime, timeouts.request());
-        long heapBytes = Runtime.getRuntime().maxMemory();
+
         for (ProposalClass proposalClass : ProposalClass.values()) {
-            long maxBytes = proposalClass.maxPendingBytes(heapBytes);
+            long maxBytes = proposalClass.maxPendingBytes(limits.pendingBytes());
             batchers.put(
                     proposalClass,
                     new ProposalBatcher(

@@ -27,8 +27,8 @@ import org.jspecify.annotations.Nullable;
 public final class ReadBarrier {
     private static final long RETRY_MILLIS = 50;
 
-    /** Allows as many waiting reads as the request budget allows open calls. */
-    private static final int HEAP_BYTES_PER_READ = 8 << 10;
+    /** The estimated memory of a waiting read without its call. */
+    private static final int READ_BYTES = 256;
 
     private final Consensus consensus;
     private final TaskRunner tasks;
@@ -38,10 +38,15 @@ public final class ReadBarrier {
     private final LongAdder retries = new LongAdder();
 
     /** Bounds the waiting reads, because those of cancelled calls no longer count against the request budget. */
-    private final Semaphore permits =
-            new Semaphore(Math.clamp(Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_READ, 1, Integer.MAX_VALUE));
+    private final Semaphore permits;
 
-    public ReadBarrier(Consensus consensus, TaskRunner tasks, BooleanSupplier isStopped, Duration requestTimeout) {
+    public ReadBarrier(
+            Consensus consensus,
+            TaskRunner tasks,
+            BooleanSupplier isStopped,
+            Duration requestTimeout,
+            long memoryBytes) {
+        this.permits = new Semaphore(Math.clamp(memoryBytes / READ_BYTES, 1, Integer.MAX_VALUE));
         this.consensus = consensus;
         this.tasks = tasks;
         this.isStopped = isStopped;

@@ -11,6 +11,7 @@ import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.core.watch.model.WatchLimits;
+import dev.nightjar.server.budget.ResourceBudget;
 import dev.nightjar.server.node.Node;
 import dev.nightjar.server.node.NodeSettings;
 import dev.nightjar.server.node.TestNodes;
@@ -57,7 +58,8 @@ final class MemberInitializerTest {
                                 WatchLimits.DEFAULT,
                                 false,
                                 TestNodes.DEFAULT_COMPACTION,
-                                new NodeSettings.ReadReplicas(false, 0)),
+                                new NodeSettings.ReadReplicas(false, 0),
+                                ResourceBudget.of(0)),
                         loops.all(),
                         TestNodes.noNetwork(),
                         MemberDisk.REAL,

@@ -176,7 +176,7 @@ final class ProposalBatcherTest {
                 TestNodes.noNetwork(),
                 Runnable::run,
                 timer,
-                new Proposer.Timeouts(Duration.ofSeconds(1), Duration.ofSeconds(7)),
+                new Proposer.Limits(new Proposer.Timeouts(Duration.ofSeconds(1), Duration.ofSeconds(7)), 128 << 20),
                 spaceGuard);
         byte[] body = new byte[40_000];
         for (CommandType type :
@@ -248,7 +248,7 @@ final class ProposalBatcherTest {
 
     @Test
     void byte_limit_scales_with_the_heap() {
-        assertThat(ProposalClass.DATA.maxPendingBytes(256L << 20)).isEqualTo(32L << 20);
+        assertThat(ProposalClass.DATA.maxPendingBytes(32L << 20)).isEqualTo(32L << 20);
         assertThat(ProposalClass.DATA.maxPendingBytes(8L << 30)).isEqualTo(128L << 20);
     }
 

@@ -57,7 +57,7 @@ final class ChunkedResponseTest {
     void open() throws IOException {
         store = TestStore.open(directory);
         TestStore.fill(store, KEYS, "value".repeat(40));
-        cursor = store.cursor(RangeQuery.range(ALL, ALL), ResponseBudget.ofHeap(1 << 30));
+        cursor = store.cursor(RangeQuery.range(ALL, ALL), new ResponseBudget(1 << 28));
     }
 
     @AfterEach

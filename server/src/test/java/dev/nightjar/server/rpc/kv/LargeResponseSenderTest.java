@@ -76,7 +76,7 @@ final class LargeResponseSenderTest {
         store = TestStore.open(directory);
         applier = new Applier(
                 store,
-                new WatchableStore(store.changes(), WatchLimits.DEFAULT, WatchObserver.NONE),
+                new WatchableStore(store.changes(), WatchLimits.DEFAULT, WatchObserver.NONE, Long.MAX_VALUE),
                 new Registries(store, new LeaseTable(), LoginListener.NONE),
                 budget,
                 Applier.ApplyObserver.NONE);

@@ -23,6 +23,7 @@ import dev.nightjar.consensus.MemberId;
 import dev.nightjar.core.apply.Applier.ApplyObserver;
 import dev.nightjar.core.watch.WatchObserver;
 import dev.nightjar.core.watch.model.WatchLimits;
+import dev.nightjar.server.budget.ResourceBudget;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.node.Node;
 import dev.nightjar.server.node.NodeSettings;
@@ -121,8 +122,9 @@ final class TestMember implements AutoCloseable {
                 withMemoryShortage(handlers),
                 loops,
                 new WireObserver() {},
-                RequestBudget.ofHeap(2 * MAX_REQUEST_BYTES),
-                2 * MAX_REQUEST_BYTES);
+                RequestBudget.unlimited(),
+                2 * MAX_REQUEST_BYTES,
+                256 << 20);
     }
 
     private static NodeSettings settings(Path directory, int maxWatchers) {
@@ -154,7 +156,8 @@ final class TestMember implements AutoCloseable {
                 limits,
                 false,
                 TestNodes.DEFAULT_COMPACTION,
-                new NodeSettings.ReadReplicas(false, 0));
+                new NodeSettings.ReadReplicas(false, 0),
+                ResourceBudget.of(0));
     }
 
     private Map<String, RawHandler> withMemoryShortage(Map<String, RawHandler> handlers) {

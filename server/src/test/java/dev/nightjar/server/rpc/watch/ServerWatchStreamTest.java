@@ -57,7 +57,7 @@ final class ServerWatchStreamTest {
     @BeforeEach
     void open() throws IOException {
         store = TestStore.open(directory);
-        watches = new WatchableStore(store.changes(), WatchLimits.DEFAULT, WatchObserver.NONE);
+        watches = new WatchableStore(store.changes(), WatchLimits.DEFAULT, WatchObserver.NONE, Long.MAX_VALUE);
         shard = watches.openShard(
                 new WatchEnvironment(loop::add, Runnable::run, (task, nanos) -> {}, () -> 0, new SplittableRandom(1)));
     }

@@ -200,7 +200,8 @@ final class WatchEncoderTest {
 
     private EncodingSink encode(int valueBytes) throws IOException {
         try (MvccStore store = TestStore.open(directory)) {
-            WatchableStore watches = new WatchableStore(store.changes(), WatchLimits.DEFAULT, WatchObserver.NONE);
+            WatchableStore watches =
+                    new WatchableStore(store.changes(), WatchLimits.DEFAULT, WatchObserver.NONE, Long.MAX_VALUE);
             List<Runnable> loop = new ArrayList<>();
             EncodingSink encoding = new EncodingSink();
             WatchStream stream = watches.openShard(new WatchEnvironment(

@@ -1,0 +1,55 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.budget;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.nightjar.server.budget.ResourceBudget.Share;
+import dev.nightjar.server.config.ConfigException;
+import dev.nightjar.server.config.ServerConfig;
+import java.util.Arrays;
+import java.util.Map;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+class ResourceBudgetTest {
+    @ParameterizedTest
+    @ValueSource(longs = {40, 53, 184, 256, 952, 65_536})
+    void shares_and_their_overdrafts_fit_the_total(long mib) {
+        var budget = new ResourceBudget(mib << 20, 0, 0);
+        assertThat(Share.values()).allMatch(share -> budget.bytes(share) > 0);
+        assertThat(Arrays.stream(Share.values()).mapToLong(budget::bytes).sum()).isLessThanOrEqualTo(mib << 20);
+        assertThat(budget.newClientRequestBudget(2 << 20).limitBytes())
+                .isEqualTo(Stream.of(
+                                Share.CALLS,
+                                Share.UNAUTHENTICATED_CALLS,
+                                Share.REQUESTS,
+                                Share.UNAUTHENTICATED_REQUESTS)
+                        .mapToLong(budget::bytes)
+                        .sum());
+    }
+
+    @Test
+    void flag_also_limits_the_memory_outside_the_heap() throws ConfigException {
+        assertThat(configured(64 << 20)).isEqualTo(new ResourceBudget(64 << 20, 32 << 20, 32 << 20));
+        assertThat(configured(0).heapBytes()).isEqualTo(Runtime.getRuntime().maxMemory());
+    }
+
+    @ParameterizedTest
+    @ValueSource(longs = {1, ResourceBudget.MIN_HEAP_BYTES - 1, 1L << 50})
+    void size_that_cannot_work_is_rejected(long bytes) {
+        assertThatThrownBy(() -> configured(bytes))
+                .isInstanceOf(ConfigException.class)
+                .hasMessageStartingWith("--memory-budget-bytes must be from 41943040 to the maximum heap size");
+    }
+
+    private static ResourceBudget configured(long bytes) throws ConfigException {
+        return ServerConfig.of(Map.of("memory-budget-bytes", Long.toString(bytes)))
+                .budget();
+    }
+}
