@@ -31,7 +31,7 @@ const browser = await chromium.launch({
   executablePath: findBrowser(),
   // Chromium's sandbox does not work as root.
   chromiumSandbox: process.getuid?.() !== 0,
-  args: ['--disable-gpu', '--disable-quic'],
+  args: ['--disable-gpu', '--disable-quic', '--host-resolver-rules=MAP *.test 127.0.0.1'],
 });
 
 after(async () => {
@@ -45,6 +45,13 @@ function findBrowser() {
   return found ?? assert.fail(`none of ${BROWSERS.join(', ')} is on the PATH`);
 }
 
+/** Creates a browser context, which the caller closes. All names under `.test` resolve to 127.0.0.1. */
+export async function newContext(options) {
+  const context = await browser.newContext(options);
+  context.setDefaultTimeout(TIMEOUT_MILLIS);
+  return context;
+}
+
 /**
  * Defines a test with a page of its own. It fails on an uncaught exception, an alert, a CSP violation, a logged error,
  * or a request to another host. Confirmations are declined.
@@ -54,8 +61,7 @@ function findBrowser() {
  */
 export function browserTest(name, body) {
   test(name, async () => {
-    const context = await browser.newContext({ baseURL: `${origin}/console/`, viewport: { width: 1280, height: 800 } });
-    context.setDefaultTimeout(TIMEOUT_MILLIS);
+    const context = await newContext({ baseURL: `${origin}/console/`, viewport: { width: 1280, height: 800 } });
     const page = await context.newPage();
     const problems = [];
     page.on('pageerror', (error) => problems.push(error.stack));

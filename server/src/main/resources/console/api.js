@@ -39,6 +39,10 @@ export class ApiError extends Error {
     return this.code === Code.UNAUTHENTICATED || LOGIN_MESSAGES.includes(this.message);
   }
 
+  get isOriginRejected() {
+    return /^HTTP (403|421):/.test(this.message);
+  }
+
   get isNoLeader() {
     return this.message === 'etcdserver: no leader';
   }
@@ -98,8 +102,9 @@ async function send(path, options, timeoutMillis) {
   const signal = AbortSignal.any([timeout.signal, options.signal ?? timeout.signal]);
   let response;
   try {
-    // A relative URL also works behind a proxy that adds a path prefix.
-    response = await fetch(`..${path}`, { ...options, signal, cache: 'no-store' });
+    // A relative URL also works behind a proxy that adds a path prefix. Without TLS, only the referrer shows the
+    // server that a GET comes from its own page.
+    response = await fetch(`..${path}`, { ...options, signal, cache: 'no-store', referrerPolicy: 'same-origin' });
   } catch (cause) {
     options.signal?.throwIfAborted();
     throw new ApiError({ code: Code.UNAVAILABLE, message: 'The server is not responding.' }, { cause });

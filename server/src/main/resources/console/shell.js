@@ -111,6 +111,9 @@ class ConsoleShell extends View {
   }
 
   #warning() {
+    if (this.error?.isOriginRejected) {
+      return banner(this.error.message);
+    }
     if (this.error) {
       return banner('Disconnected. What you see may be outdated. Reconnecting…');
     }

@@ -73,7 +73,7 @@ class ServerProcessTest {
                 .containsEntry("snapshot-catchup-entries", 1000L)
                 .containsEntry("v2-deprecation", "write-only")
                 .containsEntry("quota-backend-bytes", 2_147_483_648L)
-                .containsEntry("cors", List.of("*"))
+                .containsEntry("cors", List.of())
                 .containsEntry("discovery-token", "")
                 .containsKeys(
                         "max-wals",

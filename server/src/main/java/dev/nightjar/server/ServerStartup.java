@@ -141,8 +141,8 @@ final class ServerStartup {
                 metrics, ClientServices.methods(), config.monitoring().extensiveMetrics()));
         MonitoringHandler monitoring = new MonitoringHandler(new NodeHealth(node), metrics, node.metricsExecutor());
         RequestBudget budget = ClientListener.newBudget(config, metrics);
-        WireServer metricsListener =
-                ClientListener.openMetrics(config, loops, budget, new CleanPathHandler(monitoring));
+        WireServer metricsListener = ClientListener.openMetrics(
+                config, loops, budget, AccessController.sameOriginOnly(config, new CleanPathHandler(monitoring)));
         rollback.push(metricsListener::stopListening);
         publish(node, config.client().advertiseUrls());
         addresses.enableConnections(node.handshake());
@@ -305,7 +305,8 @@ final class ServerStartup {
                 clusterId,
                 node.registries().version()::withPatch);
         HttpHandler http = new HashKvHandler(clusterId, node.store()::publishedRevision, corruption::hash, members);
-        PeerListener listener = PeerListener.open(config, loops, new CleanPathHandler(http), connections);
+        PeerListener listener = PeerListener.open(
+                config, loops, AccessController.sameOriginOnly(config, new CleanPathHandler(http)), connections);
         rollback.push(listener::close);
 
         ServerConfig.Checks checks = config.cluster().checks();
@@ -374,7 +375,7 @@ final class ServerStartup {
         ConsoleHandler console = http.console() ? new ConsoleHandler(node.metricsExecutor()) : null;
         HttpHandler routes =
                 new ClientHandler(node.registries().version()::withPatch, monitoring, debug, gateway, console);
-        return new AccessController(http.corsOrigins(), http.hostWhitelist(), new CleanPathHandler(routes));
+        return AccessController.forClients(config, new CleanPathHandler(routes));
     }
 
     /** Applies {@code --bootstrap-defrag-threshold-megabytes}. Unlike etcd, the member serves while it defragments. */

@@ -80,7 +80,7 @@ final class HttpListenersTest {
                             .build(),
                     HttpResponse.BodyHandlers.ofString());
             assertThat(json.body()).startsWith("{\"header\":{");
-            assertThat(json.headers().firstValue("access-control-allow-origin")).contains("*");
+            assertThat(json.headers().firstValue("access-control-allow-origin")).isEmpty();
             HttpResponse<String> grpcOnly = get(client, server.clientUrls().getFirst(), "/health");
             assertThat(grpcOnly.statusCode()).isEqualTo(404);
             assertThat(grpcOnly.body()).contains("--listen-client-http-urls");

@@ -254,15 +254,11 @@ final class ConfigReader {
         return new ServerConfig.Http(
                 flags.get(Flags.LISTEN_CLIENT_HTTP_URLS),
                 flags.get(Flags.LISTEN_METRICS_URLS),
-                orWildcard(flags.get(Flags.CORS)),
-                orWildcard(flags.get(Flags.HOST_WHITELIST)),
+                flags.get(Flags.CORS),
+                flags.get(Flags.HOST_WHITELIST),
                 flags.get(Flags.ENABLE_GRPC_GATEWAY),
                 flags.get(Flags.ENABLE_CONSOLE) && flags.get(Flags.ENABLE_GRPC_GATEWAY),
                 flags.get(Flags.ENABLE_PPROF) || logLevel == LogLevel.DEBUG);
-    }
-
-    private static List<String> orWildcard(List<String> values) {
-        return values.isEmpty() || values.contains("*") ? List.of("*") : values;
     }
 
     /** As in etcd, listen URLs need an IP address or {@code localhost}: other names may resolve to another machine. */

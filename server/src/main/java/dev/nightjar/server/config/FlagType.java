@@ -25,8 +25,11 @@ final class FlagType<T> {
     static final FlagType<List<String>> SORTED_SET = new FlagType<>(
             "list", text -> text.isEmpty() ? List.of() : List.copyOf(new TreeSet<>(List.of(text.split(",", -1)))));
 
-    static final FlagType<List<String>> ORIGINS = new FlagType<>(
-            "origins", text -> text.equals("*") ? List.of(text) : ServerUrl.toStrings(ServerUrl.parseList(text)));
+    static final FlagType<List<String>> ORIGINS = new FlagType<>("origins", text -> switch (text) {
+        case "none" -> List.of();
+        case "*" -> List.of(text);
+        default -> ServerUrl.toStrings(ServerUrl.parseList(text));
+    });
     static final FlagType<FeatureGates> GATES = new FlagType<>("gates", FeatureGates::parse);
     static final FlagType<Long> INT64 = new FlagType<>("int", text -> parseInteger(text, true, Long.SIZE - 1));
 

@@ -307,10 +307,13 @@ final class Flags {
             .help("URLs to listen on for HTTP-only client traffic. If set, --listen-client-urls serves only gRPC.");
     static final Flag<List<ServerUrl>> LISTEN_METRICS_URLS = define(HTTP, "listen-metrics-urls", URLS, "")
             .help("Additional URLs that serve only the metrics and health endpoints.");
-    static final Flag<List<String>> CORS = define(HTTP, "cors", ORIGINS, "*")
-            .help("Comma-separated origins allowed by CORS, such as https://example.com:443. * allows all.");
-    static final Flag<List<String>> HOST_WHITELIST = define(HTTP, "host-whitelist", SORTED_SET, "*")
-            .help("Comma-separated Host header values accepted in HTTP requests without TLS. * allows all.");
+    static final Flag<List<String>> CORS = define(HTTP, "cors", ORIGINS, "none")
+            .help("Comma-separated origins of other web pages that may use the API, such as"
+                    + " https://example.com:443. * allows all.");
+    static final Flag<List<String>> HOST_WHITELIST = define(HTTP, "host-whitelist", SORTED_SET, "")
+            .help("Comma-separated Host header values accepted in HTTP requests without TLS. * allows all."
+                    + " If empty, only browsers are restricted: to IP addresses, localhost, and the hosts of"
+                    + " the advertised URLs and of --cors.");
     static final Flag<Boolean> ENABLE_GRPC_GATEWAY =
             define(HTTP, "enable-grpc-gateway", BOOL, "true").help("Serve the API as JSON under /v3/.");
     static final Flag<Boolean> ENABLE_CONSOLE = define(HTTP, "enable-console", BOOL, "true")

@@ -105,8 +105,8 @@ public record ServerConfig(
      * HTTP endpoints.
      *
      * @param listenUrls HTTP-only listeners; if there are any, the client listeners serve only gRPC
-     * @param corsOrigins allowed origins, or {@code *} alone
-     * @param hostWhitelist allowed {@code Host} values for plaintext requests, or {@code *} alone
+     * @param corsOrigins allowed foreign origins, or {@code *} alone
+     * @param hostWhitelist allowed {@code Host} values for plaintext requests; if empty, only browsers are restricted
      * @param console whether the web console is served; false without the gateway, which it needs
      * @param debugEndpoints whether {@code /debug/pprof/} is served
      */

@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 
 /** Compares {@link Flags} with the flags of etcd 3.7. */
 class EtcdFlagsTest {
-    /** Columns: name, default, file key. */
+    /** Columns: name, default, file key. etcd has {@code *} as the default of cors and host-whitelist. */
     private static final String ETCD_FLAGS = """
             name | default | name
             data-dir |  | data-dir
@@ -91,8 +91,8 @@ class EtcdFlagsTest {
             cipher-suites |  | cipher-suites
             tls-min-version | TLS1.2 | tls-min-version
             tls-max-version |  | tls-max-version
-            cors | * | cors
-            host-whitelist | * | host-whitelist
+            cors | none | cors
+            host-whitelist |  | host-whitelist
             auth-token | simple | auth-token
             auth-token-ttl | 300 | auth-token-ttl
             bcrypt-cost | 10 | bcrypt-cost

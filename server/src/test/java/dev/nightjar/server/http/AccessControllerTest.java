@@ -6,10 +6,14 @@ package dev.nightjar.server.http;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.server.config.ConfigException;
+import dev.nightjar.server.config.ServerConfig;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class AccessControllerTest {
     private static final String ORIGIN = "Access-Control-Allow-Origin";
@@ -39,8 +43,8 @@ class AccessControllerTest {
                 .containsEntry("Access-Control-Allow-Methods", "POST, GET, OPTIONS, PUT, DELETE")
                 .containsEntry("Access-Control-Allow-Headers", "accept, content-type, authorization");
         FakeExchange disallowed = handle(origins, hosts, request("/health", "x", "http://c.example:80"));
-        assertThat(disallowed.text()).isEqualTo("page");
-        assertThat(disallowed.headers()).isEmpty();
+        assertThat(disallowed.text()).contains("http://c.example:80", "--cors");
+        assertThat(disallowed.headers()).doesNotContainKey(ORIGIN);
         assertThat(handle(origins, hosts, new FakeExchange("GET", "/health")).headers())
                 .isEmpty();
     }
@@ -54,8 +58,8 @@ class AccessControllerTest {
                     .containsEntry(ORIGIN, origin);
         }
         assertThat(handle(origins, List.of("*"), request("/health", "x", "http://a.example"))
-                        .headers())
-                .isEmpty();
+                        .status())
+                .isEqualTo(403);
     }
 
     @Test
@@ -80,7 +84,7 @@ class AccessControllerTest {
         assertThat(handle(any, any, request("/v3/kv/put", "x", "http://a")).headers())
                 .containsEntry(ORIGIN, "*");
         assertThat(handle(any, any, request("/debug/vars", "x", "http://a")).headers())
-                .isEmpty();
+                .doesNotContainKey(ORIGIN);
         FakeExchange preflight = new FakeExchange("OPTIONS", "/debug/vars");
         assertThat(handle(any, any, preflight).headers()).isEmpty();
         assertThat(preflight.text()).isEmpty();
@@ -104,6 +108,77 @@ class AccessControllerTest {
         FakeExchange encrypted = request("/health", "evil.example:2379", "");
         encrypted.useTls();
         assertThat(handle(List.of("*"), hosts, encrypted).status()).isEqualTo(200);
+    }
+
+    /** Sends a request to a member that advertises db.example. Headers are given as {@code name=value & ...}. */
+    private static int status(String path, String headers) throws ConfigException {
+        FakeExchange request = new FakeExchange("GET", path);
+        for (String header : headers.split(" & ", -1)) {
+            String[] parts = header.split("=", 2);
+            request.requestHeader(parts[0], parts[1]);
+        }
+        ServerConfig config = ServerConfig.of(Map.of("advertise-client-urls", "http://DB.example:2379"));
+        AccessController.forClients(config, Response.text(200, "page")::send).handle(request);
+        return request.status();
+    }
+
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "user-agent=curl/8.5.0",
+                "user-agent=kube-probe/1.34",
+                "user-agent=Prometheus/3.5.0 & accept-encoding=gzip & referer=http://redirector/",
+                "user-agent=Patroni/4.0.6 & accept-encoding=identity",
+                "user-agent=python-requests/2.32 & accept-encoding=gzip, deflate",
+                "user-agent=node & accept-language=* & accept-encoding=gzip, deflate & sec-fetch-mode=cors",
+                "user-agent=Deno/2.4 & accept-language=* & accept-encoding=gzip, br",
+                "user-agent=Mozilla/5.0 (Windows NT; Windows NT 10.0; en-US) WindowsPowerShell/5.1",
+                "upgrade=websocket & origin=http://any.example:2379",
+                "upgrade=websocket & origin=http://localhost/",
+            })
+    void clients_that_are_not_browsers_may_use_any_host_name(String headers) throws ConfigException {
+        assertThat(status("/nightjar/v1/subscribe", "host=any.example:2379 & " + headers))
+                .isEqualTo(200);
+    }
+
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "user-agent=Mozilla/5.0",
+                "user-agent=Mozilla/5.0 & x-forwarded-host=localhost & x-forwarded-proto=https",
+                "user-agent=Mozilla/5.0 & referer=https://evil.example/ & accept=text/html",
+                "user-agent=Mozilla/5.0 & upgrade=websocket & origin=http://evil.example",
+                "user-agent=node & accept-language=* & accept-encoding=gzip, deflate",
+                "user-agent=curl/8.5.0 & accept-language= & accept-encoding=identity",
+                "origin=http://evil.example & x-forwarded-proto=https",
+                "origin=https://evil.example",
+            })
+    void rebound_page_cannot_pose_as_another_client_or_a_proxy(String headers) throws ConfigException {
+        assertThat(status("/metrics", "host=evil.example & " + headers)).isEqualTo(421);
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+            200 | /metrics    | host=db.example:2379
+            200 | /metrics    | host=[::1]
+            421 | /metrics    | host=127.0.0.1.evil.example
+            421 | /metrics    | host=127.0.0.1 & x-forwarded-host=localhost, evil.example
+            403 | /metrics    | host=localhost & sec-fetch-site=cross-site & sec-fetch-dest=image
+            200 | /metrics    | host=localhost & sec-fetch-site=cross-site & sec-fetch-dest=document
+            200 | /debug/vars | host=localhost & sec-fetch-site=none
+            403 | /debug/vars | host=localhost & sec-fetch-site=none & sec-purpose=prefetch
+            403 | /debug/vars | host=10.0.0.1
+            200 | /v3/watch   | host=10.0.0.1:2379 & origin=http://10.0.0.1:2379
+            403 | /v3/watch   | host=10.0.0.1:2379 & origin=http://10.0.0.1
+            403 | /v3/watch   | host=10.0.0.1:2379 & origin=https://10.0.0.1:2379
+            403 | /v3/watch   | host=10.0.0.1:2379 & origin=null
+            403 | /v3/watch   | host=db.example & origin=http://db.example & x-forwarded-proto=https
+            200 | /v3/watch   | host=proxy:443 & origin=https://proxy & upgrade=websocket
+            200 | /v3/watch   | host=upstream & x-forwarded-host=proxy & origin=https://proxy & upgrade=websocket
+            """)
+    void browser_needs_a_known_host_and_the_same_origin(int expected, String path, String headers)
+            throws ConfigException {
+        assertThat(status(path, "user-agent=Mozilla/5.0 & " + headers)).isEqualTo(expected);
     }
 
     @ParameterizedTest

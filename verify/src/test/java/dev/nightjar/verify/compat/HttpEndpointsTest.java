@@ -30,7 +30,7 @@ class HttpEndpointsTest {
     final FreshServer fresh;
 
     HttpEndpointsTest(ServerKind kind) {
-        fresh = new FreshServer(kind);
+        fresh = new FreshServer(kind, "--cors=*");
     }
 
     /**

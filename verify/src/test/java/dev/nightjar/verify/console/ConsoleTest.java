@@ -12,8 +12,10 @@ import dev.nightjar.server.StartupException;
 import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.testkit.ClusterSettings.MemberPorts;
+import dev.nightjar.verify.driver.CertificateFiles;
 import dev.nightjar.verify.driver.Commands;
 import dev.nightjar.verify.driver.FreshServer;
+import dev.nightjar.verify.driver.Ports;
 import dev.nightjar.verify.driver.ServerKind;
 import dev.nightjar.verify.driver.ToolCache;
 import java.io.BufferedReader;
@@ -22,6 +24,7 @@ import java.io.Writer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
@@ -60,6 +63,38 @@ class ConsoleTest {
         }
     }
 
+    @Test
+    void origin_tests_pass(@TempDir Path directory)
+            throws IOException, InterruptedException, ConfigException, StartupException {
+        CertificateFiles files = new CertificateFiles(directory);
+        var _ = files.certificate("root");
+        String any = "http://127.0.0.1:0";
+        String secure = "https://127.0.0.1:" + Ports.free();
+        String peer = "http://127.0.0.1:" + Ports.free();
+        int sitePort = Ports.free();
+        try (NightjarServer server = NightjarServer.start(ServerConfig.of(Map.ofEntries(
+                Map.entry("data-dir", directory.resolve("data").toString()),
+                Map.entry("listen-client-urls", any + "," + secure),
+                Map.entry("advertise-client-urls", secure),
+                Map.entry("listen-metrics-urls", any),
+                Map.entry("listen-peer-urls", peer),
+                Map.entry("cert-file", files.certificate("server").toString()),
+                Map.entry("key-file", files.key("server").toString()),
+                Map.entry("trusted-ca-file", files.authority().toString()),
+                Map.entry("client-cert-auth", "true"),
+                Map.entry("enable-pprof", "true"),
+                Map.entry("cors", "http://named.test:" + sitePort))))) {
+            run(
+                    "origins.mjs",
+                    server.clientUrls().getFirst().toString(),
+                    secure,
+                    server.metricsUrls().getFirst().toString(),
+                    peer,
+                    Integer.toString(sitePort),
+                    directory.toString());
+        }
+    }
+
     /** Adds a read replica or a learner to the server's cluster, and starts it in this JVM. */
     private NightjarServer join(Path directory, String name, boolean replica) throws ConfigException, StartupException {
         MemberPorts ports = MemberPorts.free();
@@ -79,11 +114,12 @@ class ConsoleTest {
                 "read-replica", Boolean.toString(replica))));
     }
 
-    private void run(String script) throws IOException, InterruptedException {
+    private void run(String script, String... arguments) throws IOException, InterruptedException {
         ProcessBuilder builder = new ProcessBuilder(
                         "node", script, fresh.server().endpoint())
                 .directory(SOURCES.toFile())
                 .redirectErrorStream(true);
+        builder.command().addAll(List.of(arguments));
         builder.environment().put("NODE_PATH", ToolCache.nodeModules("console").toString());
         Process node = builder.start();
         Commands.destroyOnJvmExit(node);
