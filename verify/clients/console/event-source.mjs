@@ -16,9 +16,10 @@ browserTest('an_event_source_resumes_by_itself_after_a_restart', async (page) =>
     const source = new EventSource('/nightjar/v1/subscribe?prefix=app/&encoding=text');
     for (const name of ['reset', 'snapshot', 'synced', 'changes']) {
       source.addEventListener(name, ({ data, lastEventId }) => {
-        const { snapshot, changes } = JSON.parse(data);
+        const { snapshot, changes, resume_revision: revision, resume_token: token } = JSON.parse(data);
         const kv = snapshot?.kvs[0] ?? changes?.events[0].kv;
-        window.received.push(JSON.stringify([name, lastEventId, kv?.key, kv?.value]));
+        const position = lastEventId === token ? revision : `no token: ${lastEventId}`;
+        window.received.push(JSON.stringify([name, position, kv?.key, kv?.value]));
       });
     }
   });
@@ -33,8 +34,8 @@ browserTest('an_event_source_resumes_by_itself_after_a_restart', async (page) =>
   await awaitEvents(5);
 
   assert.deepEqual((await page.evaluate(() => window.received)).map((event) => JSON.parse(event)), [
-    ['reset', '0', null, null],
-    ['snapshot', '0', 'app/\n\nid: 99', 'a\udcff'],
+    ['reset', 'no token: 0', null, null],
+    ['snapshot', 'no token: 0', 'app/\n\nid: 99', 'a\udcff'],
     ['synced', first, null, null],
     ['changes', second, 'app/a', 'before'],
     ['changes', third, 'app/a', 'after'],

@@ -18,7 +18,7 @@ const IDLE_TIMEOUT_MILLIS = 30_000;
  * The sequence ends when the page is hidden: browsers open only six connections to a host, for all tabs together.
  *
  * @param {import('./ranges.js').Range[]} ranges
- * @param {object} options query parameters, such as `resume_after`
+ * @param {object} options query parameters, such as `resume_token`
  * @param {AbortSignal} signal
  * @throws {ApiError} if the stream fails
  */

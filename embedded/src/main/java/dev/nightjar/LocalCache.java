@@ -20,10 +20,10 @@ import java.util.Optional;
  * }
  * }</pre>
  *
- * <p><b>Consistency.</b> The cache always equals the store at {@link #revision}, which never decreases. It moves from
- * one revision to a later one atomically, so a reader sees neither a part of a transaction nor a partly loaded state.
- * It follows the store asynchronously: use {@link #awaitRevision(long)} to read a write, and {@link #snapshot} to read
- * several keys at one revision.
+ * <p><b>Consistency.</b> The cache always equals the store at {@link #revision}, which decreases only if the
+ * cluster is restored to an earlier state. It moves between revisions atomically, so a reader sees neither a part of a
+ * transaction nor a partly loaded state. It follows the store asynchronously: use {@link #awaitRevision(long)} to read
+ * a write, and {@link #snapshot} to read several keys at one revision.
  *
  * <p><b>Cost.</b> All entries are held on the heap, and none is evicted. Reads take no lock. A lookup and a change each
  * take logarithmic time.

@@ -146,7 +146,7 @@ public interface Store {
      *
      * @return a cold publisher that never completes normally. It fails with {@link AuthException} if the user lacks or
      *     loses permission to read one of the ranges, {@link InvalidRequestException} if a range is malformed, or
-     *     {@link UnavailableException}, after which the subscriber can {@linkplain Subscription#withResumeAfter resume}
+     *     {@link UnavailableException}, after which the subscriber can {@linkplain Subscription#withResumeToken resume}
      */
     Flow.Publisher<SubscriptionMessage> subscribe(Subscription subscription);
 
@@ -155,7 +155,7 @@ public interface Store {
      *
      * @param subscription the ranges, and whether to omit values; the cache chooses its own bookmark interval, and
      *     always provides previous entries
-     * @throws IllegalArgumentException if the subscription has a revision to resume after
+     * @throws IllegalArgumentException if the subscription has a resume token
      * @throws InvalidRequestException if a range is malformed
      * @throws UnavailableException if the load makes no progress for the {@linkplain Nightjar.Builder#requestTimeout
      *     request timeout}; the whole load may take longer

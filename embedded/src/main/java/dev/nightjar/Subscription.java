@@ -15,11 +15,11 @@ import java.util.Objects;
  * @param ranges from 1 to 128 ranges; they may overlap, and a key in several of them is delivered once
  * @param keysOnly whether values are omitted
  * @param previous whether events carry the entry that they replace
- * @param resumeAfter the revision of the copy that the subscriber already has; 0 means that it needs a snapshot
+ * @param resumeToken identifies the copy that the subscriber already has; empty if it needs a snapshot
  * @param bookmarkInterval the time without a message after which a bookmark is sent, from 10 milliseconds to one hour
  */
 public record Subscription(
-        List<KeyRange> ranges, boolean keysOnly, boolean previous, long resumeAfter, Duration bookmarkInterval) {
+        List<KeyRange> ranges, boolean keysOnly, boolean previous, String resumeToken, Duration bookmarkInterval) {
     private static final int MAX_RANGES = 128;
     private static final Duration MIN_BOOKMARK_INTERVAL = Duration.ofMillis(10);
     private static final Duration DEFAULT_BOOKMARK_INTERVAL = Duration.ofSeconds(10);
@@ -32,12 +32,10 @@ public record Subscription(
      */
     public Subscription {
         ranges = List.copyOf(ranges);
+        Objects.requireNonNull(resumeToken, "resumeToken");
         Objects.requireNonNull(bookmarkInterval, "bookmarkInterval");
         if (ranges.isEmpty() || ranges.size() > MAX_RANGES) {
             throw new IllegalArgumentException("expected from 1 to " + MAX_RANGES + " ranges, got " + ranges.size());
-        }
-        if (resumeAfter < 0) {
-            throw new IllegalArgumentException("negative revision to resume after: " + resumeAfter);
         }
         if (bookmarkInterval.compareTo(MIN_BOOKMARK_INTERVAL) < 0
                 || bookmarkInterval.compareTo(MAX_BOOKMARK_INTERVAL) > 0) {
@@ -48,7 +46,7 @@ public record Subscription(
 
     /** Subscribes to the keys and values of some ranges, with a snapshot and a bookmark interval of 10 seconds. */
     public static Subscription of(List<KeyRange> ranges) {
-        return new Subscription(ranges, false, false, 0, DEFAULT_BOOKMARK_INTERVAL);
+        return new Subscription(ranges, false, false, "", DEFAULT_BOOKMARK_INTERVAL);
     }
 
     /** Like {@link #of(List)}. */
@@ -68,25 +66,27 @@ public record Subscription(
 
     /** Leaves all values empty, also in {@link Event#previous}. */
     public Subscription withKeysOnly() {
-        return new Subscription(ranges, true, previous, resumeAfter, bookmarkInterval);
+        return new Subscription(ranges, true, previous, resumeToken, bookmarkInterval);
     }
 
     /** Fills {@link Event#previous}. */
     public Subscription withPrevious() {
-        return new Subscription(ranges, keysOnly, true, resumeAfter, bookmarkInterval);
+        return new Subscription(ranges, keysOnly, true, resumeToken, bookmarkInterval);
     }
 
     /**
-     * Continues an earlier subscription to the same ranges of the same cluster, without a snapshot if history allows.
+     * Continues an earlier subscription without a snapshot. It starts with a reset instead if the token is from another
+     * history, as after a restore, or for other ranges or options; only the bookmark interval may differ. A malformed
+     * token fails the subscription with an {@link InvalidRequestException}.
      *
-     * @param revision the last {@linkplain SubscriptionMessage#resumeRevision resume revision} that was applied, or 0
+     * @param token the last {@linkplain SubscriptionMessage#resumeToken resume token} that was applied, or empty
      */
-    public Subscription withResumeAfter(long revision) {
-        return new Subscription(ranges, keysOnly, previous, revision, bookmarkInterval);
+    public Subscription withResumeToken(String token) {
+        return new Subscription(ranges, keysOnly, previous, token, bookmarkInterval);
     }
 
     /** Sets the time without a message after which a {@linkplain SubscriptionMessage.Bookmark bookmark} is sent. */
     public Subscription withBookmarkInterval(Duration interval) {
-        return new Subscription(ranges, keysOnly, previous, resumeAfter, interval);
+        return new Subscription(ranges, keysOnly, previous, resumeToken, interval);
     }
 }

@@ -20,10 +20,18 @@ import java.util.OptionalLong;
  */
 public sealed interface SubscriptionMessage {
     /**
-     * Returns the revision at which the subscriber's copy equals the store once this message is applied, and after
-     * which it can {@linkplain Subscription#withResumeAfter resume}. Empty within a snapshot or a transaction.
+     * Returns the revision at which the subscriber's copy equals the store once this message is applied. Empty within
+     * a snapshot or a transaction.
      */
     OptionalLong resumeRevision();
+
+    /**
+     * Returns the opaque token with which to {@linkplain Subscription#withResumeToken resume} once this message is
+     * applied, or the empty string if it has no resume revision.
+     */
+    default String resumeToken() {
+        return "";
+    }
 
     /**
      * Announces a snapshot, which replaces everything that the subscriber has, including what it has staged.
@@ -33,11 +41,11 @@ public sealed interface SubscriptionMessage {
     record Reset(Reason reason) implements SubscriptionMessage {
         /** Why a snapshot is needed. */
         public enum Reason {
-            /** The subscription has no revision to resume after. */
+            /** The subscription has no resume token. */
             INITIAL,
             /** History that the subscriber needs has been compacted. */
             COMPACTED,
-            /** The cluster has not reached the revision to resume after, for example because it was restored. */
+            /** The token is not from this history, as after a restore, or is for other ranges or options. */
             DIVERGED
         }
 
@@ -68,8 +76,9 @@ public sealed interface SubscriptionMessage {
      * Marks the end of the snapshot.
      *
      * @param revision the revision of the snapshot
+     * @param resumeToken the token for that revision
      */
-    record Synced(long revision) implements SubscriptionMessage {
+    record Synced(long revision, String resumeToken) implements SubscriptionMessage {
         @Override
         public OptionalLong resumeRevision() {
             return OptionalLong.of(revision);
@@ -81,8 +90,9 @@ public sealed interface SubscriptionMessage {
      *
      * @param events in revision order; those of one transaction have the same revision and distinct keys
      * @param resumeRevision empty if the transaction continues in the next message
+     * @param resumeToken the token for that revision, or empty
      */
-    record Changes(List<Event> events, OptionalLong resumeRevision) implements SubscriptionMessage {
+    record Changes(List<Event> events, OptionalLong resumeRevision, String resumeToken) implements SubscriptionMessage {
         /** Copies the list. */
         public Changes {
             events = List.copyOf(events);
@@ -93,8 +103,9 @@ public sealed interface SubscriptionMessage {
      * Reports progress without changes.
      *
      * @param revision the ranges have not changed between the previous message and this revision
+     * @param resumeToken the token for that revision
      */
-    record Bookmark(long revision) implements SubscriptionMessage {
+    record Bookmark(long revision, String resumeToken) implements SubscriptionMessage {
         @Override
         public OptionalLong resumeRevision() {
             return OptionalLong.of(revision);

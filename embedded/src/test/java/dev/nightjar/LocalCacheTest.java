@@ -266,7 +266,7 @@ class LocalCacheTest {
     @Test
     void bad_subscriptions_are_rejected() {
         assertThatThrownBy(() -> store.cache(Subscription.key(""))).isInstanceOf(InvalidRequestException.class);
-        assertThatThrownBy(() -> store.cache(Subscription.key("a").withResumeAfter(1)))
+        assertThatThrownBy(() -> store.cache(Subscription.key("a").withResumeToken("token")))
                 .isInstanceOf(IllegalArgumentException.class);
     }
 

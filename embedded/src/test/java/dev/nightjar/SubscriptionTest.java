@@ -41,56 +41,62 @@ class SubscriptionTest {
                 .withPrevious());
         assertThat(reader.next()).isEqualTo(new Reset(Reset.Reason.INITIAL));
         assertThat(reader.next()).isEqualTo(new SnapshotChunk(List.of(before)));
-        assertThat(reader.next()).isEqualTo(new Synced(2));
+        assertThat(((Synced) reader.next()).revision()).isEqualTo(2);
 
         store.txn(Op.when().then(Op.delete("k/a"), Op.put("other", "1"), Op.put("z", "1")));
         KeyValue tombstone = new KeyValue(before.key(), Bytes.EMPTY, 0, 3, 0, 0);
         List<Event> events = List.of(
                 new Event(Event.Type.DELETE, tombstone, Optional.of(before)),
                 new Event(Event.Type.PUT, store.get("z").orElseThrow(), Optional.empty()));
-        assertThat(reader.next()).isEqualTo(new Changes(events, OptionalLong.of(3)));
+        SubscriptionMessage changes = reader.next();
+        assertThat(changes).isEqualTo(new Changes(events, OptionalLong.of(3), changes.resumeToken()));
     }
 
     @Test
     void resumes_without_a_snapshot_and_omits_values() throws Exception {
         store.put("a", "1");
+        Subscription resumed = fromNow(Subscription.key("a").withKeysOnly());
         store.put("a", "2");
-        Reader reader = subscribe(Subscription.key("a").withKeysOnly().withResumeAfter(2));
-        assertThat(reader.next()).isEqualTo(new Bookmark(2));
+        Reader reader = subscribe(resumed);
+        assertThat(reader.next()).isEqualTo(new Bookmark(2, resumed.resumeToken()));
         assertThat(((Changes) reader.next()).events())
                 .extracting(Event::entry)
                 .containsExactly(new KeyValue(Bytes.of("a"), Bytes.EMPTY, 2, 3, 2, 0));
     }
 
     @Test
-    void resets_if_the_resume_revision_is_compacted_or_in_the_future() throws Exception {
+    void resets_if_the_token_is_compacted_or_for_other_keys() throws Exception {
+        Subscription resumed = fromNow(Subscription.key("a").withPrevious());
         for (int i = 0; i < 4; i++) {
             store.put("a", "1");
         }
         store.compact(5);
-        assertThat(subscribe(Subscription.key("a").withPrevious().withResumeAfter(2))
+        assertThat(subscribe(resumed).nextReset()).isEqualTo(Reset.Reason.COMPACTED);
+        assertThat(subscribe(Subscription.key("a")
+                                .withResumeToken(fromNow(Subscription.key("b")).resumeToken()))
                         .nextReset())
-                .isEqualTo(Reset.Reason.COMPACTED);
-        assertThat(subscribe(Subscription.key("a").withResumeAfter(99)).nextReset())
                 .isEqualTo(Reset.Reason.DIVERGED);
     }
 
     @Test
     void idle_subscription_reports_writes_outside_its_ranges_in_bookmarks() throws Exception {
         Reader reader = new Reader();
-        store.subscribe(Subscription.key("a").withResumeAfter(1).withBookmarkInterval(Duration.ofMillis(10)))
+        store.subscribe(fromNow(Subscription.key("a")).withBookmarkInterval(Duration.ofMillis(10)))
                 .subscribe(reader);
-        Bookmark expected = new Bookmark(store.put("other", "1").revision());
-        for (SubscriptionMessage message = reader.next(); !message.equals(expected); message = reader.next()) {
-            assertThat(message).isEqualTo(new Bookmark(1));
-        }
+        long expected = store.put("other", "1").revision();
+        long revision;
+        do {
+            revision = ((Bookmark) reader.next()).revision();
+        } while (revision == 1);
+        assertThat(revision).isEqualTo(expected);
     }
 
     @Test
     void only_the_last_part_of_a_large_transaction_has_a_resume_revision() throws Exception {
         String value = "x".repeat(600_000);
+        Subscription resumed = fromNow(Subscription.prefix(""));
         store.txn(Op.when().then(Op.put("a", value), Op.put("b", value)));
-        Reader reader = subscribe(Subscription.prefix("").withResumeAfter(1));
+        Reader reader = subscribe(resumed);
         assertThat(List.of(reader.next(), reader.next(), reader.next()))
                 .extracting(SubscriptionMessage::resumeRevision)
                 .containsExactly(OptionalLong.of(1), OptionalLong.empty(), OptionalLong.of(2));
@@ -98,8 +104,8 @@ class SubscriptionTest {
 
     @Test
     void subscriber_without_demand_becomes_a_slow_watcher_and_catches_up() throws Exception {
-        Reader reader = subscribe(Subscription.key("a").withResumeAfter(1));
-        assertThat(reader.next()).isEqualTo(new Bookmark(1));
+        Reader reader = subscribe(fromNow(Subscription.key("a")));
+        assertThat(reader.next()).isInstanceOf(Bookmark.class);
         store.put("a", "first");
         assertThat(reader.next().resumeRevision()).hasValue(2);
         for (int i = 0; i < 20; i++) {
@@ -121,6 +127,8 @@ class SubscriptionTest {
     @Test
     void rejection_and_server_close_are_signalled_without_demand() {
         assertThat(subscribe(Subscription.key("")).error.join()).isInstanceOf(InvalidRequestException.class);
+        assertThat(subscribe(Subscription.key("a").withResumeToken("1")).error.join())
+                .isInstanceOf(InvalidRequestException.class);
         Reader reader = subscribe(Subscription.key("a"));
         server.close();
         assertThat(reader.error.join()).isInstanceOf(UnavailableException.class);
@@ -132,10 +140,20 @@ class SubscriptionTest {
         assertThatThrownBy(Subscription::of).hasMessageContaining("from 1 to 128 ranges");
         assertThatThrownBy(() -> Subscription.of(Collections.nCopies(129, KeyRange.all())))
                 .hasMessageContaining("from 1 to 128 ranges");
-        assertThatThrownBy(() -> valid.withResumeAfter(-1)).hasMessageContaining("negative");
         assertThatThrownBy(() -> valid.withBookmarkInterval(Duration.ZERO)).hasMessageContaining("bookmark interval");
         assertThatThrownBy(() -> valid.withBookmarkInterval(Duration.ofDays(1)))
                 .hasMessageContaining("bookmark interval");
+    }
+
+    /** Adds the token of the current revision. */
+    private Subscription fromNow(Subscription subscription) throws InterruptedException {
+        Reader reader = subscribe(subscription);
+        String token;
+        do {
+            token = reader.next().resumeToken();
+        } while (token.isEmpty());
+        reader.subscription.join().cancel();
+        return subscription.withResumeToken(token);
     }
 
     private Reader subscribe(Subscription subscription) {

@@ -57,14 +57,14 @@ class KeysView extends View {
     if (revision === null) {
       return;
     }
-    const responses = subscribe(this.#scope, { keys_only: true, resume_after: revision }, signal);
+    const responses = subscribe(this.#scope, { keys_only: true, changes_after: revision }, signal);
     let second = { end: 0, events: 0 };
     for await (const { reset, changes } of responses) {
       if (performance.now() > second.end) {
         second = { end: performance.now() + 1000, events: 0 };
       }
       second.events += changes?.events.length ?? 0;
-      if (reset || second.events > MAX_EVENTS_PER_SECOND) {
+      if ((reset && reset.reason !== 'INITIAL') || second.events > MAX_EVENTS_PER_SECOND) {
         return;
       }
       changes?.events.forEach((event) => this.#onEvent(event));

@@ -76,12 +76,12 @@ async function oldestReadable(key, readable, signal) {
 
 /** Reads cannot find a deletion, so this replays the key's events after `from` and up to `to`. */
 async function lastDeletion(key, from, to, signal) {
-  const options = { keys_only: true, resume_after: from, bookmark_interval_ms: BOOKMARK_MILLIS };
+  const options = { keys_only: true, changes_after: from, bookmark_interval_ms: BOOKMARK_MILLIS };
   const range = key.length > MAX_URL_KEY_BYTES ? prefixRange(key.slice(0, MAX_URL_KEY_BYTES)) : keyRange(key);
   const isDeletion = ({ type, kv }) => type === 'DELETE' && fromBase64(kv.key) === key && BigInt(kv.mod_revision) <= to;
   let deletion = null;
   for await (const { reset, changes, resume_revision: progress = 0 } of subscribe([range], options, signal)) {
-    if (reset) {
+    if (reset && reset.reason !== 'INITIAL') {
       break;
     }
     const event = changes?.events.findLast(isDeletion);

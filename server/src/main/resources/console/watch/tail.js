@@ -3,7 +3,7 @@
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
 
-/** @file The state of the Watch view: the latest events of a prefix, and the revision at which to resume. */
+/** @file The state of the Watch view: the latest events of a prefix, and the token with which to resume. */
 
 import { ApiError, Code } from '../api.js';
 import { abbreviate } from '../bytes.js';
@@ -39,7 +39,7 @@ export class Tail {
   /** @type {bigint | undefined} all events up to this revision have been received */
   revision;
 
-  #clusterId = '0';
+  #resumeToken = '';
 
   /** @param {string} prefix a byte string */
   constructor(prefix) {
@@ -68,14 +68,14 @@ export class Tail {
 
     // A large transaction spans several responses, and is sent again as a whole if the stream ends within it.
     let staged = { rows: [], eventCount: 0 };
-    const position = { resume_after: this.revision, cluster_id: this.#clusterId };
+    const position = { changes_after: this.revision, resume_token: this.#resumeToken };
+    let resetReason;
     for await (const response of subscribe(ranges, position, signal)) {
       signal.throwIfAborted();
-      if (response.reset) {
-        this.#skipGap(response, await currentRevision(ranges[0].start, signal));
-        return;
+      resetReason = response.reset?.reason ?? resetReason;
+      if (response.synced && resetReason !== 'INITIAL') {
+        staged = { rows: [this.#gap(resetReason, response.resume_revision)], eventCount: 0 };
       }
-      this.#clusterId = response.cluster_id ?? this.#clusterId;
       const events = response.changes?.events ?? [];
       staged.rows = latest(staged.rows, events.slice(-MAX_ROWS).map(toRow));
       staged.eventCount += events.length;
@@ -83,20 +83,19 @@ export class Tail {
         this.rows = latest(this.rows, staged.rows);
         this.eventCount += staged.eventCount;
         this.revision = BigInt(response.resume_revision);
+        this.#resumeToken = response.resume_token;
         staged = { rows: [], eventCount: 0 };
       }
       onResponse();
     }
   }
 
-  /** Continues at the current revision instead of receiving the snapshot that follows a reset. */
-  #skipGap({ reset, cluster_id: clusterId }, revision) {
-    const gap = reset.reason === 'COMPACTED'
+  /** Returns the row for the events that a reset has skipped. */
+  #gap(reason, revision) {
+    const gap = reason === 'COMPACTED'
       ? `Changes in revisions ${this.revision + 1n} to ${revision} are missing: history was compacted.`
-      : `The store was replaced, as by a restore. Continuing after revision ${revision}.`;
-    this.rows = latest(this.rows, [{ gap }]);
-    this.revision = revision;
-    this.#clusterId = clusterId;
+      : `The store was replaced, as by a restore, or your permissions changed. Continuing after revision ${revision}.`;
+    return { gap };
   }
 }
 

@@ -65,14 +65,29 @@ final class CacheContents {
      * @param events the changes since the previous snapshot, or null after a reload
      */
     synchronized void publish(Snapshot next, @Nullable List<Event> events) {
+        if (markConnected() && next.revision() > snapshot.revision()) {
+            setSnapshot(next, events);
+        }
+    }
+
+    /** Publishes a snapshot of another history, whose revision may be lower. */
+    synchronized void replace(Snapshot next) {
+        if (markConnected()) {
+            setSnapshot(next, null);
+        }
+    }
+
+    /** Returns false if the cache has terminated. */
+    private boolean markConnected() {
         if (isTerminated()) {
-            return;
+            return false;
         }
         state = State.CONNECTED;
         error = null;
-        if (next.revision() <= snapshot.revision()) {
-            return;
-        }
+        return true;
+    }
+
+    private void setSnapshot(Snapshot next, @Nullable List<Event> events) {
         snapshot = next;
         notifyAll();
         listeners.removeIf(ListenerQueue::isClosed);

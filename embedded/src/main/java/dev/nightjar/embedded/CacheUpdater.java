@@ -42,6 +42,7 @@ final class CacheUpdater {
 
     private volatile Flow.@Nullable Subscription stream;
     private volatile int maxLoadedEntries;
+    private volatile String resumeToken = "";
 
     // Accessed only by the current stream; the next one starts after its last signal.
     private TreePMap<Bytes, KeyValue> committed = TreePMap.empty();
@@ -69,6 +70,11 @@ final class CacheUpdater {
         return maxLoadedEntries;
     }
 
+    /** Returns the token of the last committed message. */
+    String resumeToken() {
+        return resumeToken;
+    }
+
     /** Cancels the stream. Terminate the contents first, so that no other one starts. */
     void stop() {
         Flow.Subscription current = stream;
@@ -82,7 +88,7 @@ final class CacheUpdater {
             if (callbacks.awaitClose(delayMillis)) {
                 fail(Errors.of(ApiError.STOPPED));
             } else if (!contents.isTerminated()) {
-                source.apply(subscription.withResumeAfter(committedRevision)).subscribe(new Stream());
+                source.apply(subscription.withResumeToken(resumeToken)).subscribe(new Stream());
             }
         } catch (InterruptedException | RuntimeException e) {
             fail(new NightjarException("the cache could not subscribe", e));
@@ -117,6 +123,7 @@ final class CacheUpdater {
         private TreePMap<Bytes, KeyValue> staged = committed;
         private List<Event> stagedEvents = new ArrayList<>();
         private boolean reloading;
+        private boolean diverged;
         private boolean accepted;
 
         @Override
@@ -134,7 +141,7 @@ final class CacheUpdater {
             accepted = true;
             try {
                 stage(message);
-                message.resumeRevision().ifPresent(this::commit);
+                message.resumeRevision().ifPresent(revision -> commit(revision, message.resumeToken()));
             } catch (RuntimeException | OutOfMemoryError e) {
                 staged = committed;
                 stagedEvents.clear();
@@ -143,7 +150,8 @@ final class CacheUpdater {
         }
 
         private void stage(SubscriptionMessage message) {
-            if (message instanceof SubscriptionMessage.Reset) {
+            if (message instanceof SubscriptionMessage.Reset reset) {
+                diverged |= reset.reason() == SubscriptionMessage.Reset.Reason.DIVERGED;
                 staged = TreePMap.empty();
                 stagedEvents.clear();
                 reloading = true;
@@ -162,18 +170,23 @@ final class CacheUpdater {
                     : staged.minus(event.key());
         }
 
-        private void commit(long revision) {
+        private void commit(long revision, String token) {
             if (revision > committedRevision) { // the opening bookmark of a stream that keeps failing is no progress
                 backoffMillis = MIN_BACKOFF_MILLIS;
             }
             TreePMap<Bytes, KeyValue> entries = staged;
             committed = entries;
             committedRevision = revision;
-            contents.publish(
-                    new LocalCache.Snapshot(revision, CacheMap.of(() -> entries)),
-                    reloading ? null : List.copyOf(stagedEvents));
+            resumeToken = token;
+            var snapshot = new LocalCache.Snapshot(revision, CacheMap.of(() -> entries));
+            if (diverged) {
+                contents.replace(snapshot);
+            } else {
+                contents.publish(snapshot, reloading ? null : List.copyOf(stagedEvents));
+            }
             stagedEvents = new ArrayList<>();
             reloading = false;
+            diverged = false;
         }
 
         /** An accepted stream may have lost only its token. The next attempt logs in again, or is rejected. */

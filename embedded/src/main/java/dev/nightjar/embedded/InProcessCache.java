@@ -53,10 +53,10 @@ final class InProcessCache implements LocalCache {
             Subscription requested,
             CallbackThreads callbacks,
             Duration requestTimeout) {
-        if (requested.resumeAfter() != 0) {
-            throw new IllegalArgumentException("a cache starts empty, so it cannot resume after a revision");
+        if (!requested.resumeToken().isEmpty()) {
+            throw new IllegalArgumentException("a cache starts empty, so it cannot resume");
         }
-        var subscription = new Subscription(requested.ranges(), requested.keysOnly(), false, 0, BOOKMARK_INTERVAL);
+        var subscription = new Subscription(requested.ranges(), requested.keysOnly(), false, "", BOOKMARK_INTERVAL);
         var cache = new InProcessCache(source, subscription, callbacks, requestTimeout);
         cache.updater.start();
         try {
@@ -101,7 +101,7 @@ final class InProcessCache implements LocalCache {
     }
 
     private boolean awaitWithProbe(long revision, long timeoutNanos) {
-        probe.retain();
+        probe.retain(updater.resumeToken());
         try {
             return contents.await(revision, timeoutNanos);
         } finally {

@@ -19,7 +19,7 @@ import org.slf4j.LoggerFactory;
  * Advances the revision of a cache past writes outside its ranges, while threads are waiting for it. Thread-safe.
  *
  * <p>Only a bookmark reports such writes. Frequent bookmarks would cost CPU time on an idle cache, so the waiting
- * threads share a second, keys-only subscription that has them. It never changes the entries: it shows that the ranges
+ * threads share a second subscription that has them. It never changes the entries: it shows that the ranges
  * are unchanged since their last event. If it fails or is reset, the cache's own bookmarks end the wait.
  */
 final class ProgressProbe {
@@ -41,20 +41,19 @@ final class ProgressProbe {
             CacheContents contents,
             Executor callbacks) {
         this.source = source;
-        this.subscription = subscription.withKeysOnly().withBookmarkInterval(BOOKMARK_INTERVAL);
+        this.subscription = subscription.withBookmarkInterval(BOOKMARK_INTERVAL);
         this.contents = contents;
         this.callbacks = callbacks;
     }
 
-    /** Adds a waiter, and subscribes on a callback thread unless a stream is open. */
-    synchronized void retain() {
+    /** Adds a waiter, and resumes at the token on a callback thread unless a stream is open. */
+    synchronized void retain(String resumeToken) {
         waiters++;
         if (stream == null || stream.ended) {
-            long revision = contents.snapshot().revision();
-            Stream next = new Stream(revision);
+            Stream next = new Stream();
             stream = next;
-            callbacks.execute(
-                    () -> source.apply(subscription.withResumeAfter(revision)).subscribe(next));
+            callbacks.execute(() ->
+                    source.apply(subscription.withResumeToken(resumeToken)).subscribe(next));
         }
     }
 
@@ -68,11 +67,9 @@ final class ProgressProbe {
     private final class Stream implements Flow.Subscriber<SubscriptionMessage> {
         private volatile boolean ended;
         private volatile Flow.@Nullable Subscription upstream;
-        private long unchangedSince;
 
-        Stream(long revision) {
-            unchangedSince = revision;
-        }
+        /** The revision of the last event or of the opening bookmark; 0 before that. */
+        private long unchangedSince;
 
         void cancel() {
             ended = true;
@@ -100,6 +97,8 @@ final class ProgressProbe {
                 for (Event event : changes.events()) {
                     unchangedSince = event.revision();
                 }
+            } else if (unchangedSince == 0) {
+                unchangedSince = message.resumeRevision().orElse(0);
             }
             message.resumeRevision().ifPresent(revision -> contents.advance(unchangedSince, revision));
         }

@@ -25,7 +25,7 @@ final class SubscriptionMessages {
         SubscribeRequest.Builder request = SubscribeRequest.newBuilder()
                 .setKeysOnly(subscription.keysOnly())
                 .setPrevKv(subscription.previous())
-                .setResumeAfter(subscription.resumeAfter())
+                .setResumeToken(subscription.resumeToken())
                 .setBookmarkIntervalMs(subscription.bookmarkInterval().toMillis());
         for (KeyRange range : subscription.ranges()) {
             request.addRangesBuilder().setKey(Messages.wrap(range.key())).setRangeEnd(Messages.wrap(range.end()));
@@ -36,20 +36,22 @@ final class SubscriptionMessages {
     static SubscriptionMessage decode(byte[] message) {
         SubscribeResponse response = Rpc.parse(SubscribeResponse.parser(), message);
         long revision = response.getResumeRevision();
+        String token = response.getResumeToken();
         return switch (response.getKindCase()) {
             case RESET -> new SubscriptionMessage.Reset(reason(response.getReset()));
             case SNAPSHOT ->
                 new SubscriptionMessage.SnapshotChunk(response.getSnapshot().getKvsList().stream()
                         .map(SubscriptionMessages::entry)
                         .toList());
-            case SYNCED -> new SubscriptionMessage.Synced(revision);
+            case SYNCED -> new SubscriptionMessage.Synced(revision, token);
             case CHANGES ->
                 new SubscriptionMessage.Changes(
                         response.getChanges().getEventsList().stream()
                                 .map(SubscriptionMessages::event)
                                 .toList(),
-                        revision == 0 ? OptionalLong.empty() : OptionalLong.of(revision));
-            case BOOKMARK -> new SubscriptionMessage.Bookmark(revision);
+                        revision == 0 ? OptionalLong.empty() : OptionalLong.of(revision),
+                        token);
+            case BOOKMARK -> new SubscriptionMessage.Bookmark(revision, token);
             case KIND_NOT_SET -> throw new NightjarException("the server sent a response of an unknown kind", null);
         };
     }

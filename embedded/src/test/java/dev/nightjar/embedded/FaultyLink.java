@@ -27,7 +27,9 @@ final class FaultyLink implements AutoCloseable {
 
     final AtomicInteger resets = new AtomicInteger();
 
-    private final Store store;
+    /** The target of new streams. */
+    volatile Store store;
+
     private final CallbackThreads callbacks = new CallbackThreads();
 
     FaultyLink(Store store) {
@@ -43,7 +45,7 @@ final class FaultyLink implements AutoCloseable {
     }
 
     private Flow.Publisher<SubscriptionMessage> publisher(Subscription subscription) {
-        boolean probe = subscription.keysOnly();
+        boolean probe = subscription.bookmarkInterval().compareTo(Duration.ofSeconds(1)) < 0;
         if (probe) {
             return store.subscribe(subscription);
         }

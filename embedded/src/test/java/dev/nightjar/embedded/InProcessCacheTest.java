@@ -83,6 +83,32 @@ class InProcessCacheTest {
         assertThat(cache.awaitRevision(revision).get("a/1")).isPresent();
     }
 
+    @ParameterizedTest
+    @ValueSource(ints = {1, 2, 3})
+    void cache_follows_another_history_with_a_lower_equal_or_higher_revision(int writes) throws Exception {
+        store.put("a/primary", "db2");
+        store.put("a/lost", "1");
+        try (Nightjar rebuilt =
+                        Nightjar.builder().withoutClientPort().fsync(false).start();
+                LocalCache cache = link.cache(RANGES)) {
+            BlockingQueue<List<Event>> calls = new LinkedBlockingQueue<>();
+            cache.addListener((snapshot, events) -> calls.add(events));
+            assertThat(calls.take()).hasSize(2);
+            for (int i = 0; i < writes; i++) {
+                rebuilt.store().put("a/primary", "db1");
+            }
+
+            link.store = rebuilt.store();
+            server.close();
+
+            assertThat(calls.take())
+                    .extracting(event -> event.type() + " " + event.key())
+                    .containsExactly("PUT a/primary", "DELETE a/lost");
+            assertThat(cache.get("a/primary")).isEqualTo(rebuilt.store().get("a/primary"));
+            assertThat(cache.revision()).isEqualTo(1 + writes);
+        }
+    }
+
     @Test
     void load_may_outlast_the_timeout_while_it_makes_progress() {
         CacheContents contents = new CacheContents(Runnable::run);

@@ -95,9 +95,11 @@ final class EventStreamTest {
     @EnumSource(Version.class)
     void stream_resumes_by_last_event_id_and_resets_after_compaction(Version version) throws Exception {
         String prefix = "resume/" + version + "/";
-        String query = "encoding=text&resume_after=0&prefix=" + prefix;
+        String query = "encoding=text&resume_token=&prefix=" + prefix;
         long first = put(prefix + "a", ByteString.copyFromUtf8("one"));
         long second;
+        String firstId;
+        String secondId;
         try (Events events = new Events(send(request(version, query)))) {
             assertThat(events.response.version()).isEqualTo(version);
             assertThat(events.response.headers().firstValue("content-type")).contains("text/event-stream");
@@ -105,22 +107,30 @@ final class EventStreamTest {
             events.expect("reset", 0L);
             assertThat(events.expect("snapshot", null)).contains("\"key\":\"" + prefix + "a\"", "\"value\":\"one\"");
             events.expect("synced", first);
+            firstId = events.lastId;
             second = put(prefix + "a", ByteString.copyFromUtf8("two"));
             assertThat(events.expect("changes", second)).contains("\"value\":\"two\"");
+            secondId = events.lastId;
         }
 
         long third = put(prefix + "a", ByteString.copyFromUtf8("three"));
-        try (Events events = new Events(send(request(version, query).header("Last-Event-ID", "" + second)))) {
+        try (Events events = new Events(send(request(version, query).header("Last-Event-ID", secondId)))) {
             events.expect("bookmark", second);
             assertThat(events.expect("changes", third)).contains("\"value\":\"three\"");
         }
 
         var _ = KVGrpc.newBlockingStub(channel)
                 .compact(CompactionRequest.newBuilder().setRevision(third).build());
-        try (Events events = new Events(send(request(version, query).header("Last-Event-ID", "" + first)))) {
+        try (Events events = new Events(send(request(version, query).header("Last-Event-ID", firstId)))) {
             assertThat(events.expect("reset", 0L)).contains("COMPACTED");
             assertThat(events.expect("snapshot", null)).contains("\"value\":\"three\"");
             events.expect("synced", third);
+        }
+        try (Events events = new Events(send(request(version, query).header("Last-Event-ID", "" + third)))) {
+            events.expect("reset", 0L);
+        }
+        try (Events events = new Events(send(request(version, query).header("Last-Event-ID", secondId + "x")))) {
+            assertThat(events.response.statusCode()).isEqualTo(400);
         }
     }
 
@@ -268,14 +278,15 @@ final class EventStreamTest {
 
         final HttpResponse<InputStream> response;
         final BufferedReader lines;
+        String lastId = "";
 
         Events(HttpResponse<InputStream> response) {
             this.response = response;
             lines = new BufferedReader(new InputStreamReader(response.body(), StandardCharsets.UTF_8));
         }
 
-        /** Checks the name and ID of the next event, and returns its data. Skips bookmarks unless one is expected. */
-        String expect(String name, @Nullable Long id) throws IOException {
+        /** Checks the name and position of the next event, and returns its data. Skips unexpected bookmarks. */
+        String expect(String name, @Nullable Long revision) throws IOException {
             Map<String, String> fields;
             do {
                 fields = new HashMap<>();
@@ -288,7 +299,13 @@ final class EventStreamTest {
             } while (fields.containsKey("retry")
                     || ("bookmark".equals(fields.get("event")) && !name.equals("bookmark")));
             assertThat(fields.get("event")).isEqualTo(name);
-            assertThat(fields.get("id")).isEqualTo(id == null ? null : id.toString());
+            lastId = fields.getOrDefault("id", lastId);
+            if (revision == null || revision == 0) {
+                assertThat(fields.get("id")).isEqualTo(revision == null ? null : "0");
+            } else {
+                assertThat(fields.get("data"))
+                        .startsWith("{\"resume_revision\":\"" + revision + "\",\"resume_token\":\"" + lastId + "\"");
+            }
             return Objects.requireNonNull(fields.get("data"));
         }
 

@@ -23,6 +23,7 @@ import io.grpc.stub.MetadataUtils;
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -41,7 +42,11 @@ final class SubscribeClusterTest {
         cluster = LocalCluster.start(
                 ClusterSettings.of(3).with("snapshot-count", "10").with("snapshot-catchup-entries", "1"));
         follower = cluster.member((cluster.leader() + 1) % 3);
-        channel = NettyChannelBuilder.forTarget(follower.endpoint().substring("http://".length()))
+        channel = connect(follower);
+    }
+
+    private static ManagedChannel connect(LocalMember member) {
+        return NettyChannelBuilder.forTarget(member.endpoint().substring("http://".length()))
                 .usePlaintext()
                 .build();
     }
@@ -54,15 +59,16 @@ final class SubscribeClusterTest {
 
     @Test
     void a_lagging_member_resumes_a_revision_that_it_has_yet_to_apply() {
-        subscribe(channel, 0).next();
+        String before = currentToken(follower);
         cluster.firewall().isolate(follower.index());
         try (TextClient leader = new TextClient(cluster.member(cluster.leader(follower.index())))) {
             leader.put("key", "1");
         }
-        Iterator<SubscribeResponse> ahead = subscribe(channel, 2);
-        Iterator<SubscribeResponse> fresh = subscribe(channel, 0);
+        Iterator<SubscribeResponse> ahead =
+                subscribe(channel, currentToken(cluster.member(cluster.leader(follower.index()))));
+        Iterator<SubscribeResponse> fresh = subscribe(channel, "");
         // Needs no quorum, and shows that the member has received the earlier requests.
-        Iterator<SubscribeResponse> behind = subscribe(channel, 1);
+        Iterator<SubscribeResponse> behind = subscribe(channel, before);
         assertThat(behind.next().getResumeRevision()).isEqualTo(1);
 
         cluster.firewall().heal();
@@ -81,13 +87,14 @@ final class SubscribeClusterTest {
     @Test
     @Tag("full")
     void a_partition_ends_streams_that_require_a_leader_and_the_others_catch_up() {
-        Iterator<SubscribeResponse> plain = subscribe(channel, 0);
+        Iterator<SubscribeResponse> plain = subscribe(channel, "");
         plain.next();
         assertThat(plain.next().hasSynced()).isTrue();
         Metadata hasLeader = new Metadata();
         hasLeader.put(Metadata.Key.of("hasleader", Metadata.ASCII_STRING_MARSHALLER), "true");
         Iterator<SubscribeResponse> bound = subscribe(
-                ClientInterceptors.intercept(channel, MetadataUtils.newAttachHeadersInterceptor(hasLeader)), 1);
+                ClientInterceptors.intercept(channel, MetadataUtils.newAttachHeadersInterceptor(hasLeader)),
+                currentToken(follower));
         bound.next();
 
         cluster.firewall().isolate(follower.index());
@@ -112,11 +119,24 @@ final class SubscribeClusterTest {
         assertThat(received.size()).as("the final state, or all three changes").isIn(1, 3);
     }
 
-    private static Iterator<SubscribeResponse> subscribe(Channel channel, long resumeAfter) {
+    private static Iterator<SubscribeResponse> subscribe(Channel channel, String token) {
         SubscribeRequest.Builder request =
-                SubscribeRequest.newBuilder().setResumeAfter(resumeAfter).setBookmarkIntervalMs(3_600_000);
+                SubscribeRequest.newBuilder().setResumeToken(token).setBookmarkIntervalMs(3_600_000);
         request.addRangesBuilder().setKey(ByteString.copyFromUtf8("key"));
         return SubscriptionGrpc.newBlockingStub(channel).subscribe(request.build());
+    }
+
+    private static String currentToken(LocalMember member) {
+        ManagedChannel channel = connect(member);
+        try {
+            return Stream.generate(subscribe(channel, "")::next)
+                    .filter(SubscribeResponse::hasSynced)
+                    .findFirst()
+                    .orElseThrow()
+                    .getResumeToken();
+        } finally {
+            channel.shutdownNow();
+        }
     }
 
     private static Status endOf(Iterator<SubscribeResponse> stream) {

@@ -117,6 +117,11 @@ public final class Applier {
         this.kv = new KvApplier(store, lessor, counts, maxGrowthBytes);
     }
 
+    /** Announces the log entry that is applied next, which may start an epoch. */
+    public void beginEntry(long index, long term, ByteBuffer entry) {
+        registries.epochs().beginEntry(index, term, CommandCodec.originOf(entry).number());
+    }
+
     /**
      * Applies the commands of the log entry with the given index.
      *
@@ -174,7 +179,7 @@ public final class Applier {
         if (store.currentCompactedRevision() > store.compactedRevision()) {
             watches.beforeCompaction(store.currentCompactedRevision());
         }
-        store.publish();
+        registries.epochs().reload(store::publish);
     }
 
     /** Notifies the watch shards. Call this after dispatching the results, so that fan-out does not delay writers. */
@@ -212,9 +217,10 @@ public final class Applier {
                 yield new Result.Leased(store.currentRevision(), 0);
             }
             case AUTH -> auth(command.caller(), body, index);
-            case ALARM -> new Result.Alarms(store.currentRevision(), alarms.apply(parse(AlarmRequest.parser(), body)));
+            case ALARM -> alarm(parse(AlarmRequest.parser(), body));
             case MEMBER_SET -> {
                 registries.members().set(parse(Member.parser(), body));
+                registries.epochs().startEpoch();
                 yield new Result.Ok(store.currentRevision());
             }
             case MEMBER_CHANGE -> changeMembers(MemberChange.decode(body));
@@ -327,6 +333,15 @@ public final class Applier {
         }
         ApiError denied = auth.view().checkRoot(caller);
         return okOrFailed(denied == null ? change.applyTo(auth, body) : denied);
+    }
+
+    private Result alarm(AlarmRequest request) {
+        boolean wasCorrupt = alarms.isRaised(AlarmType.CORRUPT);
+        Result result = new Result.Alarms(store.currentRevision(), alarms.apply(request));
+        if (wasCorrupt && !alarms.isRaised(AlarmType.CORRUPT)) {
+            registries.epochs().startTimeline(); // clients may have copied keys from the member that had diverged
+        }
+        return result;
     }
 
     private Result changeMembers(MemberChange change) {

@@ -209,7 +209,7 @@ public final class CommandCodec {
     /**
      * Identifies a log entry, so that a member recognizes its own proposals at apply time, whichever member leads.
      *
-     * @param number unique among the entries of that member
+     * @param number counts up from a random start in each run of that member, so it also serves as a nonce
      */
     public record EntryOrigin(long member, long number) {
         /** The origin of entries whose results no member waits for. */

@@ -11,6 +11,7 @@ import dev.nightjar.core.auth.LoginListener;
 import dev.nightjar.core.auth.RequestPermissions;
 import dev.nightjar.core.cluster.AlarmRegistry;
 import dev.nightjar.core.cluster.ClusterVersion;
+import dev.nightjar.core.cluster.EpochRegistry;
 import dev.nightjar.core.cluster.MemberRegistry;
 import dev.nightjar.core.lease.Lease;
 import dev.nightjar.core.lease.LeaseTable;
@@ -21,7 +22,12 @@ import java.util.NavigableSet;
 
 /** The replicated state other than keys. */
 public record Registries(
-        MemberRegistry members, AlarmRegistry alarms, ClusterVersion version, Lessor lessor, AuthStore auth) {
+        MemberRegistry members,
+        AlarmRegistry alarms,
+        ClusterVersion version,
+        Lessor lessor,
+        AuthStore auth,
+        EpochRegistry epochs) {
 
     /**
      * Loads the state from the store.
@@ -35,7 +41,8 @@ public record Registries(
                 new AlarmRegistry(store),
                 new ClusterVersion(store),
                 new Lessor(store, leases),
-                new AuthStore(store, logins));
+                new AuthStore(store, logins),
+                new EpochRegistry(store));
     }
 
     /**

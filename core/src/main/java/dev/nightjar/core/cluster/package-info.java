@@ -3,8 +3,8 @@
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
 /**
- * The replicated cluster state: members, removed members, alarms and the cluster version. The apply thread writes it,
- * and any thread may read an immutable view.
+ * The replicated cluster state: members, removed members, alarms, epochs and the cluster version. The apply thread
+ * writes it, and any thread may read an immutable view.
  *
  * <p>Start at {@link dev.nightjar.core.cluster.MemberRegistry}. Depends on {@code core.mvcc} and the API messages.
  */

@@ -342,6 +342,11 @@ public final class MvccStore implements AutoCloseable {
         return writeState.batch.current().revision();
     }
 
+    /** Returns the Raft term of the last committed batch or installed snapshot, whether or not it is published. */
+    public long currentAppliedTerm() {
+        return writeState.batch.current().appliedTerm();
+    }
+
     /** Begins a write transaction. The previous one must have ended. */
     public WriteTxn begin() {
         return new WriteTxn(writeState.batch, writeState.index, writeState.published);

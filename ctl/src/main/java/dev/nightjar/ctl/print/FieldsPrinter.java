@@ -96,15 +96,15 @@ final class FieldsPrinter extends Printer {
     @Override
     public void subscription(SubscribeResponse response) {
         field("Kind", response.getKindCase().name());
-        if (response.getClusterId() != 0) {
-            field("ClusterID", id(response.getClusterId()));
-        }
         if (response.hasReset()) {
             field("Reason", response.getReset().getReason().name());
         }
         Formats.keyValues(response).forEach(kv -> keyValue("", kv));
         Formats.events(response).forEach(this::event);
         field("ResumeRevision", Long.toString(response.getResumeRevision()));
+        if (!response.getResumeToken().isEmpty()) {
+            field("ResumeToken", Quoted.of(response.getResumeToken()));
+        }
         output.flush();
     }
 

@@ -25,8 +25,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <pre>
  *   event: changes
- *   data: {"resume_revision":"7","changes":{"events":[…]}}
- *   id: 7
+ *   data: {"resume_revision":"7","resume_token":"AAF3…","changes":{"events":[…]}}
+ *   id: AAF3…
  * </pre>
  *
  * <p>A browser's {@code EventSource} reconnects when a response ends, but never after a status other than 200. Errors
@@ -80,8 +80,8 @@ record EventStreamFormat(BytesEncoding encoding) implements ResponseFormat {
     /** Derives the name and ID of an event from the start of its message, whose fields are in numerical order. */
     private static final class EventEnvelope implements JsonResponseEncoder.Envelope {
 
-        /** Two varint fields and the tag of the kind. */
-        private static final int MAX_HEAD_BYTES = 2 * (1 + 10) + 1;
+        /** Enough for the revision, the token and the tag of the kind. */
+        private static final int MAX_HEAD_BYTES = 64;
 
         private String idLine = "";
 
@@ -105,15 +105,17 @@ record EventStreamFormat(BytesEncoding encoding) implements ResponseFormat {
             idLine = "";
             int field = WireFormat.getTagFieldNumber(head.readTag());
             while (field == SubscribeResponse.RESUME_REVISION_FIELD_NUMBER
-                    || field == SubscribeResponse.CLUSTER_ID_FIELD_NUMBER) {
-                long value = head.readInt64();
-                if (field == SubscribeResponse.RESUME_REVISION_FIELD_NUMBER && value != 0) {
-                    idLine = "id: " + value + "\n";
+                    || field == SubscribeResponse.RESUME_TOKEN_FIELD_NUMBER) {
+                if (field == SubscribeResponse.RESUME_TOKEN_FIELD_NUMBER) {
+                    idLine = "id: " + head.readString() + "\n";
+                } else {
+                    var _ = head.readInt64();
                 }
                 field = WireFormat.getTagFieldNumber(head.readTag());
             }
             if (field == SubscribeResponse.RESET_FIELD_NUMBER) {
-                idLine = "id: 0\n"; // a client that is cut off during the snapshot needs a new one
+                // A client that is cut off during the snapshot needs a new one.
+                idLine = "id: " + SubscribeQuery.NO_POSITION + "\n";
             }
             return Objects.requireNonNull(SubscribeResponse.getDescriptor().findFieldByNumber(field));
         }

@@ -82,9 +82,9 @@ final class OpenApi {
                 parameter("range_end", type("string")),
                 parameter("keys_only", type("boolean")),
                 parameter("prev_kv", type("boolean")),
-                parameter("resume_after", type("integer")),
+                parameter("resume_token", type("string")),
                 parameter("bookmark_interval_ms", type("integer")),
-                parameter("cluster_id", object("type", "string", "format", "uint64")),
+                parameter("changes_after", type("integer")),
                 parameter("encoding", object("type", "string", "enum", List.of("base64", "text"))),
                 parameter("token", type("string")),
                 object("name", SubscribeQuery.LAST_EVENT_ID, "in", "header", "schema", type("string")));

@@ -13,6 +13,7 @@ import io.netty.handler.codec.http.QueryStringDecoder;
 import java.nio.charset.StandardCharsets;
 import java.util.HashSet;
 import java.util.Set;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,6 +26,15 @@ record SubscribeQuery(SubscribeRequest request, BytesEncoding encoding, String t
 
     static final String PATH = "/nightjar/v1/subscribe";
     static final String LAST_EVENT_ID = "Last-Event-ID";
+
+    /** The event ID of a reset. An empty ID would make an {@code EventSource} resume with the token in its URL. */
+    static final String NO_POSITION = "0";
+
+    /**
+     * Matches {@link #NO_POSITION}, and the revisions that release 0.1.0 sent as event IDs. An error for those would
+     * close an {@code EventSource} for good when the server is upgraded.
+     */
+    private static final Pattern ID_WITHOUT_TOKEN = Pattern.compile("[0-9]{1,15}");
 
     /** More than any valid request has. */
     private static final int MAX_PARAMETERS = 1024;
@@ -56,7 +66,7 @@ record SubscribeQuery(SubscribeRequest request, BytesEncoding encoding, String t
             throw invalid("query", "add a prefix or key parameter; an empty prefix selects all keys");
         }
         if (lastEventId != null && !lastEventId.isEmpty()) {
-            parser.request.setResumeAfter(parseNumber(LAST_EVENT_ID, lastEventId));
+            parser.request.setResumeToken(ID_WITHOUT_TOKEN.matcher(lastEventId).matches() ? "" : lastEventId);
         }
         return new SubscribeQuery(parser.request.build(), parser.encoding, parser.token);
     }
@@ -77,16 +87,12 @@ record SubscribeQuery(SubscribeRequest request, BytesEncoding encoding, String t
     }
 
     private static long parseNumber(String name, String value) throws StatusException {
-        long number = parseUnsigned(name, value);
-        if (number < 0) {
-            throw invalid(name, "too large");
-        }
-        return number;
-    }
-
-    private static long parseUnsigned(String name, String value) throws StatusException {
         try {
-            return Long.parseUnsignedLong(value);
+            long number = Long.parseUnsignedLong(value);
+            if (number < 0) {
+                throw invalid(name, "too large");
+            }
+            return number;
         } catch (NumberFormatException _) {
             throw invalid(name, "must be a non-negative decimal integer of at most 64 bits");
         }
@@ -164,16 +170,16 @@ record SubscribeQuery(SubscribeRequest request, BytesEncoding encoding, String t
             switch (name) {
                 case "keys_only" -> request.setKeysOnly(parseBoolean(name, value));
                 case "prev_kv" -> request.setPrevKv(parseBoolean(name, value));
-                case "resume_after" -> request.setResumeAfter(parseNumber(name, value));
+                case "resume_token" -> request.setResumeToken(value.equals(NO_POSITION) ? "" : value);
                 case "bookmark_interval_ms" -> request.setBookmarkIntervalMs(parseNumber(name, value));
-                case "cluster_id" -> request.setClusterId(parseUnsigned(name, value));
+                case "changes_after" -> request.setChangesAfter(parseNumber(name, value));
                 case "encoding" -> encoding = parseEncoding(name, value);
                 case "token" -> token = value;
                 default ->
                     throw invalid(
                             name,
                             "unknown parameter; expected prefix, key, range_end, keys_only, prev_kv,"
-                                    + " resume_after, bookmark_interval_ms, cluster_id, encoding or token");
+                                    + " resume_token, bookmark_interval_ms, changes_after, encoding or token");
             }
             if (!options.add(name)) {
                 throw invalid(name, "must not be repeated");

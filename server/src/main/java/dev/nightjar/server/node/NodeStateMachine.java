@@ -119,6 +119,7 @@ final class NodeStateMachine implements StateMachine {
             }
             index = entries.index();
             term = entries.term();
+            applier.beginEntry(index, term, entries.command());
             if (results == null) {
                 applier.apply(index, entries.command());
             } else {

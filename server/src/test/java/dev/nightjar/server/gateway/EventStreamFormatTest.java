@@ -76,29 +76,29 @@ class EventStreamFormatTest {
     @Test
     void events_are_independent_of_how_the_input_is_split() throws Exception {
         ByteBuf framed = framed(
-                "cluster_id: 18446744073709551615 reset { reason: COMPACTED }",
+                "reset { reason: COMPACTED }",
                 "snapshot { kvs { key: '\\360\\237\\230\\200\\342\\202' value: '\\r\\n\\nid: 1\\\"\\\\\\033\\342\\200\\250\\355\\263\\277' } }",
-                "resume_revision: 9223372036854775807 cluster_id: 18446744073709551615 synced {}",
+                "resume_revision: 9223372036854775807 resume_token: 'tttttttttttttttttttttttttttttttttttttttt' synced {}",
                 "changes {}",
-                "resume_revision: 3 bookmark {}");
+                "resume_revision: 3 resume_token: 't3' bookmark {}");
         String expected = """
             event: reset
-            data: {"cluster_id":"18446744073709551615","reset":{"reason":"COMPACTED"}}
+            data: {"reset":{"reason":"COMPACTED"}}
             id: 0
 
             event: snapshot
             data: {"snapshot":{"kvs":[{"key":"%s\\udce2\\udc82","value":"\\u000d\\n\\nid: 1\\"\\\\\\u001b\\u2028\\udced\\udcb3\\udcbf"}]}}
 
             event: synced
-            data: {"resume_revision":"9223372036854775807","cluster_id":"18446744073709551615","synced":{}}
-            id: 9223372036854775807
+            data: {"resume_revision":"9223372036854775807","resume_token":"tttttttttttttttttttttttttttttttttttttttt","synced":{}}
+            id: tttttttttttttttttttttttttttttttttttttttt
 
             event: changes
             data: {"changes":{}}
 
             event: bookmark
-            data: {"resume_revision":"3","bookmark":{}}
-            id: 3
+            data: {"resume_revision":"3","resume_token":"t3","bookmark":{}}
+            id: t3
 
             """.formatted(Character.toString(0x1f600));
         for (int step = 1; step <= framed.readableBytes(); step++) {
@@ -136,7 +136,7 @@ class EventStreamFormatTest {
 
     @Test
     void error_after_an_event_is_a_failure_event() throws Exception {
-        ByteBuf bookmark = framed("resume_revision: 3 bookmark {}");
+        ByteBuf bookmark = framed("resume_revision: 3 resume_token: 't3' bookmark {}");
         handler = (call, _) -> {
             call.send(bookmark);
             return finish(call, Status.PERMISSION_DENIED.withDescription("two\nlines"));
@@ -144,7 +144,7 @@ class EventStreamFormatTest {
 
         assertThat(get("key=a").body())
                 .startsWith(RETRY + "event: bookmark\n")
-                .endsWith("id: 3\n\nevent: failure\ndata: {\"code\":7,\"message\":\"two\\nlines\"}\n\n");
+                .endsWith("id: t3\n\nevent: failure\ndata: {\"code\":7,\"message\":\"two\\nlines\"}\n\n");
     }
 
     @Test

@@ -25,9 +25,10 @@ class SubscribeQueryTest {
         key=a&key=b&range_end=%00    | ranges { key: 'a' } ranges { key: 'b' range_end: '\\0' }
         key=a&keys_only&prev_kv=true | ranges { key: 'a' } keys_only: true prev_kv: true
         key=a&keys_only=false        | ranges { key: 'a' }
-        key=a&resume_after=7         | ranges { key: 'a' } resume_after: 7
+        key=a&resume_token=t         | ranges { key: 'a' } resume_token: 't'
+        key=a&resume_token=0         | ranges { key: 'a' }
         key=a&bookmark_interval_ms=9 | ranges { key: 'a' } bookmark_interval_ms: 9
-        key=a&cluster_id=18446744073709551615 | ranges { key: 'a' } cluster_id: 18446744073709551615
+        key=a&changes_after=7        | ranges { key: 'a' } changes_after: 7
         """)
     void parameters_become_a_request(String query, String request) throws Exception {
         assertThat(SubscribeQuery.parse("/?" + query, null).request())
@@ -44,10 +45,10 @@ class SubscribeQueryTest {
         prefix=a&range_end=b                   | range_end
         key=a&range_end=b&range_end=c          | range_end
         key=a&keys_only=secret                 | keys_only
-        key=a&resume_after=-1                  | resume_after
-        key=a&resume_after=9223372036854775808 | resume_after
-        key=a&resume_after=1&resume_after=2    | resume_after
-        key=a&cluster_id=8e9e05c52164694d      | cluster_id
+        key=a&changes_after=-1                 | changes_after
+        key=a&changes_after=9223372036854775808 | changes_after
+        key=a&resume_token=a&resume_token=b    | resume_token
+        key=a&resume_after=7                   | resume_after
         key=a&encoding=hex                     | encoding
         """)
     void error_names_the_parameter_but_not_its_value(String query, String name) {
@@ -63,11 +64,11 @@ class SubscribeQueryTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"9, 9", "0, 0", "'', 7"})
-    void last_event_id_overrides_resume_after(String header, long resumeAfter) throws StatusException {
-        assertThat(SubscribeQuery.parse("/?key=a&resume_after=7", header)
+    @CsvSource({"new, new", "0, ''", "9, ''", "'', old"})
+    void last_event_id_overrides_the_resume_token(String header, String token) throws StatusException {
+        assertThat(SubscribeQuery.parse("/?key=a&resume_token=old", header)
                         .request()
-                        .getResumeAfter())
-                .isEqualTo(resumeAfter);
+                        .getResumeToken())
+                .isEqualTo(token);
     }
 }

@@ -53,6 +53,12 @@ public final class Snapshots {
 
     /** Replaces a member's data as {@code snapshot restore} does, for a new cluster of the given voters. */
     public static void restore(Path backup, LocalMember target, List<LocalMember> voters) throws Exception {
+        restore(backup, target, voters, 0);
+    }
+
+    /** Like {@link #restore(Path, LocalMember, List)}, with {@code --bump-revision}. */
+    public static void restore(Path backup, LocalMember target, List<LocalMember> voters, long revisionBump)
+            throws Exception {
         String name = "m" + target.index();
         String initial = voters.stream()
                 .map(voter -> "m" + voter.index() + "=" + voter.peerUrl())
@@ -63,7 +69,7 @@ public final class Snapshots {
         Database database = Database.open(MemorySegment.ofArray(Files.readAllBytes(backup)), _ -> {});
         target.wipe();
         var _ = new MemberInitializer(target.dataDirectory(), null, bootstrap.identity(), bootstrap.members())
-                .restore(StoreRestore.from(database, Version.ETCD), 0);
+                .restore(StoreRestore.from(database, Version.ETCD), revisionBump);
     }
 
     /** Runs an etcd tool, which must succeed, and returns its output. */

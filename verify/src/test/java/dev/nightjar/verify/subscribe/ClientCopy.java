@@ -32,7 +32,7 @@ final class ClientCopy {
     private final SortedMap<ByteString, KeyValue> entries = new TreeMap<>(StoreModel.KEY_ORDER);
     private final List<SubscribeResponse> staged = new ArrayList<>();
     private long resumeAfter;
-    private long clusterId;
+    private String resumeToken = "";
 
     ClientCopy(Mode mode) {
         this.mode = mode;
@@ -50,18 +50,11 @@ final class ClientCopy {
         staged.clear();
     }
 
-    /** Replaces the copy by that of another cluster, or of this one before a restore. */
-    void diverge(long otherRevision, long otherClusterId) {
-        ByteString key = ByteString.copyFromUtf8("stale");
-        entries.put(key, KeyValue.newBuilder().setKey(key).build());
-        resumeAfter = otherRevision;
-        clusterId = otherClusterId;
-    }
-
     private void apply(SubscribeResponse response) {
         if (response.hasReset()) {
             entries.clear();
             resumeAfter = 0;
+            resumeToken = "";
         }
         response.getSnapshot().getKvsList().forEach(kv -> entries.put(kv.getKey(), kv));
         for (Event event : response.getChanges().getEventsList()) {
@@ -73,9 +66,7 @@ final class ClientCopy {
         }
         if (response.getResumeRevision() != 0) {
             resumeAfter = response.getResumeRevision();
-        }
-        if (response.getClusterId() != 0) {
-            clusterId = response.getClusterId();
+            resumeToken = response.getResumeToken();
         }
     }
 
@@ -87,8 +78,8 @@ final class ClientCopy {
         return resumeAfter;
     }
 
-    long clusterId() {
-        return clusterId;
+    String resumeToken() {
+        return resumeToken;
     }
 
     @Override

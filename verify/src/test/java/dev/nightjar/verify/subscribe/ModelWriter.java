@@ -45,7 +45,7 @@ final class ModelWriter {
     /** The value of {@code --max-txn-ops} that {@link #putBulk} needs. */
     static final int MAX_TXN_OPS = 2000;
 
-    private static final KeyRange ALL_KEYS = new KeyRange(ApiClient.ZERO, ApiClient.ZERO);
+    static final KeyRange ALL_KEYS = new KeyRange(ApiClient.ZERO, ApiClient.ZERO);
     private static final Duration TIMEOUT = Duration.ofMinutes(2);
     private static final long LEASE_TTL_SECONDS = 3600;
 
@@ -134,6 +134,11 @@ final class ModelWriter {
         runOnce(api -> api.lease().leaseRevoke(request), Status.Code.NOT_FOUND);
         model.revoke(lease);
         commitModel();
+        grantLease();
+    }
+
+    /** Grants the lease for later puts. */
+    void grantLease() {
         lease = retry(api -> api.grant(LEASE_TTL_SECONDS));
     }
 

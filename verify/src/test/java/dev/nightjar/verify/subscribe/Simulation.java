@@ -8,7 +8,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import dev.nightjar.api.etcdserverpb.CompactionRequest;
-import dev.nightjar.api.etcdserverpb.StatusRequest;
 import dev.nightjar.api.v1.SubscribeRequest;
 import dev.nightjar.server.StartupException;
 import dev.nightjar.testkit.LocalCluster;
@@ -58,7 +57,6 @@ final class Simulation implements AutoCloseable {
     private final Set<Situation> situations = EnumSet.noneOf(Situation.class);
     private final ModelWriter writer;
     private final StoreModel model;
-    private final long clusterId;
 
     /** @param replica the only member that is not a voter */
     Simulation(LocalCluster cluster, LocalMember replica, long seed) {
@@ -70,11 +68,6 @@ final class Simulation implements AutoCloseable {
         RandomGenerator routing = Seeds.generator(seed, 1);
         this.writer = new ModelWriter(() -> client(healthyMember(routing)), Seeds.generator(seed, 2));
         this.model = writer.model();
-        this.clusterId = client(cluster.member(0))
-                .maintenance()
-                .status(StatusRequest.getDefaultInstance())
-                .getHeader()
-                .getClusterId();
     }
 
     /** Runs the simulation and returns the cases that occurred. */
@@ -89,7 +82,7 @@ final class Simulation implements AutoCloseable {
                 this::resumeAroundCompaction,
                 this::compactDuringSnapshot,
                 this::compactSlowReader,
-                this::resumeAfterDivergence,
+                this::resumeAnotherRequest,
                 this::resumeOnLaggingMember,
                 this::catchUpByRaftSnapshot,
                 this::restartMember,
@@ -233,11 +226,12 @@ final class Simulation implements AutoCloseable {
         }
     }
 
-    private void resumeAfterDivergence(Subscriber subscriber) {
-        subscriber.copy().diverge(model.revision(), clusterId + 1);
-        catchUp(subscriber);
-        subscriber.close();
-        subscriber.copy().diverge(model.revision() + 1, random.nextBoolean() ? clusterId : 0);
+    private void resumeAnotherRequest(Subscriber subscriber) {
+        SubscribeRequest.Builder request = SubscribeRequest.newBuilder().setBookmarkIntervalMs(10);
+        request.addRangesBuilder().setKey(ByteString.copyFromUtf8("another key"));
+        try (Subscriber other = newSubscriber(request.build(), subscriber.copy())) {
+            catchUp(other);
+        }
     }
 
     /** Resumes after a revision that the member has not applied, which it must not mistake for divergence. */
@@ -321,11 +315,15 @@ final class Simulation implements AutoCloseable {
                 .setBookmarkIntervalMs(10 + random.nextInt(10));
         ranges.forEach(range -> request.addRangesBuilder().setKey(range.key()).setRangeEnd(range.end()));
         ClientCopy copy = new ClientCopy(random.nextBoolean() ? ClientCopy.Mode.STAGING : ClientCopy.Mode.CLEARING);
+        return newSubscriber(options.apply(request).build(), copy);
+    }
+
+    private Subscriber newSubscriber(SubscribeRequest request, ClientCopy copy) {
         RandomGenerator routing = Seeds.generator(random.nextInt(), 0);
         return new Subscriber(
-                options.apply(request).build(),
+                request,
                 copy,
-                resumed -> new StreamChecker(resumed, model, clusterId, situations),
+                resumed -> new StreamChecker(resumed, model, situations),
                 () -> address(healthyMember(routing)),
                 situations);
     }

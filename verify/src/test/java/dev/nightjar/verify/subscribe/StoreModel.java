@@ -7,12 +7,16 @@ package dev.nightjar.verify.subscribe;
 import com.google.protobuf.ByteString;
 import dev.nightjar.api.v1.Event;
 import dev.nightjar.api.v1.KeyValue;
+import dev.nightjar.api.v1.SubscribeRequest;
 import dev.nightjar.verify.check.KeyRange;
 import java.util.Collections;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Objects;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
@@ -35,6 +39,12 @@ final class StoreModel {
     private final SortedMap<ByteString, KeyValue> staged = new TreeMap<>(KEY_ORDER);
     private long compactedRevision;
 
+    /** A position that a token stands for. */
+    record Position(SubscribeRequest subscribed, long revision) {}
+
+    /** The tokens that describe a prefix of this history. */
+    private final Map<String, Position> tokens = new HashMap<>();
+
     /** Creates the model of a store that is empty at {@code revision}, and compacted up to it. */
     StoreModel(long revision) {
         revisions.put(revision, new Revision(new TreeMap<>(KEY_ORDER), List.of()));
@@ -50,6 +60,41 @@ final class StoreModel {
     }
 
     void compact(long revision) {
+        compactedRevision = revision;
+    }
+
+    void addToken(String token, Position position) {
+        tokens.put(token, position);
+    }
+
+    @Nullable
+    Position positionOf(String token) {
+        return tokens.get(token);
+    }
+
+    void forgetTokens() {
+        tokens.clear();
+    }
+
+    /** Returns an action that rolls the model back to its current state. */
+    Runnable checkpoint() {
+        NavigableMap<Long, Revision> saved = new TreeMap<>(revisions);
+        Set<String> savedTokens = Set.copyOf(tokens.keySet());
+        long compacted = compactedRevision;
+        return () -> {
+            revisions.clear();
+            revisions.putAll(saved);
+            staged.clear();
+            staged.putAll(stateAt(revision()));
+            tokens.keySet().retainAll(savedTokens);
+            compactedRevision = compacted;
+        };
+    }
+
+    /** Discards the history, and continues with the staged entries at the given revision. */
+    void restartAt(long revision) {
+        revisions.clear();
+        revisions.put(revision, new Revision(new TreeMap<>(staged), List.of()));
         compactedRevision = revision;
     }
 

@@ -46,7 +46,6 @@ final class StreamChecker {
     private final SubscribeRequest request;
     private final List<KeyRange> ranges;
     private final StoreModel model;
-    private final long clusterId;
     private final Set<Situation> situations;
     private final boolean diverged;
     private final long revisionAtRequest;
@@ -58,18 +57,18 @@ final class StreamChecker {
     private long revision;
 
     /** @param situations receives the cases that occur */
-    StreamChecker(SubscribeRequest request, StoreModel model, long clusterId, Set<Situation> situations) {
-        this.request = request;
+    StreamChecker(SubscribeRequest request, StoreModel model, Set<Situation> situations) {
+        this.request =
+                request.toBuilder().clearResumeToken().clearBookmarkIntervalMs().build();
         this.ranges = request.getRangesList().stream()
                 .map(range -> new KeyRange(range.getKey(), range.getRangeEnd()))
                 .toList();
         this.model = model;
-        this.clusterId = clusterId;
         this.situations = situations;
-        this.revision = request.getResumeAfter();
+        StoreModel.Position position = model.positionOf(request.getResumeToken());
+        this.revision = position != null && position.subscribed().equals(this.request) ? position.revision() : 0;
         this.revisionAtRequest = model.revision();
-        this.diverged =
-                revision > model.revision() || (request.getClusterId() != 0 && request.getClusterId() != clusterId);
+        this.diverged = revision == 0 && !request.getResumeToken().isEmpty();
     }
 
     Phase phase() {
@@ -78,9 +77,13 @@ final class StreamChecker {
 
     /** Fails unless the response may follow the previous ones. */
     void accept(SubscribeResponse response) {
-        boolean identifiesCluster = phase == Phase.START || response.hasReset() || response.hasSynced();
-        assertThat(response.getClusterId()).as("cluster_id").isEqualTo(identifiesCluster ? clusterId : 0);
         long resumeRevision = response.getResumeRevision();
+        assertThat(response.getResumeToken().isEmpty())
+                .as("resume_token is absent")
+                .isEqualTo(resumeRevision == 0);
+        if (resumeRevision != 0) {
+            model.addToken(response.getResumeToken(), new StoreModel.Position(request, resumeRevision));
+        }
         switch (response.getKindCase()) {
             case RESET -> onReset(response.getReset().getReason(), resumeRevision);
             case SNAPSHOT -> onChunk(response.getSnapshot().getKvsList(), resumeRevision);
@@ -102,7 +105,7 @@ final class StreamChecker {
 
     private void onReset(Reset.Reason reason, long resumeRevision) {
         assertThat(resumeRevision).as("resume_revision of a reset").isZero();
-        if (phase == Phase.START && revision == 0) {
+        if (phase == Phase.START && revision == 0 && !diverged) {
             assertThat(reason).isEqualTo(Reset.Reason.INITIAL);
         } else if (phase == Phase.START && diverged) {
             assertThat(reason).isEqualTo(Reset.Reason.DIVERGED);

@@ -79,10 +79,8 @@ final class Subscriber implements AutoCloseable {
     }
 
     private Call open(String endpoint) {
-        SubscribeRequest request = template.toBuilder()
-                .setResumeAfter(copy.resumeAfter())
-                .setClusterId(copy.clusterId())
-                .build();
+        SubscribeRequest request =
+                template.toBuilder().setResumeToken(copy.resumeToken()).build();
         ManagedChannel channel = NettyChannelBuilder.forTarget(endpoint)
                 .usePlaintext()
                 .flowControlWindow(WINDOW_BYTES)

@@ -18,6 +18,7 @@ public final class RowTypes {
     public static final int USER = 11;
     public static final int ROLE = 12;
     public static final int MIN_TOKEN_REVISION = 13;
+    public static final int EPOCH = 14;
 
     private RowTypes() {}
 }

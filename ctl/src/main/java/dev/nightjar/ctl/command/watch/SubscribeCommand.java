@@ -60,10 +60,10 @@ public final class SubscribeCommand extends CtlCommand {
     private boolean prevKv;
 
     @Option(
-            names = "--resume-after",
-            paramLabel = "REVISION",
-            description = "Skip the state and print the changes after this revision.")
-    private long resumeAfter;
+            names = "--resume-token",
+            paramLabel = "TOKEN",
+            description = "Continue after the response with this token, which -w json and -w fields print.")
+    private String resumeToken = "";
 
     @Option(
             names = "--bookmark-interval",
@@ -83,13 +83,10 @@ public final class SubscribeCommand extends CtlCommand {
     }
 
     private SubscribeRequest request() {
-        if (resumeAfter < 0) {
-            throw CtlException.badArguments("--resume-after must not be negative");
-        }
         SubscribeRequest.Builder request = SubscribeRequest.newBuilder()
                 .setKeysOnly(keysOnly)
                 .setPrevKv(prevKv)
-                .setResumeAfter(resumeAfter);
+                .setResumeToken(resumeToken);
         if (bookmarkInterval != null) {
             if (bookmarkInterval.compareTo(MIN_BOOKMARK_INTERVAL) < 0
                     || bookmarkInterval.compareTo(MAX_BOOKMARK_INTERVAL) > 0) {

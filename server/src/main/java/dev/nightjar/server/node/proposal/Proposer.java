@@ -6,7 +6,6 @@ package dev.nightjar.server.node.proposal;
 
 import dev.nightjar.consensus.Consensus;
 import dev.nightjar.core.ApiError;
-import dev.nightjar.core.apply.CommandCodec.EntryOrigin;
 import dev.nightjar.server.node.proposal.LeaderAppender.LeaderProposal;
 import dev.nightjar.server.node.proposal.ProposalBatch.ProposalClass;
 import dev.nightjar.server.peer.PeerChannel;
@@ -33,6 +32,7 @@ import java.util.function.LongUnaryOperator;
  */
 public final class Proposer {
     private final Map<ProposalClass, ProposalBatcher> batchers = new EnumMap<>(ProposalClass.class);
+    private final PendingProposals pending;
     private final ProposalRouter router;
     private final LeaderAppender appender;
     private final Timeouts timeouts;
@@ -75,6 +75,7 @@ public final class Proposer {
         this.timeouts = limits.timeouts();
         this.spaceGuard = spaceGuard;
         this.appender = new LeaderAppender(consensus, leaseClock, callbackExecutor);
+        this.pending = pending;
         this.router = new ProposalRouter(pending, consensus, appender, network, System::nanoTime, timeouts.request());
 
         for (ProposalClass proposalClass : ProposalClass.values()) {
@@ -116,7 +117,7 @@ public final class Proposer {
         if (writes.stream().anyMatch(spaceGuard::shouldReject)) {
             PendingWrite.failAll(writes, ApiError.NO_SPACE);
         } else {
-            appender.append(PendingWrite.encodeEntry(EntryOrigin.NONE, writes), term, new LeaderProposal(writes));
+            appender.append(PendingWrite.encodeEntry(pending.nextOrigin(), writes), term, new LeaderProposal(writes));
         }
     }
 

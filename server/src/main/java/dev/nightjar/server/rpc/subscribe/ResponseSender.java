@@ -11,6 +11,8 @@ import dev.nightjar.api.v1.Synced;
 import dev.nightjar.server.rpc.ProtoEncoding;
 import dev.nightjar.wire.RawCall;
 import io.netty.buffer.ByteBuf;
+import java.nio.charset.StandardCharsets;
+import java.util.function.LongFunction;
 
 /**
  * Frames and sends the responses of one subscription, and records how far its client has come. Confined to the call's
@@ -18,20 +20,25 @@ import io.netty.buffer.ByteBuf;
  */
 final class ResponseSender {
     private static final int TAG_RESUME_REVISION = 0x08;
+    private static final int TAG_RESUME_TOKEN = 0x12;
     private static final int TAG_SNAPSHOT = 0x22;
     private static final int TAG_CHANGES = 0x32;
-    private static final int MAX_HEAD_BYTES = ProtoEncoding.PREFIX_BYTES + 2 * (1 + ProtoEncoding.MAX_VARINT_BYTES);
+    private static final int MAX_HEAD_BYTES =
+            ProtoEncoding.PREFIX_BYTES + 2 * (1 + ProtoEncoding.MAX_VARINT_BYTES) + 2 + ResumeToken.LENGTH;
 
     private final RawCall call;
-    private final long clusterId;
+    private final LongFunction<String> tokens;
     private long resumeRevision;
     private long sentBytes;
     private long lastSentNanos = System.nanoTime();
 
-    /** @param resumeAfter the revision that the client has, or 0 */
-    ResponseSender(RawCall call, long clusterId, long resumeAfter) {
+    /**
+     * @param tokens returns the resume token for a revision
+     * @param resumeAfter the revision that the client has, or 0
+     */
+    ResponseSender(RawCall call, LongFunction<String> tokens, long resumeAfter) {
         this.call = call;
-        this.clusterId = clusterId;
+        this.tokens = tokens;
         this.resumeRevision = resumeAfter;
     }
 
@@ -53,9 +60,7 @@ final class ResponseSender {
     }
 
     void reset(Reset.Reason reason) {
-        send(SubscribeResponse.newBuilder()
-                .setClusterId(clusterId)
-                .setReset(Reset.newBuilder().setReason(reason)));
+        send(SubscribeResponse.newBuilder().setReset(Reset.newBuilder().setReason(reason)));
     }
 
     /** Sends a copy of an encoded {@code SnapshotChunk}. */
@@ -66,7 +71,7 @@ final class ResponseSender {
     void synced(long revision) {
         send(SubscribeResponse.newBuilder()
                 .setResumeRevision(revision)
-                .setClusterId(clusterId)
+                .setResumeToken(tokens.apply(revision))
                 .setSynced(Synced.getDefaultInstance()));
     }
 
@@ -82,7 +87,7 @@ final class ResponseSender {
     void bookmark(long revision) {
         send(SubscribeResponse.newBuilder()
                 .setResumeRevision(revision)
-                .setClusterId(sentBytes == 0 ? clusterId : 0)
+                .setResumeToken(tokens.apply(revision))
                 .setBookmark(Bookmark.getDefaultInstance()));
     }
 
@@ -94,6 +99,10 @@ final class ResponseSender {
         int length = content.readableBytes();
         ByteBuf out = ProtoEncoding.beginFrame(call.buffer(MAX_HEAD_BYTES + length));
         ProtoEncoding.writeVarintField(out, TAG_RESUME_REVISION, revision);
+        if (revision != 0) {
+            ProtoEncoding.writeBytesField(
+                    out, TAG_RESUME_TOKEN, tokens.apply(revision).getBytes(StandardCharsets.US_ASCII));
+        }
         ProtoEncoding.writeVarint(out.writeByte(tag), length);
         sendFrame(ProtoEncoding.endFrame(out.writeBytes(content, content.readerIndex(), length)), revision);
     }

@@ -62,8 +62,8 @@ final class SubscribeCall extends ServerStreamCall<SubscribeRequest> {
         } else if (tryReserveWatcher(options.ranges())) {
             ReadPermission permission =
                     new ReadPermission(options, authorization.caller().user(), view);
-            subscriber = new Subscriber(call, options, request.getResumeAfter(), permission, context, this::finish);
-            subscriber.open(request.getClusterId());
+            subscriber = new Subscriber(call, options, permission, context, this::finish);
+            subscriber.open();
         }
     }
 

@@ -13,13 +13,23 @@ import dev.nightjar.core.watch.model.KeyRange;
 import dev.nightjar.core.watch.model.KeyRangeSet;
 import io.grpc.Status;
 import io.grpc.StatusException;
+import java.nio.ByteBuffer;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/** What a valid request subscribes to, apart from its starting point. */
-record SubscribeOptions(KeyRangeSet ranges, boolean keysOnly, boolean prevKv, long bookmarkIntervalNanos) {
+/** A valid request. */
+record SubscribeOptions(
+        KeyRangeSet ranges,
+        boolean keysOnly,
+        boolean prevKv,
+        long bookmarkIntervalNanos,
+        long changesAfter,
+        @Nullable ResumeToken resumeToken) {
     private static final long MIN_BOOKMARK_MILLIS = 10;
     private static final long MAX_BOOKMARK_MILLIS = 3_600_000;
     private static final long DEFAULT_BOOKMARK_MILLIS = 10_000;
@@ -32,8 +42,12 @@ record SubscribeOptions(KeyRangeSet ranges, boolean keysOnly, boolean prevKv, lo
      */
     static SubscribeOptions of(SubscribeRequest request, int maxKeyBytes) throws StatusException {
         KeyRangeSet ranges = parseRanges(request, maxKeyBytes);
-        if (request.getResumeAfter() < 0) {
-            throw invalid("resume_after", "must not be negative, got " + request.getResumeAfter());
+        ResumeToken token = ResumeToken.parse(request.getResumeToken());
+        if (token == null && !request.getResumeToken().isEmpty()) {
+            throw invalid("resume_token", "malformed; pass the token of a response unchanged, or none for a snapshot");
+        }
+        if (request.getChangesAfter() < 0) {
+            throw invalid("changes_after", "must not be negative, got " + request.getChangesAfter());
         }
         long millis = request.getBookmarkIntervalMs() == 0 ? DEFAULT_BOOKMARK_MILLIS : request.getBookmarkIntervalMs();
         if (millis < MIN_BOOKMARK_MILLIS || millis > MAX_BOOKMARK_MILLIS) {
@@ -42,7 +56,12 @@ record SubscribeOptions(KeyRangeSet ranges, boolean keysOnly, boolean prevKv, lo
                     "must be 0 or from " + MIN_BOOKMARK_MILLIS + " to " + MAX_BOOKMARK_MILLIS + ", got " + millis);
         }
         return new SubscribeOptions(
-                ranges, request.getKeysOnly(), request.getPrevKv(), TimeUnit.MILLISECONDS.toNanos(millis));
+                ranges,
+                request.getKeysOnly(),
+                request.getPrevKv(),
+                TimeUnit.MILLISECONDS.toNanos(millis),
+                request.getChangesAfter(),
+                token);
     }
 
     private static KeyRangeSet parseRanges(SubscribeRequest request, int maxKeyBytes) throws StatusException {
@@ -77,6 +96,29 @@ record SubscribeOptions(KeyRangeSet ranges, boolean keysOnly, boolean prevKv, lo
 
     private static StatusException invalid(String field, String problem) {
         return Status.INVALID_ARGUMENT.withDescription(field + ": " + problem).asException();
+    }
+
+    boolean changesOnly() {
+        return changesAfter != 0;
+    }
+
+    /** Returns a hash of what is subscribed. It does not depend on how the request orders or divides the ranges. */
+    long fingerprint() {
+        MessageDigest digest;
+        try {
+            digest = MessageDigest.getInstance("SHA-256");
+        } catch (NoSuchAlgorithmException e) {
+            throw new IllegalStateException("every JDK has SHA-256", e);
+        }
+        digest.update((byte) ((keysOnly ? 1 : 0) | (prevKv ? 2 : 0) | (changesOnly() ? 4 : 0)));
+        for (KeyRange range : ranges.ranges()) {
+            for (byte[] bound : List.of(range.key(), Objects.requireNonNullElse(range.upperBound(), new byte[0]))) {
+                digest.update(
+                        ByteBuffer.allocate(Integer.BYTES).putInt(bound.length).array());
+                digest.update(bound);
+            }
+        }
+        return ByteBuffer.wrap(digest.digest()).getLong();
     }
 
     /** Returns null if the caller may read every range. */

@@ -6,6 +6,7 @@ package dev.nightjar.server.rpc.subscribe;
 
 import dev.nightjar.api.v1.Reset;
 import dev.nightjar.core.ApiError;
+import dev.nightjar.core.cluster.Timeline;
 import dev.nightjar.core.mvcc.ReadView;
 import dev.nightjar.server.node.Node;
 import dev.nightjar.server.rpc.Errors;
@@ -43,6 +44,8 @@ final class Subscriber implements SubscriptionControl {
     private final Node node;
     private final Consumer<Status> finish;
     private final ResponseSender responses;
+    private final Timeline timeline;
+    private final long fingerprint;
 
     /** Why the next start needs a snapshot; null if it may resume. */
     private Reset.@Nullable Reason resetReason;
@@ -58,7 +61,6 @@ final class Subscriber implements SubscriptionControl {
     Subscriber(
             RawCall call,
             SubscribeOptions options,
-            long resumeAfter,
             ReadPermission permission,
             SubscribeContext context,
             Consumer<Status> finish) {
@@ -68,20 +70,25 @@ final class Subscriber implements SubscriptionControl {
         this.context = context;
         this.node = context.node();
         this.finish = finish;
-        responses = new ResponseSender(call, node.identity().clusterId(), resumeAfter);
+        timeline = node.registries().epochs().timeline();
+        fingerprint = options.fingerprint();
+        ResumeToken token = options.resumeToken();
+        responses = new ResponseSender(call, this::tokenAt, token == null ? 0 : token.revision());
+    }
+
+    private String tokenAt(long revision) {
+        return new ResumeToken(timeline.epochAt(revision), revision, fingerprint).encode();
     }
 
     /**
      * Starts the subscription. Only one that this member can resume skips the read barrier: a first snapshot is
-     * linearizable, and a revision that is unknown here may merely not be applied yet.
-     *
-     * @param clusterId the cluster that the client's revision comes from, or 0
+     * linearizable, and a position that is unknown here may merely not be applied yet.
      */
-    void open(long clusterId) {
+    void open() {
         context.observer().onSubscriptionCountChanged(1);
         context.permissions().add(this);
         scheduleBookmark(options.bookmarkIntervalNanos());
-        if (initialResetReason(clusterId) == null) {
+        if (initialResetReason() == null) {
             advance();
             return;
         }
@@ -89,7 +96,7 @@ final class Subscriber implements SubscriptionControl {
         node.afterReadBarrier(call.eventLoop(), error -> {
             awaitingBarrier = false;
             if (error == null) {
-                resetReason = initialResetReason(clusterId);
+                resetReason = initialResetReason();
                 run(this::advance);
             } else {
                 finish.accept(Errors.status(error));
@@ -97,13 +104,15 @@ final class Subscriber implements SubscriptionControl {
         });
     }
 
-    private Reset.@Nullable Reason initialResetReason(long clusterId) {
-        long resumeAfter = responses.resumeRevision();
-        if (resumeAfter == 0) {
-            return Reset.Reason.INITIAL;
+    private Reset.@Nullable Reason initialResetReason() {
+        long published = node.store().publishedRevision();
+        ResumeToken token = options.resumeToken();
+        if (token == null) {
+            return options.changesAfter() > published ? Reset.Reason.DIVERGED : Reset.Reason.INITIAL;
         }
-        boolean foreign = clusterId != 0 && clusterId != node.identity().clusterId();
-        if (foreign || resumeAfter > node.store().publishedRevision()) {
+        if (token.fingerprint() != fingerprint
+                || token.revision() > published
+                || !timeline.contains(token.epoch(), token.revision())) {
             return Reset.Reason.DIVERGED;
         }
         return isResumable() ? null : Reset.Reason.COMPACTED;
@@ -133,9 +142,28 @@ final class Subscriber implements SubscriptionControl {
         ChangeFeed changes = new ChangeFeed(call, permission.user(), responses, options, node, this);
         feed = changes;
         if (resetReason != null || !isResumable()) {
-            startSnapshot(changes, Objects.requireNonNullElse(resetReason, Reset.Reason.COMPACTED));
+            Reset.Reason reason = Objects.requireNonNullElse(resetReason, Reset.Reason.COMPACTED);
+            if (options.changesOnly()) {
+                skipSnapshot(changes, reason);
+            } else {
+                startSnapshot(changes, reason);
+            }
         } else if (tryWatch(changes, responses.resumeRevision())) {
             responses.bookmark(responses.resumeRevision());
+            changes.resume();
+        }
+    }
+
+    private void skipSnapshot(ChangeFeed changes, Reset.Reason reason) {
+        long revision = reason == Reset.Reason.INITIAL
+                ? options.changesAfter()
+                : node.store().publishedRevision();
+        resetReason = null;
+        if (revision < node.store().compactedRevision()) {
+            restart(true);
+        } else if (tryWatch(changes, revision)) {
+            responses.reset(reason);
+            responses.synced(revision);
             changes.resume();
         }
     }
@@ -182,13 +210,15 @@ final class Subscriber implements SubscriptionControl {
 
     /**
      * An auth change is visible before any later revision is, so data that passes this check was written before a
-     * revocation.
+     * revocation. The same holds for a change of the timeline.
      */
     @Override
     public boolean checkPermission() {
         ApiError denied = permission.check(node.registries().auth().view());
         if (denied != null) {
             finish.accept(Errors.status(denied));
+        } else if (timeline.isAbandoned()) {
+            finish.accept(Status.UNAVAILABLE.withDescription("the member's history was replaced; subscribe again"));
         }
         return !closed;
     }

@@ -4,7 +4,6 @@
  */
 package dev.nightjar.server.rpc.subscribe;
 
-import static dev.nightjar.server.rpc.subscribe.TestMember.CLUSTER_ID;
 import static dev.nightjar.server.rpc.subscribe.TestMember.MAX_REQUEST_BYTES;
 import static dev.nightjar.server.rpc.subscribe.TestMember.MAX_WATCHERS;
 import static dev.nightjar.server.rpc.subscribe.TestMember.bytes;
@@ -15,6 +14,9 @@ import static dev.nightjar.server.rpc.subscribe.TestSubscription.entries;
 import static dev.nightjar.server.rpc.subscribe.TestSubscription.events;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.api.etcdserverpb.AlarmRequest;
+import dev.nightjar.api.etcdserverpb.AlarmRequest.AlarmAction;
+import dev.nightjar.api.etcdserverpb.AlarmType;
 import dev.nightjar.api.etcdserverpb.WatchCreateRequest;
 import dev.nightjar.api.etcdserverpb.WatchGrpc;
 import dev.nightjar.api.etcdserverpb.WatchRequest;
@@ -23,6 +25,8 @@ import dev.nightjar.api.v1.Event;
 import dev.nightjar.api.v1.KeyRange;
 import dev.nightjar.api.v1.SubscribeRequest;
 import dev.nightjar.api.v1.SubscribeResponse;
+import dev.nightjar.core.apply.CommandType;
+import dev.nightjar.core.apply.Result;
 import dev.nightjar.server.rpc.ChunkedResponse.MinReadRate;
 import dev.nightjar.wire.inprocess.InProcessResponses;
 import io.grpc.Status;
@@ -32,6 +36,8 @@ import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -67,7 +73,9 @@ final class SubscribeTest {
         member.put("2", List.of("c", "cc", "ab"));
 
         assertThat(describe(snapshot)).containsExactly("reset INITIAL", "snapshot a=1 ab=1 c=1", "synced @2");
-        assertThat(snapshot).extracting(SubscribeResponse::getClusterId).containsExactly(CLUSTER_ID, 0L, CLUSTER_ID);
+        assertThat(snapshot)
+                .extracting(response -> response.getResumeToken().isEmpty())
+                .containsExactly(true, true, false);
         assertThat(describe(subscription.next())).isEqualTo("changes c=2 ab=2 @3");
         assertThat(member.node.store().pinnedRevisions()).isZero();
     }
@@ -81,41 +89,119 @@ final class SubscribeTest {
     @Test
     void a_resumed_stream_starts_with_a_bookmark_and_continues_after_it() throws Exception {
         member.put("a", "1");
+        String token = currentToken(prefixes("a", "b"));
         member.put("a", "2");
 
-        List<SubscribeResponse> responses = member.subscribe(
-                        prefixes("a").setResumeAfter(2).setClusterId(CLUSTER_ID))
-                .readTo(3);
-
-        assertThat(describe(responses)).containsExactly("bookmark @2", "changes a=2 @3");
-        assertThat(responses).extracting(SubscribeResponse::getClusterId).containsExactly(CLUSTER_ID, 0L);
+        for (SubscribeRequest.Builder equivalent : List.of(
+                prefixes("a", "b").setBookmarkIntervalMs(999_999),
+                prefixes("b", "ab", "a"),
+                prefixes().addRanges(range("a", "c")))) {
+            assertThat(describe(
+                            member.subscribe(equivalent.setResumeToken(token)).readTo(3)))
+                    .containsExactly("bookmark @2", "changes a=2 @3");
+        }
     }
 
     @Test
-    void a_future_revision_and_another_cluster_get_a_diverged_reset() throws Exception {
-        member.put("a", "1");
+    void a_token_for_another_request_gets_a_diverged_reset() throws Exception {
+        String token = currentToken(prefixes().addRanges(range("a", "bc")));
         for (SubscribeRequest.Builder request : List.of(
-                prefixes("a").setResumeAfter(3),
-                prefixes("a").setResumeAfter(Long.MAX_VALUE),
-                prefixes("a").setResumeAfter(2).setClusterId(CLUSTER_ID + 1))) {
-            assertThat(describe(member.subscribe(request).readTo(2)))
+                prefixes().addRanges(range("a", "")),
+                prefixes().addRanges(range("a", "\0")),
+                prefixes().addRanges(range("ab", "c")),
+                prefixes("x").addRanges(range("a", "bc")),
+                prefixes().addRanges(range("a", "bc")).setKeysOnly(true),
+                prefixes().addRanges(range("a", "bc")).setPrevKv(true),
+                prefixes().addRanges(range("a", "bc")).setChangesAfter(1))) {
+            assertThat(describe(member.subscribe(request.setResumeToken(token)).readTo(1)))
+                    .containsExactly("reset DIVERGED", "synced @1");
+        }
+    }
+
+    @Test
+    void a_future_revision_and_another_epoch_get_a_diverged_reset() throws Exception {
+        member.put("a", "1");
+        ResumeToken valid = Objects.requireNonNull(ResumeToken.parse(currentToken(prefixes("a"))));
+        for (ResumeToken token : List.of(
+                new ResumeToken(valid.epoch(), 3, valid.fingerprint()),
+                new ResumeToken(valid.epoch(), Long.MAX_VALUE, valid.fingerprint()),
+                new ResumeToken(~valid.epoch(), 2, valid.fingerprint()))) {
+            assertThat(describe(member.subscribe(prefixes("a").setResumeToken(token.encode()))
+                            .readTo(2)))
                     .containsExactly("reset DIVERGED", "snapshot a=1", "synced @2");
         }
     }
 
     @Test
+    void a_damaged_token_is_an_invalid_argument() throws Exception {
+        String token = currentToken(prefixes("a"));
+        for (int i = 0; i < token.length(); i++) {
+            for (String damage : List.of("", "=", "é", token.charAt(i) == 'B' ? "C" : "B")) {
+                String damaged = token.substring(0, i) + damage + token.substring(i + 1);
+                assertInvalid(member.subscribe(prefixes("a").setResumeToken(damaged)), "resume_token");
+            }
+        }
+    }
+
+    @Test
+    void disarming_the_corrupt_alarm_ends_streams_and_invalidates_tokens() throws Exception {
+        String token = currentToken(prefixes("a"));
+        TestSubscription open = member.subscribe(prefixes("a")).synced();
+        for (AlarmAction action : List.of(AlarmAction.ACTIVATE, AlarmAction.DEACTIVATE)) {
+            AlarmRequest request = AlarmRequest.newBuilder()
+                    .setAction(action)
+                    .setAlarm(AlarmType.CORRUPT)
+                    .build();
+            CompletableFuture<Result> applied = new CompletableFuture<>();
+            member.node.submit(CommandType.ALARM, request.toByteArray(), applied::complete);
+            assertThat(applied.join()).isInstanceOf(Result.Alarms.class);
+        }
+        member.put("a", "1");
+
+        assertThat(open.end().getCode()).isEqualTo(Status.Code.UNAVAILABLE);
+        assertThat(describe(
+                        member.subscribe(prefixes("a").setResumeToken(token)).next()))
+                .isEqualTo("reset DIVERGED");
+    }
+
+    @Test
+    void a_feed_of_changes_has_empty_snapshots_and_resumes_by_token() throws Exception {
+        member.put("a", "1");
+        member.put("a", "2");
+        List<SubscribeResponse> feed =
+                member.subscribe(prefixes("a").setChangesAfter(2)).readTo(3);
+        assertThat(describe(feed)).containsExactly("reset INITIAL", "synced @2", "changes a=2 @3");
+        member.compact(3, true);
+
+        String token = feed.getLast().getResumeToken();
+        assertThat(describe(member.subscribe(prefixes("a").setChangesAfter(2).setResumeToken(token))
+                        .next()))
+                .isEqualTo("bookmark @3");
+        assertThat(describe(member.subscribe(prefixes("a").setChangesAfter(2)).readTo(3)))
+                .containsExactly("reset COMPACTED", "synced @3");
+        assertThat(describe(member.subscribe(prefixes("a").setChangesAfter(4)).readTo(3)))
+                .containsExactly("reset DIVERGED", "synced @3");
+    }
+
+    @Test
     void a_stream_resumes_after_the_compacted_revision_and_resets_below_it() throws Exception {
         member.put("1", List.of("a", "ab"));
+        String below = currentToken(prefixes("a"));
         long compacted = member.deletePrefix("ab");
+        String at = currentToken(prefixes("a").setPrevKv(true));
         member.deletePrefix("a");
         member.compact(compacted, true);
 
-        assertThat(describe(member.subscribe(prefixes("a").setPrevKv(true).setResumeAfter(compacted))
+        assertThat(describe(member.subscribe(prefixes("a").setPrevKv(true).setResumeToken(at))
                         .readTo(4)))
                 .containsExactly("bookmark @3", "changes -a(a=1) @4");
-        assertThat(describe(member.subscribe(prefixes("a").setResumeAfter(compacted - 1))
-                        .readTo(4)))
+        assertThat(describe(
+                        member.subscribe(prefixes("a").setResumeToken(below)).readTo(4)))
                 .containsExactly("reset COMPACTED", "synced @4");
+    }
+
+    private String currentToken(SubscribeRequest.Builder request) throws Exception {
+        return member.subscribe(request).readTo(1).getLast().getResumeToken();
     }
 
     @Test
@@ -175,12 +261,13 @@ final class SubscribeTest {
     @Test
     void only_a_transaction_that_exceeds_a_response_is_split() throws Exception {
         long start = member.fill("a", 6000, 1000);
-        TestSubscription live = member.subscribe(prefixes("a").setPrevKv(true)).synced();
+        TestSubscription live = member.subscribe(prefixes("a").setPrevKv(true));
+        String token = live.readTo(start).getLast().getResumeToken();
         member.fill("a", 2000, 1000);
         long large = member.deletePrefix("a");
         long end = member.fill("a", 2000, 1000);
         TestSubscription resumed =
-                member.subscribe(prefixes("a").setPrevKv(true).setResumeAfter(start));
+                member.subscribe(prefixes("a").setPrevKv(true).setResumeToken(token));
 
         for (TestSubscription subscription : List.of(live, resumed)) {
             List<SubscribeResponse> responses = subscription.readTo(end);
@@ -292,7 +379,8 @@ final class SubscribeTest {
         fields.put(prefixes().addRanges(range("b", "a")), "ranges[0].range_end");
         fields.put(prefixes().addRanges(range("k".repeat(MAX_REQUEST_BYTES + 1), "")), "ranges[0].key");
         fields.put(prefixes().addRanges(range("a", "k".repeat(MAX_REQUEST_BYTES))), "ranges[0].range_end");
-        fields.put(prefixes("a").setResumeAfter(-1), "resume_after");
+        fields.put(prefixes("a").setChangesAfter(-1), "changes_after");
+        fields.put(prefixes("a").setResumeToken("1"), "resume_token");
         for (long millis : new long[] {-1, 9, 3_600_001, Long.MAX_VALUE}) {
             fields.put(prefixes("a").setBookmarkIntervalMs(millis), "bookmark_interval_ms");
         }

@@ -68,7 +68,7 @@ import org.jspecify.annotations.Nullable;
 
 /** A single member with the KV, Auth, Watch and Subscription services on an in-process channel. */
 final class TestMember implements AutoCloseable {
-    static final long CLUSTER_ID = 3;
+    private static final long CLUSTER_ID = 3;
     static final int MAX_REQUEST_BYTES = 2 << 20;
     static final int MAX_WATCHERS = 10_001;
 

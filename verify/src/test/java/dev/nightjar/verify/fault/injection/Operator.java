@@ -50,7 +50,7 @@ import java.util.stream.Stream;
  * As in a script, each step immediately follows the previous response, and checks that every member already reflects
  * the acknowledged change. Not thread-safe.
  */
-record Operator(TestedCluster cluster, RandomGenerator random) {
+public record Operator(TestedCluster cluster, RandomGenerator random) {
     /** The value of {@code --quota-backend-bytes} that {@link #exceedQuota} needs. */
     static final int QUOTA_BYTES = 24 << 20;
 
@@ -318,7 +318,7 @@ record Operator(TestedCluster cluster, RandomGenerator random) {
     }
 
     /** Adds a member, retrying after errors, and returns its ID. */
-    static long add(ApiClient api, String peerUrl, boolean asLearner) {
+    public static long add(ApiClient api, String peerUrl, boolean asLearner) {
         long[] id = {0};
         Await.untilSuccess("a new member", TIMEOUT, () -> {
             id[0] = idOf(api, peerUrl);
@@ -346,7 +346,7 @@ record Operator(TestedCluster cluster, RandomGenerator random) {
     }
 
     /** Removes a member, retrying after errors. */
-    static void remove(ApiClient api, String peerUrl) {
+    public static void remove(ApiClient api, String peerUrl) {
         Await.untilSuccess("removal", TIMEOUT, () -> {
             long id = idOf(api, peerUrl);
             if (id != 0) {

@@ -1,0 +1,71 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.core.cluster;
+
+import java.util.List;
+
+/**
+ * The epochs of one history, which {@link EpochRegistry} explains. An epoch covers the revisions from its start to the
+ * start of the next one, both inclusive. Thread-safe; an epoch is added before any later revision is published.
+ */
+public final class Timeline {
+    /** The ID of an epoch that cannot be told from those of other histories. No timeline contains it. */
+    static final long UNKNOWN = 0;
+
+    private volatile List<Epoch> epochs;
+    private volatile boolean abandoned;
+
+    /** @param startRevision the revision before the Raft entry with this index and term was applied */
+    record Epoch(long index, long term, long id, long startRevision) {}
+
+    Timeline(List<Epoch> epochs) {
+        this.epochs = List.copyOf(epochs);
+    }
+
+    /** Returns the ID of the newest epoch that covers a published revision, or else one that no timeline contains. */
+    public long epochAt(long revision) {
+        List<Epoch> all = epochs;
+        for (int i = all.size() - 1; i >= 0; i--) {
+            if (covers(all, i, revision)) {
+                return all.get(i).id();
+            }
+        }
+        return UNKNOWN;
+    }
+
+    /** Returns whether this history had a revision during an epoch. The revision must already be published. */
+    public boolean contains(long epoch, long revision) {
+        List<Epoch> all = epochs;
+        for (int i = all.size() - 1; i >= 0; i--) {
+            if (all.get(i).id() == epoch) {
+                return covers(all, i, revision);
+            }
+        }
+        return false;
+    }
+
+    private static boolean covers(List<Epoch> all, int i, long revision) {
+        return all.get(i).id() != UNKNOWN
+                && all.get(i).startRevision() <= revision
+                && (i == all.size() - 1 || revision <= all.get(i + 1).startRevision());
+    }
+
+    /** Returns whether the store has moved to a history that is not known to continue this one. */
+    public boolean isAbandoned() {
+        return abandoned;
+    }
+
+    void abandon() {
+        abandoned = true;
+    }
+
+    List<Epoch> epochs() {
+        return epochs;
+    }
+
+    void setEpochs(List<Epoch> next) {
+        epochs = List.copyOf(next);
+    }
+}
