@@ -60,17 +60,9 @@ public interface CallConnection {
      */
     void reserveResponse(long expectedBytes, Runnable task);
 
-    /** Returns whether the process has enough direct memory for a response of this size. Thread-safe. */
-    boolean hasMemoryFor(long bytes);
-
-    /**
-     * Returns whether unread responses hold so much memory that large messages should be sent in parts. Each stalled
-     * client then holds one part instead of a whole message.
-     */
-    default boolean prefersParts() {
-        return false;
-    }
-
     /** Returns the number of bytes that are queued but not yet written to the socket. */
     long queuedBytes();
+
+    /** Returns the account that must be asked before a large response is built. Thread-safe, unlike the account. */
+    ResponsePool.Account memory();
 }

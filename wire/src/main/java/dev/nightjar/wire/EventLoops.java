@@ -58,6 +58,9 @@ public final class EventLoops implements AutoCloseable {
     /** The TCP keepalive interval; detects an unreachable client within minutes. */
     private static final int TCP_KEEPALIVE_SECONDS = 15;
 
+    /** Otherwise the kernel holds megabytes for each slow reader, and reports its progress only in steps of that size. */
+    private static final long MAX_UNSENT_BYTES = 256 << 10;
+
     private final MultiThreadIoEventLoopGroup group;
     private final List<EventLoop> all;
     private final boolean epoll;
@@ -151,6 +154,7 @@ public final class EventLoops implements AutoCloseable {
         }
         if (epoll) {
             bootstrap
+                    .childOption(EpollChannelOption.TCP_NOTSENT_LOWAT, MAX_UNSENT_BYTES)
                     .childOption(EpollChannelOption.TCP_KEEPIDLE, TCP_KEEPALIVE_SECONDS)
                     .childOption(EpollChannelOption.TCP_KEEPINTVL, TCP_KEEPALIVE_SECONDS);
         }

@@ -48,12 +48,6 @@ public interface HttpCall extends CallConnection {
         send(lines);
     }
 
-    /**
-     * Adds response bytes that the caller buffers itself to the port's backlog of unread responses. Pass a negative
-     * value when they are freed.
-     */
-    void addBufferedBytes(int bytes);
-
     /** Ends the response. The remainder of the request is discarded. */
     void end();
 

@@ -23,7 +23,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Limits the inbound memory held by connections, open calls and their requests, across all transports and ports that
- * share the budget. Outbound memory is limited by {@code ResponseLimiter}.
+ * share the budget. Outbound memory is limited by the {@link ResponsePool}.
  *
  * <p>Thread-safe. An {@link Account} and its reservations are confined to the connection's event loop.
  */

@@ -17,8 +17,6 @@ import java.time.Duration;
  * @param keepaliveInterval idle time after which the server sends a ping; zero disables pings
  * @param keepaliveTimeout how long the server waits for the acknowledgement of a ping
  * @param streamQueueBytes queued response bytes at which a call becomes unwritable
- * @param backlogBytes budget for the queued response bytes of all calls together; the per-call limit shrinks as it
- *     fills up
  */
 public record WireLimits(
         int maxMessageBytes,
@@ -28,8 +26,7 @@ public record WireLimits(
         Duration keepaliveMinTime,
         Duration keepaliveInterval,
         Duration keepaliveTimeout,
-        int streamQueueBytes,
-        long backlogBytes) {
+        int streamQueueBytes) {
 
     /**
      * Several times the size of the largest known tokens. Kept low because each connection can hold an incomplete
@@ -38,9 +35,6 @@ public record WireLimits(
     private static final int MAX_HEADER_LIST_BYTES = 64 * 1024;
 
     private static final int STREAM_QUEUE_BYTES = 1024 * 1024;
-
-    /** Lets about a hundred slow readers fill their stream queues. */
-    private static final long BACKLOG_BYTES = 128L << 20;
 
     /** Returns the defaults, which match etcd's where it has the same limit. */
     public static WireLimits defaults() {
@@ -52,7 +46,6 @@ public record WireLimits(
                 Duration.ofSeconds(5),
                 Duration.ofHours(2),
                 Duration.ofSeconds(20),
-                STREAM_QUEUE_BYTES,
-                BACKLOG_BYTES);
+                STREAM_QUEUE_BYTES);
     }
 }

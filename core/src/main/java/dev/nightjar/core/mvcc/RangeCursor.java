@@ -408,6 +408,8 @@ public final class RangeCursor implements ChunkedRead {
     private void unblockCompaction() {
         if (records instanceof ScannedRecords scanned
                 && reader.isObsolete()
+                && budget.usedBytes() + scanned.remaining * Long.BYTES
+                        <= budget.limitBytes() / 4 // the rest is for sorts
                 && tryCharge(scanned.remaining * Long.BYTES)) {
             records = scanned.bufferRemaining();
             reader.unpin();

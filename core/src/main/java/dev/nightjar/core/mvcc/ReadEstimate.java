@@ -67,9 +67,9 @@ public final class ReadEstimate {
         }
     }
 
-    /** Returns the memory that {@link MvccStore#cursor} charges to its budget for sorting. */
-    public long sortBytes(RangeQuery query) {
-        if (query.countOnly() || query.isInKeyOrder() || query.isSingleKey()) {
+    /** Returns the memory that a {@link MvccStore#cursor} needs for the addresses that it buffers or sorts. */
+    public long cursorBytes(RangeQuery query) {
+        if (query.countOnly() || query.isSingleKey()) {
             return 0;
         }
         long limit = query.limit();
@@ -78,6 +78,8 @@ public final class ReadEstimate {
             maxKeys = Math.min(
                     maxKeys, store.range(query.atRevision(0).withCountOnly()).count());
         }
-        return Math.min(maxKeys, Integer.MAX_VALUE) * RangeCursor.SORT_ENTRY_BYTES;
+        return query.isInKeyOrder()
+                ? Math.min(maxKeys, RangeCursor.MAX_BUFFERED_KEYS) * Long.BYTES
+                : Math.min(maxKeys, Integer.MAX_VALUE) * RangeCursor.SORT_ENTRY_BYTES;
     }
 }

@@ -145,7 +145,7 @@ final class ChunkedSender {
             unsynced.scheduleChunked(stream);
         } else if (response.hasChunk()) {
             write(watcher, response);
-        } else if (acceptsChunk(stream, response)) {
+        } else if (acceptsChunk(stream, response) && stream.sink.hasMemoryForChunk()) {
             state.beingRead = response;
             scheduler.readHistory(reads, response::read, _ -> onRead(watcher, response));
         } else if (!state.stalled) {

@@ -89,6 +89,11 @@ public interface WatchSink {
      */
     boolean acceptsChunk();
 
+    /** Returns whether there is memory to read another chunk, with the same contract as {@link #acceptsChunk}. */
+    default boolean hasMemoryForChunk() {
+        return true;
+    }
+
     /** Sends the next chunk of the current response. */
     void chunk(EventBatch batch, boolean last);
 

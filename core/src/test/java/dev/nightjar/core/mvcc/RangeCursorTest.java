@@ -275,9 +275,9 @@ class RangeCursorTest {
             putMany(store, 1000, "value");
             ReadEstimate estimate = new ReadEstimate(store);
             RangeQuery sorted = all().withSort(SortTarget.VALUE, SortOrder.DESCEND);
-            assertThat(estimate.sortBytes(sorted.withLimit(5))).isEqualTo(10L * RangeCursor.SORT_ENTRY_BYTES);
+            assertThat(estimate.cursorBytes(sorted.withLimit(5))).isEqualTo(10L * RangeCursor.SORT_ENTRY_BYTES);
             for (long limit : new long[] {0, 500, 1000, 1L << 31, 1L << 62, Long.MAX_VALUE}) {
-                assertThat(estimate.sortBytes(sorted.withLimit(limit)))
+                assertThat(estimate.cursorBytes(sorted.withLimit(limit)))
                         .as("limit %d", limit)
                         .isEqualTo(1000L * RangeCursor.SORT_ENTRY_BYTES);
             }

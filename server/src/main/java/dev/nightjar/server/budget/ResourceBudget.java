@@ -6,6 +6,7 @@ package dev.nightjar.server.budget;
 
 import com.sun.management.UnixOperatingSystemMXBean;
 import dev.nightjar.wire.RequestBudget;
+import dev.nightjar.wire.ResponsePool;
 import io.netty.util.internal.PlatformDependent;
 import java.lang.management.ManagementFactory;
 
@@ -23,6 +24,8 @@ public record ResourceBudget(long heapBytes, long maxDirectBytes, long indexByte
 
     /** Limits the key index, in bytes. The start script derives it from the memory limit. */
     private static final String MAX_INDEX_BYTES_PROPERTY = "nightjar.maxIndexBytes";
+
+    private static final long MIN_RESPONSE_POOL_BYTES = 4 << 20;
 
     private static final int UNCAPPED = Integer.MAX_VALUE;
 
@@ -107,7 +110,7 @@ public record ResourceBudget(long heapBytes, long maxDirectBytes, long indexByte
     }
 
     /** Returns the direct memory for network buffers. Initializes Netty, so logging must be set up first. */
-    public long directBytes() {
+    private long directBytes() {
         return Math.min(maxDirectBytes, PlatformDependent.maxDirectMemory());
     }
 
@@ -141,6 +144,22 @@ public record ResourceBudget(long heapBytes, long maxDirectBytes, long indexByte
                         callBytes / 3 * 2, requestBytes / 4, Math.min(2L * maxMessageBytes, heapBytes / 4)),
                 new RequestBudget.Limits(callBytes / 3, requestBytes / 4, PEER_HTTP_BYTES),
                 System::nanoTime);
+    }
+
+    /**
+     * Returns a new pool for the responses to clients. The rest of the direct memory is for requests, peers and the
+     * allocator's fragmentation.
+     *
+     * @param maxBytes caps its size, or 0
+     */
+    public ResponsePool newResponsePool(long maxBytes) {
+        long bytes = directBytes() / 8 * 3;
+        return new ResponsePool(maxBytes == 0 ? bytes : Math.min(bytes, Math.max(maxBytes, MIN_RESPONSE_POOL_BYTES)));
+    }
+
+    /** Returns the limit on the unread bytes of one connection; a little more than its client gets for transfers. */
+    public long connectionQueueBytes() {
+        return directBytes() / 32 * 9;
     }
 
     /** Returns the size of the requests in progress at which a peer stream stops reading. */

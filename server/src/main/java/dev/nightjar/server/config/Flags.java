@@ -334,10 +334,10 @@ final class Flags {
             define(LIMITS, "max-txn-ops", UINT, "128").help("Maximum number of operations in a transaction.");
     static final Flag<Long> MAX_CONCURRENT_STREAMS = define(LIMITS, "max-concurrent-streams", UINT32, "4294967295")
             .help("Maximum number of concurrent streams per client connection.");
-    static final Flag<Long> MAX_UNREAD_BYTES = define(LIMITS, "max-unread-bytes", UINT, "134217728")
-            .help("Maximum memory for responses that clients have not read yet, across all connections; capped at"
-                    + " one eighth of the maximum heap. Per-stream queues shrink as it fills; no events are dropped."
-                    + " Not an etcd flag.");
+    static final Flag<Long> MAX_UNREAD_BYTES = define(LIMITS, "max-unread-bytes", UINT, "0")
+            .help("Maximum memory for responses that clients have not read yet, across all connections; at "
+                    + "least 4 MiB. 0 means the most that is allowed, 3/8 of the direct memory. When it is full, "
+                    + "calls wait and stalled readers are evicted. Not an etcd flag.");
     static final Flag<Duration> WATCH_PROGRESS_NOTIFY_INTERVAL = define(
                     LIMITS, "watch-progress-notify-interval", DURATION, "0s")
             .help("Interval between progress notifications for idle watchers that requested them. 0 means 10m;"

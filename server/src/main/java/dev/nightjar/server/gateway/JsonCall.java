@@ -10,6 +10,7 @@ import com.google.protobuf.Message;
 import dev.nightjar.wire.HttpCall;
 import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.RequestBudget;
+import dev.nightjar.wire.ResponsePool;
 import dev.nightjar.wire.TimeSlicedQueue;
 import io.grpc.Metadata;
 import io.grpc.Status;
@@ -364,17 +365,12 @@ final class JsonCall implements RawCall, HttpCall.Listener, JsonRequestReader.Si
     }
 
     @Override
-    public boolean prefersParts() {
-        return http.prefersParts();
-    }
-
-    @Override
-    public boolean hasMemoryFor(long bytes) {
-        return http.hasMemoryFor(bytes);
-    }
-
-    @Override
     public long queuedBytes() {
         return http.queuedBytes() + writer.backlogBytes();
+    }
+
+    @Override
+    public ResponsePool.Account memory() {
+        return http.memory();
     }
 }

@@ -135,11 +135,14 @@ final class JsonResponseWriter {
      * Converts a small backlog immediately, or offloads the next batch of a large one if the connection is writable.
      */
     void advance() {
+        chargeBacklog(); // first, because a call with a backlog does not wait for memory
         ByteBuf pending = backlog;
         if (pending != null && !isFull()) {
             writeJson(convertBatch(pending, partsLineBytes));
-            if (!pending.isReadable()) {
+            if (backlog != null) { // a copy, so that an incomplete tail does not retain its whole chunk
+                ByteBuf tail = pending.isReadable() ? pending.copy() : null;
                 releaseBacklog();
+                backlog = tail;
             }
         } else if (pending != null && !converting && http.isWritable()) {
             converting = true;
@@ -264,9 +267,9 @@ final class JsonResponseWriter {
     }
 
     private void chargeBacklog() {
-        int now = backlogBytes();
+        int now = backlog == null ? 0 : backlog.capacity();
         if (now != chargedBytes) {
-            http.addBufferedBytes(now - chargedBytes);
+            http.memory().addBuffered(now - chargedBytes);
             chargedBytes = now;
         }
     }

@@ -85,11 +85,15 @@ public final class ClientListener {
             throws ListenException, ConfigException {
         List<ServerUrl> httpUrls = config.http().listenUrls();
         WireServer.Builder grpc = builder(config, loops, budget, config.client().listenUrls())
+                .responses(services.responses())
                 .http(httpUrls.isEmpty() ? handler : GRPC_ONLY);
         // Where gRPC shares a TLS port with HTTP, etcd serves it through Go's HTTP server, which has no ping policy.
         grpc.tlsPingPolicy(!httpUrls.isEmpty());
         services.register(grpc);
-        WireServer http = builder(config, loops, budget, httpUrls).http(handler).start();
+        WireServer http = builder(config, loops, budget, httpUrls)
+                .responses(services.responses())
+                .http(handler)
+                .start();
         try {
             InProcessChannel inProcess = services.newInProcessChannel(loops, budget);
             return new ClientListener(grpc.start(), http, inProcess, services.calls());
@@ -113,7 +117,7 @@ public final class ClientListener {
         WireServer.Builder builder = WireServer.builder(loops)
                 .limits(limits(config))
                 .budget(budget)
-                .directMemory(config.budget().directBytes())
+                .connectionQueueBytes(config.budget().connectionQueueBytes())
                 .reusePort(config.reusePort())
                 .tlsPingPolicy(false);
         ListenUrls.toAddresses(urls).forEach(builder::listen);
@@ -134,8 +138,7 @@ public final class ClientListener {
                 grpc.keepaliveMinTime(),
                 grpc.keepaliveInterval(),
                 grpc.keepaliveTimeout(),
-                defaults.streamQueueBytes(),
-                grpc.maxUnreadBytes());
+                defaults.streamQueueBytes());
     }
 
     public List<SocketAddress> grpcAddresses() {

@@ -45,6 +45,7 @@ import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.HttpHandler;
 import dev.nightjar.wire.RawHandler;
 import dev.nightjar.wire.RequestBudget;
+import dev.nightjar.wire.ResponsePool;
 import dev.nightjar.wire.inprocess.InProcessChannel;
 import dev.nightjar.wire.server.WireServer;
 import io.grpc.MethodDescriptor;
@@ -79,6 +80,7 @@ public final class ClientServices {
             ReflectionService.METHODS.getLast());
 
     private final ServerConfig config;
+    private final ResponsePool responses;
     private final InFlightCalls calls;
     private final Map<String, RawHandler> handlers;
     private final HealthService health;
@@ -97,6 +99,10 @@ public final class ClientServices {
             ScheduledExecutorService timer,
             BiFunction<String, RawHandler, RawHandler> decorator) {
         this.config = config;
+        responses = config.budget().newResponsePool(config.client().grpc().maxUnreadBytes());
+        metrics.responsePoolUsed.bind(responses::usedBytes);
+        metrics.responsePoolLimit.bind(responses::limitBytes);
+        metrics.responsePoolEvictions.bind(responses::evictions);
         this.calls = calls;
         long memberId = node.identity().memberId().value();
         ServerConfig.Requests requests = config.requests();
@@ -179,12 +185,17 @@ public final class ClientServices {
         }
     }
 
+    ResponsePool responses() {
+        return responses;
+    }
+
     InProcessChannel newInProcessChannel(EventLoops loops, RequestBudget budget) {
         return new InProcessChannel(
                 handlers,
                 loops,
                 calls,
                 budget,
+                responses,
                 config.requests().maxMessageBytes(),
                 config.budget().inProcessResponseBytes());
     }

@@ -70,7 +70,7 @@ public final class PeerListener implements AutoCloseable {
             WireServer.Builder builder = connections
                     .register(WireServer.builder(loops), maxConnections)
                     .budget(config.budget().newPeerRequestBudget(Transport.MAX_MESSAGE_BYTES))
-                    .directMemory(config.budget().directBytes())
+                    .connectionQueueBytes(config.budget().connectionQueueBytes())
                     .http(handler)
                     .reusePort(config.reusePort());
             ListenUrls.toAddresses(urls).forEach(builder::listen);

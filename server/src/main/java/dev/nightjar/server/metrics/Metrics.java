@@ -232,6 +232,14 @@ public final class Metrics {
     public final CallbackMetric requestBudgetRejections = registry.callbackCounter(
             "nightjar_request_budget_rejections_total",
             "Connections, calls and requests rejected or evicted because the memory limit was reached.");
+    public final CallbackMetric responsePoolUsed = registry.callbackGauge(
+            "nightjar_response_pool_used_bytes", "Memory of responses that are being built or have not been read.");
+    public final CallbackMetric responsePoolLimit = registry.callbackGauge(
+            "nightjar_response_pool_limit_bytes",
+            "Memory limit for responses that are being built or have not been read.");
+    public final CallbackMetric responsePoolEvictions = registry.callbackCounter(
+            "nightjar_response_pool_evictions_total",
+            "Calls ended because their clients had stopped reading while others waited for memory.");
     private final Counter clientRequests = registry.counter(
             "etcd_server_client_requests_total", "Accepted calls by client version.", "client_api_version", "type");
     private final Map<String, ClientRequests> requestsByVersion = new ConcurrentHashMap<>();

@@ -150,8 +150,7 @@ public final class PeerConnections implements PeerNetwork {
                 Duration.ZERO,
                 pingInterval,
                 pingInterval,
-                defaults.streamQueueBytes(),
-                defaults.backlogBytes()));
+                defaults.streamQueueBytes()));
         services.forEach((channel, service) -> port.addMethod(PeerProtocol.methodName(channel), service));
         return port;
     }

@@ -137,6 +137,7 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
         if (!view.enabled()) {
             return null;
         }
+        memory().setUser(current.user());
         ApiError error = policy.check(view, current);
         return error == null ? check.apply(authenticator.permissions(view, current)) : error;
     }

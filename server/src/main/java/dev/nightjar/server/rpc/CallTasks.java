@@ -33,8 +33,8 @@ public final class CallTasks {
     }
 
     /**
-     * Runs a task on the call's event loop after a short delay. Used to poll for direct memory and reader threads,
-     * whose availability is not signaled. Thread-safe.
+     * Runs a task on the call's event loop after a short delay. Used to poll for resources whose
+     * availability is not signaled, such as reader threads. Thread-safe.
      */
     public static void retryLater(RawCall call, Runnable task) {
         // A scheduled future would swallow the task's exception; execute() logs it.

@@ -5,26 +5,21 @@
 package dev.nightjar.server.rpc;
 
 import dev.nightjar.core.mvcc.ChunkedRead;
+import dev.nightjar.core.mvcc.RangeCursor;
 import dev.nightjar.wire.RawCall;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
-import java.util.concurrent.Executor;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 
 /**
- * Sends one large response message in chunks, as fast as the client reads them. Confined to the call's event loop;
- * chunks are copied on a reader thread, one at a time.
+ * One large response message, which a {@link ChunkSender} sends in parts.
  *
  * <p>The message length is sent first, so after an error the client has a partial message and a status. That happens
  * if the store fails or is closed, or if the client is below the {@link MinReadRate}.
  */
-public final class ChunkedResponse {
-
-    /** Large enough to amortize the hand-off between threads. */
-    public static final int CHUNK_BYTES = 256 * 1024;
+public final class ChunkedResponse implements ChunkSender.Source {
 
     public static final Status TOO_SLOW = Status.RESOURCE_EXHAUSTED.withDescription(
             "etcdserver: the answer was read too slowly, a compaction waits for the end of it");
@@ -87,32 +82,21 @@ public final class ChunkedResponse {
         }
     }
 
-    private enum State {
-        /** Waiting for the call to become writable. */
-        IDLE,
-        /** Waiting to retry, because there was no memory or no reader thread. */
-        BACKING_OFF,
-        /** A reader thread is using the body, which is closed only when its chunk is back. */
-        COPYING,
-        CLOSED
-    }
-
     private final UnaryCall call;
     private final RawCall raw;
-    private final Executor readers;
+    private final ChunkSender sender;
     private final Envelope envelope;
     private final ChunkedRead body;
     private final MinReadRate minReadRate;
-    private State state = State.IDLE;
-    private boolean started;
+    private boolean complete;
     private long sentBytes;
 
     /** Takes ownership of {@code body}. */
     public ChunkedResponse(
-            UnaryCall call, Executor readers, Envelope envelope, ChunkedRead body, MinReadRate minReadRate) {
+            UnaryCall call, ChunkSender.Readers readers, Envelope envelope, ChunkedRead body, MinReadRate minReadRate) {
         this.call = call;
         this.raw = call.raw();
-        this.readers = readers;
+        this.sender = new ChunkSender(raw, readers, this);
         this.envelope = envelope;
         this.body = body;
         this.minReadRate = minReadRate;
@@ -123,98 +107,61 @@ public final class ChunkedResponse {
     }
 
     void start() {
-        minReadRate.monitor(raw, () -> sentBytes, () -> state == State.CLOSED, this::onTooSlow);
+        minReadRate.monitor(raw, () -> sentBytes, call::isClosed, this::onTooSlow);
         advance();
     }
 
-    /** Starts copying the next chunk if the call is writable. */
     void advance() {
-        if (state != State.IDLE || !raw.isWritable()) {
-            return;
-        }
-        if (!raw.hasMemoryFor(CHUNK_BYTES)) {
-            backOff();
-            return;
-        }
-        boolean first = !started;
-        try {
-            readers.execute(() -> copyChunk(first));
-            started = true;
-            state = State.COPYING;
-        } catch (RejectedExecutionException e) {
-            backOff();
-        }
+        sender.advance();
     }
 
-    private void backOff() {
-        state = State.BACKING_OFF;
-        CallTasks.retryLater(raw, () -> {
-            if (state == State.BACKING_OFF) {
-                state = State.IDLE;
-                advance();
-            }
-        });
+    void cancel() {
+        sender.close();
     }
 
-    /** Runs on a reader thread. */
-    private void copyChunk(boolean first) {
-        ByteBuf chunk = raw.buffer(CHUNK_BYTES);
-        Runnable next;
+    @Override
+    public ByteBuf read(int maxBytes) {
+        ByteBuf chunk = raw.buffer(maxBytes);
         try {
-            boolean last = envelope.writeChunk(chunk, body, first);
-            next = () -> onCopied(chunk, first, last);
+            complete = envelope.writeChunk(chunk, body, sentBytes == 0);
+            return chunk;
         } catch (RuntimeException | Error e) {
-            next = () -> onFailure(chunk, e);
-        }
-        try {
-            raw.eventLoop().execute(next);
-        } catch (RejectedExecutionException e) { // the server has stopped
             chunk.release();
-            body.close();
+            throw e;
         }
     }
 
-    private void onCopied(ByteBuf chunk, boolean first, boolean last) {
-        if (state == State.CLOSED) {
-            chunk.release();
-            body.close();
-            return;
-        }
-        state = State.IDLE;
+    @Override
+    public long maxBytes() {
+        long remainingBytes = ProtoEncoding.PREFIX_BYTES + envelope.messageBytes() - sentBytes;
+        return Math.min(ChunkSender.CHUNK_BYTES, remainingBytes + RangeCursor.MAX_FIELD_HEADER_BYTES);
+    }
+
+    @Override
+    public void send(ByteBuf chunk) {
+        boolean first = sentBytes == 0;
         sentBytes += chunk.readableBytes();
-        if (last && sentBytes != ProtoEncoding.PREFIX_BYTES + envelope.messageBytes()) {
-            onFailure(chunk, new IllegalStateException("chunked response has the wrong size: " + sentBytes));
-            return;
+        if (complete && sentBytes != ProtoEncoding.PREFIX_BYTES + envelope.messageBytes()) {
+            throw new IllegalStateException("chunked response has the wrong size: " + sentBytes);
         }
-        raw.sendPart(chunk, first);
-        if (last) {
-            close();
+        raw.sendPart(chunk.retain(), first);
+        if (complete) {
             call.finish(Status.OK);
-        } else {
-            advance();
         }
     }
 
-    private void onFailure(ByteBuf chunk, Throwable cause) {
-        chunk.release();
+    @Override
+    public void fail(Throwable cause) {
+        call.failInternal(cause);
+    }
+
+    @Override
+    public void close() {
         body.close();
-        if (state != State.CLOSED) {
-            state = State.CLOSED;
-            call.failInternal(cause);
-        }
-    }
-
-    void close() {
-        State previous = state;
-        state = State.CLOSED;
-        if (previous == State.IDLE || previous == State.BACKING_OFF) {
-            body.close();
-        }
     }
 
     private void onTooSlow() {
         if (body.blocksCompaction()) {
-            close();
             call.finish(TOO_SLOW);
         }
     }

@@ -5,6 +5,7 @@
 package dev.nightjar.server.rpc;
 
 import dev.nightjar.wire.RawCall;
+import dev.nightjar.wire.ResponsePool;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
@@ -111,16 +112,6 @@ public abstract class ForwardingCall implements RawCall {
     }
 
     @Override
-    public boolean prefersParts() {
-        return call.prefersParts();
-    }
-
-    @Override
-    public boolean hasMemoryFor(long bytes) {
-        return call.hasMemoryFor(bytes);
-    }
-
-    @Override
     public long queuedBytes() {
         return call.queuedBytes();
     }
@@ -158,5 +149,10 @@ public abstract class ForwardingCall implements RawCall {
     @Override
     public void setAutoRead(boolean enabled) {
         call.setAutoRead(enabled);
+    }
+
+    @Override
+    public ResponsePool.Account memory() {
+        return call.memory();
     }
 }

@@ -16,6 +16,7 @@ import dev.nightjar.core.auth.Caller;
 import dev.nightjar.server.node.Node;
 import dev.nightjar.server.node.proposal.PendingWrite;
 import dev.nightjar.wire.RawCall;
+import dev.nightjar.wire.ResponsePool;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
@@ -23,6 +24,7 @@ import io.netty.channel.EventLoop;
 import java.nio.ByteBuffer;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -57,6 +59,7 @@ public final class UnaryCall implements RawCall.Listener {
     private byte @Nullable [] requestBytes;
     private Authorization.@Nullable Check responseCheck;
     private @Nullable ChunkedResponse chunkedResponse;
+    private @Nullable Runnable memoryWaiter;
     private @Nullable Runnable abortHandler;
     private @Nullable Runnable releaseActions;
 
@@ -105,6 +108,8 @@ public final class UnaryCall implements RawCall.Listener {
     public void onWritable() {
         if (chunkedResponse != null) {
             chunkedResponse.advance();
+        } else if (memoryWaiter != null) {
+            memoryWaiter.run();
         }
     }
 
@@ -188,6 +193,23 @@ public final class UnaryCall implements RawCall.Listener {
         release();
     }
 
+    /**
+     * Runs a step once the call has memory for its response, unless the call is closed first.
+     *
+     * @param tryReserve asks the call's {@link RawCall#memory() account}
+     */
+    public void afterReserving(Predicate<ResponsePool.Account> tryReserve, Runnable step) {
+        memoryWaiter = null;
+        if (closed) {
+            return;
+        }
+        if (tryReserve.test(call.memory())) {
+            step.run();
+        } else {
+            memoryWaiter = () -> afterReserving(tryReserve, step);
+        }
+    }
+
     /** Runs a step once all acknowledged writes are readable, if the caller is still authorized. */
     public void afterReadBarrier(Node node, Runnable step) {
         long barrierStartNanos = isTraced() ? System.nanoTime() : 0;
@@ -267,7 +289,10 @@ public final class UnaryCall implements RawCall.Listener {
 
     /** Sends a response that is already framed and closes the call. Takes ownership of the buffer. */
     public void respond(ByteBuf framed) {
-        if (authorizeResponse()) {
+        if (!call.memory().admits(framed.readableBytes())) {
+            framed.release();
+            finish(ResponsePool.EVICTED);
+        } else if (authorizeResponse()) {
             logCall(framed, null);
             close();
             call.sendAndFinish(framed);
@@ -280,9 +305,10 @@ public final class UnaryCall implements RawCall.Listener {
     /** Starts sending a response in chunks; the last one closes the call. */
     public void respond(ChunkedResponse response) {
         if (closed || !authorizeResponse()) {
-            response.close();
+            response.cancel();
         } else {
             chunkedResponse = response;
+            call.memory().release();
             response.start();
         }
     }
@@ -312,10 +338,11 @@ public final class UnaryCall implements RawCall.Listener {
 
     private void close() {
         closed = true;
+        call.memory().release();
         ChunkedResponse response = chunkedResponse;
         if (response != null) {
             chunkedResponse = null;
-            response.close();
+            response.cancel();
         }
     }
 

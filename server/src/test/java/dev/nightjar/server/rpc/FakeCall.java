@@ -9,10 +9,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Parser;
 import dev.nightjar.wire.RawCall;
+import dev.nightjar.wire.ResponsePool;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
+import io.netty.channel.DefaultEventLoop;
 import io.netty.channel.EventLoop;
 import io.netty.util.AttributeKey;
 import java.net.InetSocketAddress;
@@ -24,7 +26,7 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** A call that records what is sent. Like a real one, it drops messages after it has finished. */
-public class FakeCall implements RawCall {
+public class FakeCall implements RawCall, ResponsePool.Owner {
     public final List<byte[]> messages = new ArrayList<>();
     public final List<ByteBuf> buffers = new ArrayList<>();
 
@@ -38,7 +40,9 @@ public class FakeCall implements RawCall {
     public boolean canAllocate = true;
 
     public boolean writable = true;
-    public volatile boolean hasMemory = true;
+    public Runnable onMemoryAvailable = () -> {};
+    public ResponsePool pool = new ResponsePool(256 << 20);
+    private ResponsePool.@Nullable Account memory;
     private final @Nullable EventLoop loop;
 
     public FakeCall() {
@@ -135,11 +139,6 @@ public class FakeCall implements RawCall {
     }
 
     @Override
-    public boolean hasMemoryFor(long bytes) {
-        return hasMemory;
-    }
-
-    @Override
     public long queuedBytes() {
         return 0;
     }
@@ -193,4 +192,31 @@ public class FakeCall implements RawCall {
 
     @Override
     public void setAutoRead(boolean enabled) {}
+
+    @Override
+    public ResponsePool.Account memory() {
+        if (memory == null) {
+            memory = pool.open(loop == null ? new DefaultEventLoop() : loop, remoteAddress(), this);
+        }
+        return memory;
+    }
+
+    @Override
+    public void onMemoryAvailable() {
+        onMemoryAvailable.run();
+    }
+
+    @Override
+    public void evict() {
+        finish(ResponsePool.EVICTED, new Metadata());
+    }
+
+    /** Lets other calls of this client reserve all that they get in steps of a size, and returns the action that ends them. */
+    public Runnable exhaust(ResponsePool target, long stepBytes) {
+        List<ResponsePool.Account> others = new ArrayList<>();
+        do {
+            others.add(target.open(eventLoop(), remoteAddress(), new FakeCall()));
+        } while (others.getLast().tryReserve(stepBytes, stepBytes) > 0);
+        return () -> others.forEach(ResponsePool.Account::close);
+    }
 }

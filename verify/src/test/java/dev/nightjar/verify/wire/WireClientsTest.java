@@ -89,7 +89,6 @@ class WireClientsTest {
                 defaults.keepaliveMinTime(),
                 defaults.keepaliveInterval(),
                 defaults.keepaliveTimeout(),
-                defaults.streamQueueBytes(),
-                defaults.backlogBytes());
+                defaults.streamQueueBytes());
     }
 }

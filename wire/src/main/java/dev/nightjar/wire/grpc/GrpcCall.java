@@ -7,6 +7,7 @@ package dev.nightjar.wire.grpc;
 import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.RawHandler;
 import dev.nightjar.wire.RequestBudget;
+import dev.nightjar.wire.ResponsePool;
 import dev.nightjar.wire.http2.ServerStream;
 import dev.nightjar.wire.transport.AbstractCall;
 import dev.nightjar.wire.transport.PortConfig;
@@ -149,9 +150,20 @@ final class GrpcCall extends AbstractCall implements RawCall, ServerStream.Liste
 
     @Override
     public void onStreamClosed() {
+        abandon(CANCELLED);
+    }
+
+    @Override
+    public Http2Headers onEvicted() {
+        abandon(ResponsePool.EVICTED);
+        return trailers(ResponsePool.EVICTED, new Metadata());
+    }
+
+    /** Like {@link #fail}, but writes nothing. */
+    private void abandon(Status status) {
         if (isOpen()) {
-            close(CANCELLED);
-            notifyListener(target -> target.onCancel(CANCELLED));
+            close(status);
+            notifyListener(target -> target.onCancel(status));
         }
     }
 
@@ -377,8 +389,8 @@ final class GrpcCall extends AbstractCall implements RawCall, ServerStream.Liste
     }
 
     /**
-     * Sends the response headers before the first data. Releases the data and returns false if it is empty, if the call
-     * has ended, or if the {@link ResponseLimiter} rejects the response, which fails the call.
+     * Sends the response headers before the first data. Releases the data and returns false if it is empty or the
+     * call has ended.
      */
     private boolean prepareWrite(ByteBuf data, int maxQueuedBytes) {
         assert eventLoop().inEventLoop();
@@ -388,17 +400,10 @@ final class GrpcCall extends AbstractCall implements RawCall, ServerStream.Liste
         }
         stream.setMaxQueuedBytes(maxQueuedBytes);
         stream.releaseReservation();
-        if (headersSent) {
-            return true;
+        if (!headersSent) {
+            headersSent = true;
+            stream.writeHeaders(gzip ? GrpcHeaders.GZIP_RESPONSE_HEADERS : GrpcHeaders.RESPONSE_HEADERS, false);
         }
-        Status rejection = stream.limiter().checkResponse(data.readableBytes());
-        if (rejection != null) {
-            data.release();
-            fail(rejection);
-            return false;
-        }
-        headersSent = true;
-        stream.writeHeaders(gzip ? GrpcHeaders.GZIP_RESPONSE_HEADERS : GrpcHeaders.RESPONSE_HEADERS, false);
         return true;
     }
 
@@ -413,9 +418,11 @@ final class GrpcCall extends AbstractCall implements RawCall, ServerStream.Liste
     }
 
     private void writeTrailers(Status status, Metadata trailers) {
-        stream.writeHeaders(
-                headersSent ? GrpcHeaders.trailers(status, trailers) : GrpcHeaders.trailersOnly(200, status, trailers),
-                true);
+        stream.writeHeaders(trailers(status, trailers), true);
+    }
+
+    private Http2Headers trailers(Status status, Metadata metadata) {
+        return headersSent ? GrpcHeaders.trailers(status, metadata) : GrpcHeaders.trailersOnly(200, status, metadata);
     }
 
     @Override
@@ -446,7 +453,7 @@ final class GrpcCall extends AbstractCall implements RawCall, ServerStream.Liste
     }
 
     @Override
-    public long queuedBytes() {
-        return stream.queuedBytes();
+    public ResponsePool.Account memory() {
+        return stream.memory();
     }
 }

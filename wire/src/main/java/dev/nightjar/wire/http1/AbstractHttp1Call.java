@@ -5,9 +5,9 @@
 package dev.nightjar.wire.http1;
 
 import dev.nightjar.wire.HttpCall;
+import dev.nightjar.wire.ResponsePool;
 import dev.nightjar.wire.transport.AbstractCall;
 import dev.nightjar.wire.transport.Connection;
-import dev.nightjar.wire.transport.ResponseLimiter;
 import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelOutboundInvoker;
 import java.util.function.Function;
@@ -16,11 +16,10 @@ import java.util.function.Function;
  * Base class of the streaming HTTP/1.1 and WebSocket calls, which use their connection exclusively. Tracks queued
  * bytes and writability. Not thread-safe; confined to the event loop.
  */
-abstract class AbstractHttp1Call extends AbstractCall implements HttpCall {
+abstract class AbstractHttp1Call extends AbstractCall implements HttpCall, ResponsePool.Owner {
     final Listener listener;
     private final Http1Reader reader;
-    private final ResponseLimiter.Backlog backlog;
-    private long queuedBytes;
+    private final ResponsePool.Account memory;
     private boolean blocked;
     private boolean recheckScheduled;
     private boolean closed;
@@ -28,7 +27,7 @@ abstract class AbstractHttp1Call extends AbstractCall implements HttpCall {
     AbstractHttp1Call(Connection connection, Http1Reader reader, Function<HttpCall, Listener> handler) {
         super(connection);
         this.reader = reader;
-        backlog = connection.config().backlog();
+        memory = connection.openResponseAccount(this);
         listener = handler.apply(this);
     }
 
@@ -41,6 +40,7 @@ abstract class AbstractHttp1Call extends AbstractCall implements HttpCall {
     final boolean tryClose() {
         boolean wasOpen = !closed;
         closed = true;
+        memory.close();
         return wasOpen;
     }
 
@@ -57,11 +57,10 @@ abstract class AbstractHttp1Call extends AbstractCall implements HttpCall {
 
     /** Writes and flushes a message, and counts its {@code bytes} as queued until the write completes. */
     final ChannelFuture write(ChannelOutboundInvoker out, Object message, int bytes) {
-        queuedBytes += bytes;
-        backlog.add(bytes);
+        memory.onQueued(bytes);
         return out.writeAndFlush(message).addListener(_ -> {
-            queuedBytes -= bytes;
-            backlog.add(-bytes);
+            memory.onRead(bytes);
+            memory.onSent(bytes);
             if (blocked && !recheckScheduled && hasCapacity()) {
                 recheckScheduled = true;
                 eventLoop().execute(this::recheck);
@@ -79,7 +78,7 @@ abstract class AbstractHttp1Call extends AbstractCall implements HttpCall {
 
     private boolean hasCapacity() {
         int maxQueuedBytes = connection().config().limits().streamQueueBytes();
-        return !closed && queuedBytes < Math.min(maxQueuedBytes, backlog.maxStreamBytes());
+        return !closed && memory.queuedBytes() < maxQueuedBytes && memory.isWritable();
     }
 
     @Override
@@ -96,7 +95,19 @@ abstract class AbstractHttp1Call extends AbstractCall implements HttpCall {
     }
 
     @Override
-    public final long queuedBytes() {
-        return queuedBytes;
+    public final ResponsePool.Account memory() {
+        return memory;
+    }
+
+    @Override
+    public final void onMemoryAvailable() {
+        blocked = true;
+        recheck();
+    }
+
+    /** An error could not overtake the unread data. Clients retry after a truncated response. */
+    @Override
+    public final void evict() {
+        connection().abort();
     }
 }

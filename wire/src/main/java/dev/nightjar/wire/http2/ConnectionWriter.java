@@ -4,9 +4,11 @@
  */
 package dev.nightjar.wire.http2;
 
+import dev.nightjar.wire.ResponsePool;
 import dev.nightjar.wire.transport.Connection;
 import dev.nightjar.wire.transport.ResponseLimiter;
 import io.netty.buffer.ByteBuf;
+import io.netty.buffer.Unpooled;
 import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelFutureListener;
 import io.netty.channel.ChannelHandlerContext;
@@ -17,8 +19,11 @@ import io.netty.handler.codec.http2.Http2Error;
 import io.netty.handler.codec.http2.Http2Exception;
 import io.netty.handler.codec.http2.Http2Headers;
 import io.netty.handler.codec.http2.Http2Stream;
+import java.nio.charset.StandardCharsets;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Writes the frames of all streams of a connection and decides when to flush. Not thread-safe; confined to the event
@@ -32,6 +37,9 @@ import java.util.function.Supplier;
 final class ConnectionWriter {
     /** Flushing this much immediately copies it to the socket while it is still in the CPU cache. */
     static final int EARLY_FLUSH_BYTES = 32 * 1024;
+
+    /** A client counts as reading for this long after it has accepted data. */
+    private static final long ACTIVE_NANOS = TimeUnit.SECONDS.toNanos(5);
 
     private final Connection connection;
     private final Http2ConnectionHandler codec;
@@ -47,6 +55,7 @@ final class ConnectionWriter {
     private boolean flushScheduled;
     private boolean nextRoundScheduled;
     private int unflushedBytes;
+    private long lastDataNanos = System.nanoTime() - ACTIVE_NANOS;
 
     /** @param context supplies the context of {@code codec} once that is in a pipeline */
     ConnectionWriter(
@@ -107,6 +116,30 @@ final class ConnectionWriter {
 
     void reset(Http2Stream stream, Http2Error error) {
         codec.resetStream(ctx(), stream.id(), error.code(), ctx().newPromise());
+        scheduleFlush();
+    }
+
+    /**
+     * Discards the queued data of a stream and ends it. Unless the client is reading other streams, the connection is
+     * closed instead: only that frees the socket's queue, and every client retries after it, even in the middle of a message.
+     */
+    void evict(Http2Stream stream, @Nullable Http2Headers trailers) {
+        if (stream.state() == Http2Stream.State.CLOSED
+                || !connection.channel().isWritable()
+                || System.nanoTime() - lastDataNanos > ACTIVE_NANOS) {
+            ByteBuf reason = Unpooled.copiedBuffer(
+                    String.valueOf(ResponsePool.EVICTED.getDescription()), StandardCharsets.US_ASCII);
+            int lastStreamId = codec.connection().remote().lastStreamCreated();
+            codec.goAway(ctx(), lastStreamId, Http2Error.NO_ERROR.code(), reason, ctx().newPromise());
+            ctx().flush();
+            connection.abort();
+            return;
+        }
+        if (trailers != null) { // ahead of the data that flow control holds back
+            codec.encoder().frameWriter().writeHeaders(ctx(), stream.id(), trailers, 0, true, ctx().newPromise());
+        }
+        codec.encoder().frameWriter().writeRstStream(ctx(), stream.id(), Http2Error.CANCEL.code(), ctx().newPromise());
+        stream.resetSent().close();
         scheduleFlush();
     }
 
@@ -227,6 +260,7 @@ final class ConnectionWriter {
     void afterFlush(int windowBefore) {
         if (connectionWindow() < windowBefore) {
             enforcer.reset(); // clients send BDP pings throughout a response that takes many flushes
+            lastDataNanos = System.nanoTime();
         }
         if (pingAcks.afterFlush(limiter.queuedBytes() > 0)) {
             ctx().flush();

@@ -7,6 +7,7 @@ package dev.nightjar.wire.http2;
 import dev.nightjar.wire.HttpCall;
 import dev.nightjar.wire.HttpHandler;
 import dev.nightjar.wire.RequestBudget;
+import dev.nightjar.wire.ResponsePool;
 import dev.nightjar.wire.transport.AbstractCall;
 import dev.nightjar.wire.transport.AbstractHttpExchange;
 import io.netty.buffer.ByteBuf;
@@ -295,8 +296,8 @@ public final class Http2Exchange extends AbstractHttpExchange implements ServerS
         }
 
         @Override
-        public long queuedBytes() {
-            return stream.queuedBytes();
+        public ResponsePool.Account memory() {
+            return stream.memory();
         }
     }
 }

@@ -131,6 +131,12 @@ public final class Http2ServerHandler extends Http2ConnectionHandler {
             stream.listener().onTimeSlice();
             chargeBuffers(); // the call may have queued a response
         });
+        distributor.setListener((http2Stream, bytes) -> {
+            ServerStream stream = http2Stream.getProperty(streamKey);
+            if (stream != null) {
+                stream.memory().onRead(bytes);
+            }
+        });
         connection().addListener(new StreamCloseListener());
         decoder.frameListener(new FrameListener());
     }

@@ -29,6 +29,7 @@ final class QuotaByteDistributor implements StreamByteDistributor {
     private int remainingBytes;
     private boolean exhausted;
     private @Nullable Writer target;
+    private Writer listener = (_, _) -> {};
     private final Writer countingWriter = this::writeCounted;
 
     QuotaByteDistributor(Http2Connection connection, int quotaBytes) {
@@ -36,6 +37,11 @@ final class QuotaByteDistributor implements StreamByteDistributor {
         remainingBytes = quotaBytes;
         delegate = new UniformStreamByteDistributor(connection);
         delegate.minAllocationChunk(STREAM_CHUNK_BYTES);
+    }
+
+    /** Sets the listener for the bytes that pass flow control. */
+    void setListener(Writer listener) {
+        this.listener = listener;
     }
 
     /** Resets the connection's quota. */
@@ -69,6 +75,7 @@ final class QuotaByteDistributor implements StreamByteDistributor {
 
     private void writeCounted(Http2Stream stream, int bytes) {
         remainingBytes -= bytes;
+        listener.write(stream, bytes);
         Objects.requireNonNull(target).write(stream, bytes);
     }
 }

@@ -5,6 +5,7 @@
 package dev.nightjar.wire.http2;
 
 import dev.nightjar.wire.RequestBudget;
+import dev.nightjar.wire.ResponsePool;
 import dev.nightjar.wire.TimeSlicedQueue;
 import dev.nightjar.wire.WireLimits;
 import dev.nightjar.wire.transport.Connection;
@@ -17,12 +18,13 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The server side of an HTTP/2 stream, on which gRPC calls and plain HTTP exchanges are built. Tracks the stream's
  * queued bytes and its writability. Not thread-safe; confined to the event loop.
  */
-public final class ServerStream implements ResponseLimiter.Caller {
+public final class ServerStream implements ResponseLimiter.Caller, ResponsePool.Owner {
     /** Receives the events of a stream. The defaults discard all input. */
     public interface Listener {
         /**
@@ -48,6 +50,11 @@ public final class ServerStream implements ResponseLimiter.Caller {
             task.run();
         }
 
+        /** Called before an evicted stream is closed. Returns trailers that give the reason, if the protocol has any. */
+        default @Nullable Http2Headers onEvicted() {
+            return null;
+        }
+
         /** Called once when the stream is closed for any reason. No further events follow. */
         default void onStreamClosed() {}
     }
@@ -60,11 +67,11 @@ public final class ServerStream implements ResponseLimiter.Caller {
     private final ResponseLimiter limiter;
     private final BlockedStreams blockedStreams;
     private final TimeSlicedQueue.Group<ServerStream> timeSlices;
+    private final ResponsePool.Account memory;
     private Listener listener = NOOP;
     private boolean open = true;
     private boolean blocked;
     private int maxQueuedBytes;
-    private long queuedBytes;
 
     /** Reserved in the {@link ResponseLimiter} for the response that is being produced. */
     private long reservedBytes;
@@ -85,6 +92,7 @@ public final class ServerStream implements ResponseLimiter.Caller {
         this.limiter = limiter;
         this.blockedStreams = blockedStreams;
         this.timeSlices = timeSlices;
+        memory = connection.openResponseAccount(this);
         maxQueuedBytes = connection.config().limits().streamQueueBytes();
     }
 
@@ -159,7 +167,7 @@ public final class ServerStream implements ResponseLimiter.Caller {
 
     /** Queues data and takes ownership of the buffer. */
     public void writeData(ByteBuf data, boolean endOfStream) {
-        queuedBytes += data.readableBytes();
+        memory.onQueued(data.readableBytes());
         writer.writeData(stream, data, endOfStream, this);
         if (!endOfStream) {
             isWritable(); // registers the stream for onWritable if this write has filled it
@@ -188,6 +196,7 @@ public final class ServerStream implements ResponseLimiter.Caller {
     public void closeOutput() {
         open = false;
         limiter.cancel(this);
+        memory.close();
         releaseReservation();
         if (blocked) {
             unblock();
@@ -220,8 +229,21 @@ public final class ServerStream implements ResponseLimiter.Caller {
         }
     }
 
-    public long queuedBytes() {
-        return queuedBytes;
+    public ResponsePool.Account memory() {
+        return memory;
+    }
+
+    @Override
+    public void onMemoryAvailable() {
+        if (isWritable()) {
+            unblock();
+            listener.onWritable();
+        }
+    }
+
+    @Override
+    public void evict() {
+        writer.evict(stream, listener.onEvicted());
     }
 
     /** Sets the queued bytes at which the stream becomes unwritable, up to {@link WireLimits#streamQueueBytes}. */
@@ -241,16 +263,15 @@ public final class ServerStream implements ResponseLimiter.Caller {
 
     private boolean hasCapacity() {
         return open
-                && queuedBytes
-                        < Math.min(maxQueuedBytes, connection.config().backlog().maxStreamBytes())
+                && memory.queuedBytes() < maxQueuedBytes
                 && !limiter.isFull()
-                && !limiter.isThrottled()
-                && writer.isWritable(stream, queuedBytes);
+                && writer.isWritable(stream, memory.queuedBytes())
+                && memory.isWritable();
     }
 
     /** Called when queued bytes were written to the socket or discarded. */
     void onSent(int bytes) {
-        queuedBytes -= bytes;
+        memory.onSent(bytes);
         blockedStreams.recheck(this);
     }
 

@@ -7,6 +7,7 @@ package dev.nightjar.wire.inprocess;
 import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.RawHandler;
 import dev.nightjar.wire.RequestBudget;
+import dev.nightjar.wire.ResponsePool;
 import dev.nightjar.wire.grpc.MessageDeframer;
 import dev.nightjar.wire.inprocess.InProcessChannel.InProcessConnection;
 import io.grpc.Metadata;
@@ -23,7 +24,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** The server side of an in-process call. Not thread-safe; confined to the event loop of its connection. */
-final class InProcessCall implements RawCall {
+final class InProcessCall implements RawCall, ResponsePool.Owner {
     private static final Logger LOG = LoggerFactory.getLogger(InProcessCall.class);
 
     private final InProcessConnection connection;
@@ -31,6 +32,7 @@ final class InProcessCall implements RawCall {
     private final long maxResponseBytes;
     private final InProcessResponses responses;
     private final RequestBudget.Reservation reservation;
+    private final ResponsePool.Account memory;
     private final long startNanos = System.nanoTime();
 
     private Listener listener = Listener.NOOP;
@@ -50,6 +52,7 @@ final class InProcessCall implements RawCall {
         this.request = request;
         responses =
                 new InProcessResponses(() -> runLater(this::onCapacity), () -> runLater(() -> fail(Status.CANCELLED)));
+        memory = connection.openResponseAccount(this);
         reservation = connection.reserve(() -> fail(RequestBudget.TOO_MANY_BYTES));
     }
 
@@ -87,7 +90,32 @@ final class InProcessCall implements RawCall {
         }
     }
 
+    @Override
+    public void onMemoryAvailable() {
+        runGuarded(this::onCapacity);
+    }
+
+    @Override
+    public void evict() {
+        responses.discard();
+        fail(ResponsePool.EVICTED);
+    }
+
+    /** Listeners of the host application may block for seconds. */
+    @Override
+    public boolean isPatient() {
+        return true;
+    }
+
+    /** Tells the pool what the caller has taken, and asks to be called again while a significant amount is left. */
+    private void updateMemory() {
+        long takenBytes = memory.queuedBytes() - (open ? responses.queuedBytesOrNotify() : 0);
+        memory.onRead(takenBytes);
+        memory.onSent(takenBytes);
+    }
+
     private void onCapacity() {
+        updateMemory();
         if (isWritable()) {
             listener.onWritable();
         }
@@ -128,6 +156,8 @@ final class InProcessCall implements RawCall {
         open = false;
         request = null;
         partial = null;
+        updateMemory();
+        memory.close();
         connection.remove(this);
         connection.observer().callEnded(method, status.getCode(), System.nanoTime() - startNanos);
         responses.end(status);
@@ -156,6 +186,8 @@ final class InProcessCall implements RawCall {
                 if (partial == null) {
                     connection.observer().messagesSent(method, 1, message.capacity());
                     responses.add(message.array());
+                    memory.onQueued(message.capacity());
+                    updateMemory();
                 }
             }
         } finally {
@@ -178,7 +210,7 @@ final class InProcessCall implements RawCall {
     /** Stays true until a partial message is complete, because the caller can only consume whole messages. */
     @Override
     public boolean isWritable() {
-        return open && (partial != null || responses.hasCapacity());
+        return open && (partial != null || (responses.hasCapacity() && memory.isWritable()));
     }
 
     @Override
@@ -200,11 +232,6 @@ final class InProcessCall implements RawCall {
         if (open) {
             runGuarded(task);
         }
-    }
-
-    @Override
-    public boolean hasMemoryFor(long bytes) {
-        return true;
     }
 
     @Override
@@ -238,5 +265,10 @@ final class InProcessCall implements RawCall {
     @Override
     public <T> T connectionAttribute(AttributeKey<T> key, Supplier<T> factory) {
         return connection.attribute(key, factory);
+    }
+
+    @Override
+    public ResponsePool.Account memory() {
+        return memory;
     }
 }

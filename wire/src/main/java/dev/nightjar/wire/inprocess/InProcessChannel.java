@@ -7,6 +7,7 @@ package dev.nightjar.wire.inprocess;
 import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.RawHandler;
 import dev.nightjar.wire.RequestBudget;
+import dev.nightjar.wire.ResponsePool;
 import dev.nightjar.wire.WireObserver;
 import io.grpc.Status;
 import io.netty.channel.EventLoop;
@@ -43,11 +44,12 @@ public final class InProcessChannel {
             EventLoops loops,
             WireObserver observer,
             RequestBudget budget,
+            ResponsePool responses,
             int maxMessageBytes,
             long maxResponseBytes) {
         this.handlers = Map.copyOf(handlers);
         this.connections = loops.all().stream()
-                .map(loop -> new InProcessConnection(loop, observer, budget))
+                .map(loop -> new InProcessConnection(loop, observer, budget, responses))
                 .toList();
         this.maxMessageBytes = maxMessageBytes;
         this.maxResponseBytes = maxResponseBytes;
@@ -99,11 +101,13 @@ public final class InProcessChannel {
         private final EventLoop eventLoop;
         private final WireObserver observer;
         private final RequestBudget.Account account;
+        private final ResponsePool responses;
         private final DefaultAttributeMap attributes = new DefaultAttributeMap();
         private final Set<InProcessCall> calls = new HashSet<>();
         private boolean closed;
 
-        InProcessConnection(EventLoop eventLoop, WireObserver observer, RequestBudget budget) {
+        InProcessConnection(EventLoop eventLoop, WireObserver observer, RequestBudget budget, ResponsePool responses) {
+            this.responses = responses;
             this.eventLoop = eventLoop;
             this.observer = observer;
             this.account = budget.open(eventLoop, ADDRESS, () -> failAll(RequestBudget.TOO_MANY_CALLS));
@@ -130,6 +134,10 @@ public final class InProcessChannel {
 
         RequestBudget.Reservation reserve(Runnable onEvicted) {
             return account.reserve(onEvicted);
+        }
+
+        ResponsePool.Account openResponseAccount(ResponsePool.Owner call) {
+            return responses.open(eventLoop, ADDRESS, call);
         }
 
         <T> T attribute(AttributeKey<T> key, Supplier<T> factory) {

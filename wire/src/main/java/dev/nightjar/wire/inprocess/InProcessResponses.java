@@ -4,6 +4,7 @@
  */
 package dev.nightjar.wire.inprocess;
 
+import dev.nightjar.wire.ResponsePool;
 import io.grpc.Status;
 import java.util.ArrayDeque;
 import java.util.concurrent.TimeUnit;
@@ -25,6 +26,7 @@ public final class InProcessResponses {
     private long queuedBytes;
     private boolean paused;
     private boolean producerBlocked;
+    private boolean notifyOnPoll;
     private @Nullable Status status;
     private volatile Runnable onChange = () -> {};
 
@@ -42,11 +44,18 @@ public final class InProcessResponses {
     /** Removes and returns the next message, or returns null if none is queued. */
     public byte @Nullable [] poll() {
         byte[] message;
+        boolean notify;
         synchronized (this) {
             message = messages.poll();
             queuedBytes -= message == null ? 0 : message.length;
+            notify = notifyOnPoll;
+            notifyOnPoll = false;
         }
-        wakeProducer();
+        if (notify) {
+            onCapacity.run();
+        } else {
+            wakeProducer();
+        }
         return message;
     }
 
@@ -82,14 +91,18 @@ public final class InProcessResponses {
     public void cancel() {
         boolean open;
         synchronized (this) {
-            messages.clear();
-            queuedBytes = 0;
+            discard();
             open = status == null;
             status = open ? Status.CANCELLED : status;
         }
         if (open) {
             onCancel.run();
         }
+    }
+
+    synchronized void discard() {
+        messages.clear();
+        queuedBytes = 0;
     }
 
     private void wakeProducer() {
@@ -113,6 +126,12 @@ public final class InProcessResponses {
     }
 
     synchronized long queuedBytes() {
+        return queuedBytes;
+    }
+
+    /** Like {@link #queuedBytes}; if they count against the pool, {@code onCapacity} runs after the next poll. */
+    synchronized long queuedBytesOrNotify() {
+        notifyOnPoll = queuedBytes > ResponsePool.EXEMPT_BYTES;
         return queuedBytes;
     }
 

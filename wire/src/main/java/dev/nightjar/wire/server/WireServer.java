@@ -8,6 +8,7 @@ import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.HttpHandler;
 import dev.nightjar.wire.RawHandler;
 import dev.nightjar.wire.RequestBudget;
+import dev.nightjar.wire.ResponsePool;
 import dev.nightjar.wire.WireLimits;
 import dev.nightjar.wire.WireObserver;
 import dev.nightjar.wire.WireTls;
@@ -18,7 +19,6 @@ import dev.nightjar.wire.transport.AbstractHttpExchange;
 import dev.nightjar.wire.transport.Connection;
 import dev.nightjar.wire.transport.IdleConnections;
 import dev.nightjar.wire.transport.PortConfig;
-import dev.nightjar.wire.transport.ResponseLimiter;
 import io.grpc.ServerMethodDefinition;
 import io.grpc.ServerServiceDefinition;
 import io.netty.channel.AdaptiveRecvByteBufAllocator;
@@ -261,7 +261,7 @@ public final class WireServer {
         private PortConfig.Tuning tuning = PortConfig.Tuning.defaults();
         private @Nullable WireTls tls;
         private RequestBudget budget = RequestBudget.unlimited();
-        private long directBytes = PortConfig.Tuning.DEFAULT_DIRECT_BYTES;
+        private ResponsePool responses = new ResponsePool(Long.MAX_VALUE);
         private boolean reusePort;
         private boolean tlsPingPolicy = true;
 
@@ -334,16 +334,21 @@ public final class WireServer {
             return this;
         }
 
-        /** Sets the direct memory from which the limits on unread responses are derived. */
-        public Builder directMemory(long bytes) {
-            directBytes = bytes;
-            return tuning(PortConfig.Tuning.of(bytes));
-        }
-
         /** Sets the request budget, which other servers may share. The default is unlimited. */
         public Builder budget(RequestBudget shared) {
             budget = shared;
             return this;
+        }
+
+        /** Sets the pool for responses, which other servers may share. The default is unlimited. */
+        public Builder responses(ResponsePool shared) {
+            responses = shared;
+            return this;
+        }
+
+        /** Lowers the unread bytes of an HTTP/2 connection at which its new calls wait. */
+        public Builder connectionQueueBytes(long bytes) {
+            return tuning(PortConfig.Tuning.of(bytes));
         }
 
         /** Sets the observer for metrics. */
@@ -389,10 +394,8 @@ public final class WireServer {
                     && (listen.containsValue(Encryption.REQUIRED) || listen.containsValue(Encryption.OPTIONAL))) {
                 throw new IllegalStateException("a listen address uses TLS, but TLS is not configured");
             }
-            var backlog = new ResponseLimiter.Backlog(limits.backlogBytes(), directBytes);
-
             var idle = new IdleConnections(limits.maxConnections());
-            var config = new PortConfig(http, limits, observer, tuning, backlog, budget, idle, tlsPingPolicy);
+            var config = new PortConfig(http, limits, observer, tuning, responses, budget, idle, tlsPingPolicy);
             var server = new WireServer(loops, config, new GrpcRouter(methods), tls, reusePort);
             try {
                 for (Map.Entry<SocketAddress, Encryption> entry : listen.entrySet()) {

@@ -69,27 +69,13 @@ public abstract class AbstractCall implements CallConnection {
         return connection.channel().alloc().directBuffer(initialCapacity);
     }
 
-    @Override
-    public final boolean hasMemoryFor(long bytes) {
-        return connection
-                .config()
-                .tuning()
-                .responses()
-                .hasMemoryFor(connection.channel().alloc(), bytes);
-    }
-
-    @Override
-    public final boolean prefersParts() {
-        return connection.config().backlog().isOverBudget();
-    }
-
     /** See {@link HttpCall#reserve}. */
     public final RequestBudget.Reservation reserve(Runnable onEvicted) {
         return connection.account().reserve(onEvicted);
     }
 
-    /** See {@link HttpCall#addBufferedBytes}. */
-    public final void addBufferedBytes(int bytes) {
-        connection.config().backlog().add(bytes);
+    @Override
+    public final long queuedBytes() {
+        return memory().queuedBytes();
     }
 }

@@ -5,8 +5,10 @@
 package dev.nightjar.wire.transport;
 
 import dev.nightjar.wire.RequestBudget;
+import dev.nightjar.wire.ResponsePool;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandler;
+import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.EventLoop;
 import io.netty.channel.unix.DomainSocketAddress;
 import io.netty.handler.ssl.SslHandler;
@@ -58,10 +60,21 @@ public record Connection(Channel channel, PortConfig config, RequestBudget.Accou
         return address == null ? UNNAMED : address;
     }
 
+    /** Opens the account for the responses of a call. */
+    public ResponsePool.Account openResponseAccount(ResponsePool.Owner call) {
+        return config.responses().open(eventLoop(), remoteAddress(), call);
+    }
+
     /** Returns the TLS session, or null on a plaintext connection. */
     public @Nullable SSLSession tlsSession() {
         ChannelHandler tls = channel.pipeline().get(TLS_HANDLER);
         return tls == null ? null : ((SslHandler) tls).engine().getSession();
+    }
+
+    /** Closes the socket and discards its queue, without waiting for the client to read the end of TLS. */
+    public void abort() {
+        ChannelHandlerContext first = channel.pipeline().firstContext();
+        var _ = first == null ? channel.close() : first.close();
     }
 
     /** Runs a task after the event loop has polled for I/O; {@code execute} could run it before. */

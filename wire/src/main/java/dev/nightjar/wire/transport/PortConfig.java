@@ -6,6 +6,7 @@ package dev.nightjar.wire.transport;
 
 import dev.nightjar.wire.HttpHandler;
 import dev.nightjar.wire.RequestBudget;
+import dev.nightjar.wire.ResponsePool;
 import dev.nightjar.wire.WireLimits;
 import dev.nightjar.wire.WireObserver;
 import java.time.Duration;
@@ -21,7 +22,7 @@ public record PortConfig(
         WireLimits limits,
         WireObserver observer,
         Tuning tuning,
-        ResponseLimiter.Backlog backlog,
+        ResponsePool responses,
         RequestBudget budget,
         IdleConnections idle,
         boolean tlsPingPolicy) {
@@ -53,15 +54,12 @@ public record PortConfig(
         /** Permits clients that cancel many short watches; a rapid reset attack sends thousands per second. */
         private static final int MAX_RST_FRAMES = 50_000;
 
-        /** The direct memory of a port that is given no size. */
-        public static final long DEFAULT_DIRECT_BYTES = 2L << 30;
-
         public static Tuning defaults() {
-            return of(DEFAULT_DIRECT_BYTES);
+            return of(Long.MAX_VALUE);
         }
 
-        public static Tuning of(long directBytes) {
-            var responses = ResponseLimiter.Limits.of(directBytes);
+        public static Tuning of(long connectionQueueBytes) {
+            var responses = ResponseLimiter.Limits.of(connectionQueueBytes);
             return new Tuning(HANDSHAKE_TIMEOUT, MAX_PENDING_HANDSHAKES, HEADER_TIMEOUT, responses, MAX_RST_FRAMES);
         }
     }

@@ -7,6 +7,7 @@ package dev.nightjar.wire.http2;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.wire.RequestBudget;
+import dev.nightjar.wire.ResponsePool;
 import dev.nightjar.wire.WireLimits;
 import dev.nightjar.wire.WireObserver;
 import dev.nightjar.wire.grpc.GrpcRouter;
@@ -16,7 +17,6 @@ import dev.nightjar.wire.testing.H2Client;
 import dev.nightjar.wire.transport.Connection;
 import dev.nightjar.wire.transport.IdleConnections;
 import dev.nightjar.wire.transport.PortConfig;
-import dev.nightjar.wire.transport.ResponseLimiter;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.embedded.EmbeddedChannel;
@@ -48,7 +48,7 @@ class PingAcknowledgerTest {
                 WireLimits.defaults(),
                 new WireObserver() {},
                 PortConfig.Tuning.defaults(),
-                new ResponseLimiter.Backlog(1 << 20, Long.MAX_VALUE),
+                new ResponsePool(1 << 20),
                 RequestBudget.unlimited(),
                 new IdleConnections(1),
                 true);

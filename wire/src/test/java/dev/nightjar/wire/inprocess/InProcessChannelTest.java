@@ -10,6 +10,7 @@ import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.RawHandler;
 import dev.nightjar.wire.RequestBudget;
+import dev.nightjar.wire.ResponsePool;
 import dev.nightjar.wire.WireObserver;
 import io.grpc.Metadata;
 import io.grpc.Status;
@@ -107,6 +108,12 @@ class InProcessChannelTest {
             }
         };
         return new InProcessChannel(
-                Map.of("test/Call", handler), loops, new WireObserver() {}, budget, 1 << 20, 256 << 20);
+                Map.of("test/Call", handler),
+                loops,
+                new WireObserver() {},
+                budget,
+                new ResponsePool(1 << 30),
+                1 << 20,
+                256 << 20);
     }
 }

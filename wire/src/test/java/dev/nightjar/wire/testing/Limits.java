@@ -19,7 +19,6 @@ public final class Limits {
     private Duration keepaliveInterval = WireLimits.defaults().keepaliveInterval();
     private Duration keepaliveTimeout = WireLimits.defaults().keepaliveTimeout();
     private int streamQueueBytes = WireLimits.defaults().streamQueueBytes();
-    private long backlogBytes = WireLimits.defaults().backlogBytes();
 
     private Limits() {}
 
@@ -34,8 +33,7 @@ public final class Limits {
                 limits.keepaliveMinTime,
                 limits.keepaliveInterval,
                 limits.keepaliveTimeout,
-                limits.streamQueueBytes,
-                limits.backlogBytes);
+                limits.streamQueueBytes);
     }
 
     public void maxMessageBytes(int value) {
@@ -65,9 +63,5 @@ public final class Limits {
 
     public void streamQueueBytes(int value) {
         streamQueueBytes = value;
-    }
-
-    public void backlogBytes(long value) {
-        backlogBytes = value;
     }
 }

@@ -41,7 +41,7 @@ class ResponseLimiterTest {
     private final Queue<RawCall> admitted = new ConcurrentLinkedQueue<>();
 
     private TestServer open(int waitingCalls) {
-        var limits = new ResponseLimiter.Limits(MAX_QUEUED_BYTES, MAX_LARGE_BYTES, Long.MAX_VALUE, waitingCalls);
+        var limits = new ResponseLimiter.Limits(MAX_QUEUED_BYTES, MAX_LARGE_BYTES, waitingCalls);
         return TestServer.open(Tunings.responses(limits), builder -> builder.addMethod("test.Echo/Large", this::large));
     }
 
@@ -164,23 +164,6 @@ class ResponseLimiterTest {
     }
 
     @Test
-    void full_connection_rejects_large_responses_but_not_small_ones() throws Exception {
-        try (var port = open(CALLS)) {
-            var client = port.rawClient().sendPreface(INITIAL_WINDOW, 0);
-            for (int stream = 1; stream < 7; stream += 2) {
-                client.call(stream, "/test.Echo/Hang", Bytes.of("x"));
-            }
-            client.sync();
-            respond(port.echo.calls.take(), MAX_QUEUED_BYTES + 1);
-            respond(port.echo.calls.take(), 20_000);
-            assertConnectionFull(client.readResponse(3));
-            respond(port.echo.calls.take(), 10);
-            client.windowUpdate(5, 1000);
-            assertThat(client.readResponse(5).status()).isEqualTo("0");
-        }
-    }
-
-    @Test
     void full_connection_rejects_http_requests_with_503() throws Exception {
         try (var port = open(CALLS)) {
             var client = port.rawClient().sendPreface(INITIAL_WINDOW, 0);
@@ -198,7 +181,7 @@ class ResponseLimiterTest {
 
     private static void assertConnectionFull(H2Client.Response rejected) {
         assertThat(rejected.status()).isEqualTo("8");
-        assertThat(rejected.message()).isEqualTo("too many unread answers on this connection");
+        assertThat(rejected.message()).isEqualTo("too many unread responses on this connection");
     }
 
     @Test
@@ -227,33 +210,6 @@ class ResponseLimiterTest {
             other.call(1, "/test.Echo/Unary", Bytes.of("x"));
             assertThat(other.readResponse(1).status()).isEqualTo("0");
         }
-    }
-
-    @Test
-    void has_memory_for_reflects_used_direct_memory() throws Exception {
-        var limits = new ResponseLimiter.Limits(MAX_QUEUED_BYTES, MAX_LARGE_BYTES, 64 << 20, CALLS);
-        try (var port = TestServer.open(Tunings.responses(limits), builder -> builder)) {
-            var client = port.rawClient().sendPreface();
-            client.call(1, "/test.Echo/Hang", Bytes.of("x"));
-            RawCall call = port.echo.calls.take();
-            assertThat(call.hasMemoryFor(1)).isTrue();
-            assertThat(call.hasMemoryFor(65 << 20)).isFalse();
-            ByteBuf allocated = call.buffer(60 << 20);
-            assertThat(call.hasMemoryFor(5 << 20)).isFalse();
-            allocated.release();
-            assertThat(call.hasMemoryFor(5 << 20)).isTrue();
-        }
-    }
-
-    @Test
-    void limits_scale_with_direct_memory_up_to_a_cap() {
-        var small = ResponseLimiter.Limits.of(256 << 20);
-        assertThat(small.maxQueuedBytes()).isEqualTo(32 << 20);
-        assertThat(small.maxLargeBytes()).isEqualTo(32 << 20);
-        assertThat(small.maxDirectBytes()).isEqualTo(192 << 20);
-        var large = ResponseLimiter.Limits.of(64L << 30);
-        assertThat(large.maxQueuedBytes()).isEqualTo(256 << 20);
-        assertThat(large.maxLargeBytes()).isEqualTo(64 << 20);
     }
 
     @Test

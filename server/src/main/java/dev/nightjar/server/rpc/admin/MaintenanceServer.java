@@ -37,6 +37,7 @@ import dev.nightjar.server.node.proposal.PendingWrite;
 import dev.nightjar.server.rpc.AccessPolicy;
 import dev.nightjar.server.rpc.Authorization;
 import dev.nightjar.server.rpc.CallTasks;
+import dev.nightjar.server.rpc.ChunkSender;
 import dev.nightjar.server.rpc.ChunkedResponse.MinReadRate;
 import dev.nightjar.server.rpc.Errors;
 import dev.nightjar.server.rpc.HeaderWriter;
@@ -313,7 +314,7 @@ public final class MaintenanceServer implements ServiceRegistry.Service {
         return new SnapshotCall(
                 call,
                 authorization,
-                node.readExecutor(),
+                new ChunkSender.Readers(node.readExecutor(), 1),
                 () -> StoreBackup.take(node.store(), node.registries()),
                 MinReadRate.DEFAULT,
                 permit,

@@ -8,11 +8,10 @@ import com.google.protobuf.UnsafeByteOperations;
 import dev.nightjar.api.etcdserverpb.SnapshotRequest;
 import dev.nightjar.api.etcdserverpb.SnapshotResponse;
 import dev.nightjar.common.Throttle;
-import dev.nightjar.core.ApiError;
 import dev.nightjar.core.backup.SnapshotFile;
 import dev.nightjar.core.backup.StoreBackup;
 import dev.nightjar.server.rpc.Authorization;
-import dev.nightjar.server.rpc.CallTasks;
+import dev.nightjar.server.rpc.ChunkSender;
 import dev.nightjar.server.rpc.ChunkedResponse;
 import dev.nightjar.server.rpc.ChunkedResponse.MinReadRate;
 import dev.nightjar.server.rpc.Errors;
@@ -21,14 +20,10 @@ import dev.nightjar.server.rpc.ServerStreamCall;
 import dev.nightjar.wire.RawCall;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
+import io.netty.buffer.Unpooled;
 import java.nio.ByteBuffer;
 import java.security.MessageDigest;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.List;
-import java.util.Objects;
-import java.util.concurrent.Executor;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
@@ -40,17 +35,18 @@ import org.slf4j.LoggerFactory;
  * Serves {@code Maintenance.Snapshot}: the member's state as an etcd database file, followed by its checksum.
  *
  * <p>The file is generated on reader threads in short steps and never stored: the first step pins a revision, the next
- * ones compute the file's size, and each further one reads a batch of messages once the call is writable. A client
+ * ones compute the file's size, and each further one reads a batch of messages. A client
  * below the {@link MinReadRate} is disconnected if it blocks a compaction, disk space or other snapshots.
  */
-final class SnapshotCall extends ServerStreamCall<SnapshotRequest> {
+final class SnapshotCall extends ServerStreamCall<SnapshotRequest> implements ChunkSender.Source {
 
     private static final Logger LOG = LoggerFactory.getLogger(SnapshotCall.class);
 
     /** As in etcd. */
     private static final int BLOB_BYTES = 32 << 10;
 
-    private static final int BLOBS_PER_STEP = 8;
+    /** A blob with the other fields of its message, or with the message of the checksum. */
+    private static final int MESSAGE_BYTES = BLOB_BYTES + 256;
 
     /** Bounds how long one step occupies a reader thread. */
     private static final long MEASURE_SLICE_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
@@ -70,7 +66,7 @@ final class SnapshotCall extends ServerStreamCall<SnapshotRequest> {
         void release(boolean complete, long nanos);
     }
 
-    private final Executor readers;
+    private final ChunkSender sender;
     private final Supplier<StoreBackup> source;
     private final Permit permit;
     private final Throttle throttle;
@@ -78,15 +74,16 @@ final class SnapshotCall extends ServerStreamCall<SnapshotRequest> {
     private final long startNanos = System.nanoTime();
     private final MessageDigest digest = SnapshotFile.digest();
 
-    /**
-     * Whether a step is running or scheduled. It owns {@link #backup}, and closes it if the call is closed meanwhile.
-     */
-    private boolean busy;
-
-    private @Nullable StoreBackup backup;
+    private volatile @Nullable StoreBackup backup;
+    private boolean requested;
+    private boolean authorized;
     private boolean measured;
     private long remainingBytes;
     private long sentBytes;
+
+    // Of the last read.
+    private int messages;
+    private long readNanos;
 
     /**
      * @param source opens the backup, on a reader thread
@@ -95,14 +92,14 @@ final class SnapshotCall extends ServerStreamCall<SnapshotRequest> {
     SnapshotCall(
             RawCall call,
             Authorization authorization,
-            Executor readers,
+            ChunkSender.Readers readers,
             Supplier<StoreBackup> source,
             MinReadRate minReadRate,
             Permit permit,
             Duration maxThrottleDelay,
             LongSupplier revision) {
         super(call, authorization, SnapshotRequest.parser(), "a snapshot");
-        this.readers = readers;
+        this.sender = new ChunkSender(call, readers, this);
         this.source = source;
         this.permit = permit;
         this.throttle = new Throttle(THROTTLE_DELAY_FACTOR, maxThrottleDelay);
@@ -112,169 +109,127 @@ final class SnapshotCall extends ServerStreamCall<SnapshotRequest> {
 
     @Override
     protected void onRequest(SnapshotRequest request) {
-        offload(this::open);
+        requested = true;
+        sender.advance();
     }
 
     @Override
     public void onWritable() {
-        advance();
+        if (requested) {
+            sender.advance();
+        }
     }
 
     @Override
     protected void onClose(boolean ok) {
-        if (!busy) {
-            closeBackup();
-        }
+        sender.close();
         permit.release(ok, System.nanoTime() - startNanos);
     }
 
-    /** Runs a step on a reader thread, and the continuation that it returns on the event loop. */
-    private void offload(Supplier<Runnable> step) {
-        try {
-            readers.execute(() -> {
-                Runnable next = runStep(step);
-                try {
-                    call.eventLoop().execute(() -> resume(next));
-                } catch (RejectedExecutionException e) { // the server has stopped
-                    closeBackup();
-                }
-            });
-            busy = true;
-        } catch (RejectedExecutionException e) {
-            if (backup == null) {
-                fail(ApiError.TOO_MANY_REQUESTS);
-            } else {
-                retryLater(() -> offload(step));
-            }
-        }
+    @Override
+    public long minBytes() {
+        return MESSAGE_BYTES;
     }
 
-    private Runnable runStep(Supplier<Runnable> step) {
-        try {
-            return step.get();
-        } catch (RuntimeException | Error e) {
-            return () -> {
-                LOG.atError().setCause(e).log("snapshot failed");
-                finish(Errors.status(e, Errors.INTERNAL_ERROR));
-            };
-        }
-    }
-
-    private void retryLater(Runnable task) {
-        busy = true;
-        CallTasks.retryLater(call, () -> resume(task));
-    }
-
-    private void resume(Runnable next) {
-        if (isClosed()) {
-            closeBackup();
-        } else {
-            busy = false;
-            next.run();
-        }
-    }
-
-    private void closeBackup() {
+    @Override
+    public ByteBuf read(int maxBytes) {
         StoreBackup open = backup;
-        if (open != null) {
-            backup = null;
-            open.close();
+        if (open == null) {
+            backup = source.get();
+        } else if (measured) {
+            return readMessages(open, maxBytes);
+        } else {
+            measure(open);
         }
+        return Unpooled.EMPTY_BUFFER;
     }
 
-    // Steps on a reader thread
-
-    private Runnable open() {
-        backup = source.get();
-        return () -> {
-            // The call may have waited for a reader thread. From here on the content is fixed.
-            if (authorize(Authorization.Check.NONE)) {
-                offload(this::measure);
-            }
-        };
-    }
-
-    private Runnable measure() {
-        StoreBackup open = Objects.requireNonNull(backup);
+    private void measure(StoreBackup open) {
         long deadlineNanos = System.nanoTime() + MEASURE_SLICE_NANOS;
         while (open.encoder().measure()) {
             if (System.nanoTime() > deadlineNanos) {
-                return () -> offload(this::measure);
+                return;
             }
         }
         remainingBytes = open.encoder().sizeBytes();
-        String version = open.version();
-        return () -> {
-            LOG.atInfo()
-                    .addKeyValue("total-bytes", remainingBytes)
-                    .addKeyValue("storage-version", version)
-                    .log("sending database snapshot to client");
-            measured = true;
-            advance();
-        };
+        measured = true;
+        LOG.atInfo()
+                .addKeyValue("total-bytes", remainingBytes)
+                .addKeyValue("storage-version", open.version())
+                .log("sending database snapshot to client");
     }
 
-    private Runnable read() {
-        long sliceStartNanos = System.nanoTime();
-        StoreBackup open = Objects.requireNonNull(backup);
-        List<ByteBuf> messages = new ArrayList<>(BLOBS_PER_STEP);
-        for (int i = 0; i < BLOBS_PER_STEP && remainingBytes > 0; i++) {
-            byte[] blob = new byte[(int) Math.min(BLOB_BYTES, remainingBytes)];
-            open.encoder().read(ByteBuffer.wrap(blob));
-            remainingBytes -= blob.length;
-            digest.update(blob);
-            messages.add(encode(blob, open.version()));
+    private ByteBuf readMessages(StoreBackup open, int maxBytes) {
+        long readStartNanos = System.nanoTime();
+        messages = 0;
+        ByteBuf out = call.buffer(maxBytes);
+        try {
+            while (remainingBytes > 0 && out.writableBytes() >= MESSAGE_BYTES) {
+                byte[] blob = new byte[(int) Math.min(BLOB_BYTES, remainingBytes)];
+                open.encoder().read(ByteBuffer.wrap(blob));
+                remainingBytes -= blob.length;
+                digest.update(blob);
+                append(out, blob, open.version());
+            }
+            if (remainingBytes == 0) {
+                append(out, digest.digest(), open.version());
+            }
+        } catch (RuntimeException | Error e) {
+            out.release();
+            throw e;
         }
-        if (remainingBytes == 0) {
-            messages.add(encode(digest.digest(), open.version()));
-        }
-        long sliceNanos = System.nanoTime() - sliceStartNanos;
-        return () -> send(messages, sliceNanos);
+        readNanos = System.nanoTime() - readStartNanos;
+        return out;
     }
 
-    private ByteBuf encode(byte[] blob, String version) {
+    private void append(ByteBuf out, byte[] blob, String version) {
         SnapshotResponse response = SnapshotResponse.newBuilder()
                 .setRemainingBytes(remainingBytes)
                 .setBlob(UnsafeByteOperations.unsafeWrap(blob))
                 .setVersion(version)
                 .build();
-        return ProtoEncoding.frame(call, response);
+        var _ = ProtoEncoding.frame(out, response);
+        messages++;
     }
 
-    // Steps on the event loop
-
-    private void send(List<ByteBuf> messages, long sliceNanos) {
-        for (ByteBuf message : messages) {
-            sentBytes += message.readableBytes();
-            call.send(message);
+    @Override
+    public void send(ByteBuf chunk) {
+        // The call may have waited for a reader thread. After the first read the content is fixed.
+        authorized = authorized || authorize(Authorization.Check.NONE);
+        if (!chunk.isReadable()) {
+            return;
         }
+        sentBytes += chunk.readableBytes();
+        call.send(chunk.retain(), messages);
+        throttle.record(readNanos, revision.getAsLong(), System.nanoTime());
         if (remainingBytes == 0) {
             LOG.info("sending database sha256 checksum to client");
             finish(Status.OK);
             LOG.info("successfully sent database snapshot to client");
-            return;
         }
-        long nowNanos = System.nanoTime();
-        throttle.record(sliceNanos, revision.getAsLong(), nowNanos);
-        busy = true;
-        var _ = call.eventLoop()
-                .schedule(() -> resume(this::advance), throttle.remainingNanos(nowNanos), TimeUnit.NANOSECONDS);
     }
 
-    /** Starts reading the next messages if the call is writable. */
-    private void advance() {
-        if (busy || isClosed() || !measured || !call.isWritable()) {
-            return;
-        }
-        if (call.hasMemoryFor((long) BLOB_BYTES * BLOBS_PER_STEP)) {
-            offload(this::read);
-        } else {
-            retryLater(this::advance);
+    @Override
+    public long delayNanos() {
+        return sentBytes == 0 ? 0 : throttle.remainingNanos(System.nanoTime());
+    }
+
+    @Override
+    public void fail(Throwable cause) {
+        LOG.atError().setCause(cause).log("snapshot failed");
+        finish(Errors.status(cause, Errors.INTERNAL_ERROR));
+    }
+
+    @Override
+    public void close() {
+        StoreBackup open = backup;
+        if (open != null) {
+            open.close();
         }
     }
 
     private void onTooSlow() {
-        if (busy) {
+        if (sender.isBusy()) {
             return; // the server is the bottleneck, not the client
         }
         if (backup != null && backup.blocksCompaction()) {

@@ -26,7 +26,6 @@ final class KeyOrderChunker implements RangeChunker {
 
     private final MvccStore store;
     private final KvEncoder encoder;
-    private final int targetBytes;
 
     /**
      * The rest of the range and of the client's limit. The first read both chooses and pins its revision, so that no
@@ -42,20 +41,23 @@ final class KeyOrderChunker implements RangeChunker {
 
     private int maxKeys = INITIAL_CHUNK_KEYS;
 
-    KeyOrderChunker(MvccStore store, RangeQuery query, KvEncoder encoder, int targetBytes) {
+    KeyOrderChunker(MvccStore store, RangeQuery query, KvEncoder encoder) {
         this.store = store;
         this.encoder = encoder;
-        this.targetBytes = targetBytes;
         this.remainder = query;
         this.headerRevision = query.revision() > 0 ? store.publishedRevision() : 0;
     }
 
     @Override
-    public Chunk next(RawCall call) {
+    public Chunk next(RawCall call, int maxBytes) {
+        int targetBytes = maxBytes / 2;
         boolean first = count < 0;
         long limit = remainder.limit();
         RangeQuery query = remainder.withLimit(limit > 0 ? Math.min(limit, maxKeys) : maxKeys);
         try (RangeCursor cursor = store.chunkCursor(query, targetBytes, first)) {
+            if (cursor.bytes() > maxBytes) {
+                return Chunk.needs(cursor.bytes());
+            }
             if (first) {
                 headerRevision = Math.max(headerRevision, cursor.revision());
                 count = cursor.count();

@@ -33,6 +33,7 @@ import dev.nightjar.server.node.maintenance.StoreMaintenance.CompactionWaiter;
 import dev.nightjar.server.node.proposal.PendingWrite;
 import dev.nightjar.server.rpc.AccessPolicy;
 import dev.nightjar.server.rpc.Authorization;
+import dev.nightjar.server.rpc.ChunkSender;
 import dev.nightjar.server.rpc.Errors;
 import dev.nightjar.server.rpc.HeaderWriter;
 import dev.nightjar.server.rpc.RequestObserver;
@@ -43,6 +44,7 @@ import dev.nightjar.server.rpc.kv.ResponseAdmission.Estimate;
 import dev.nightjar.server.rpc.kv.ResponseAdmission.Estimator;
 import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.RequestBudget;
+import dev.nightjar.wire.ResponsePool;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
@@ -70,10 +72,14 @@ public final class KvServer implements ServiceRegistry.Service {
      */
     private static final int MAX_STREAM_CHUNK_BYTES = 4 << 20;
 
+    /** Enough to keep a disk busy while ranges miss the page cache. */
+    private static final int MAX_CHUNK_READS = 64;
+
     private final Node node;
     private final RequestObserver observer;
     private final RequestSizeLimit sizeLimit;
     private final KvEncoder encoder;
+    private final ChunkSender.Readers chunkReaders;
     private final LargeResponseSender largeResponses;
     private final ResponseAdmission admission;
     private final ReadEstimate readEstimate;
@@ -85,8 +91,10 @@ public final class KvServer implements ServiceRegistry.Service {
         this.observer = observer;
         this.sizeLimit = sizeLimit;
         this.encoder = new KvEncoder(headers);
-        this.largeResponses = new LargeResponseSender(node.readExecutor(), node.responseBudget(), encoder);
-        this.admission = new ResponseAdmission(node.responseBudget().limitBytes() / 2);
+        this.chunkReaders = new ChunkSender.Readers(node.readExecutor(), MAX_CHUNK_READS);
+        this.largeResponses =
+                new LargeResponseSender(node.readExecutor(), chunkReaders, node.responseBudget(), encoder);
+        this.admission = new ResponseAdmission(node.responseBudget());
         this.readEstimate = new ReadEstimate(node.store());
         this.txnLimits = new TxnLimits(maxTxnOps, readEstimate);
     }
@@ -103,6 +111,7 @@ public final class KvServer implements ServiceRegistry.Service {
                         node,
                         encoder,
                         admission,
+                        chunkReaders,
                         Math.min(sizeLimit.bytes(), MAX_STREAM_CHUNK_BYTES)));
         registry.rawUnary(KVGrpc.getPutMethod(), AccessPolicy.USER, this::put);
         registry.rawUnary(KVGrpc.getDeleteRangeMethod(), AccessPolicy.USER, this::deleteRange);
@@ -269,7 +278,7 @@ public final class KvServer implements ServiceRegistry.Service {
     }
 
     private Estimator newEstimator() {
-        return new Estimator(readEstimate::valueBytes, readEstimate::sortBytes);
+        return new Estimator(readEstimate::valueBytes, readEstimate::cursorBytes);
     }
 
     // Writes
@@ -386,13 +395,12 @@ public final class KvServer implements ServiceRegistry.Service {
 
     private void offloadRange(UnaryCall call, RangeQuery query, Executor readers) {
         RawCall raw = call.raw();
+        raw.memory().release(); // of the attempt on the event loop
         long responseBytes = raw.isCompressionEnabled()
                 ? 2 * LargeResponseSender.MAX_COMPRESSED_BYTES
                 : LargeResponseSender.MAX_UNCHUNKED_BYTES;
         Runnable read = () -> call.offload(readers, () -> readLarge(call, query));
-        raw.reserveResponse(
-                responseBytes,
-                () -> admission.acquire(call, ResponseAdmission.zeroIfSmall(readEstimate.sortBytes(query)), read));
+        admission.admitRange(call, new Estimate(responseBytes, readEstimate.cursorBytes(query)), read);
     }
 
     /** Returns the step that sends the response, or null, without having copied values, if the range is large. */
@@ -401,7 +409,7 @@ public final class KvServer implements ServiceRegistry.Service {
             return node.store().range(query, result -> encodeSingleKey(call, query, result));
         }
         try (RangeCursor cursor = node.store().trySmallCursor(query, MAX_INLINE_KEYS, node.responseBudget())) {
-            if (cursor == null || cursor.bytes() > LargeResponseSender.MAX_UNCHUNKED_BYTES) {
+            if (cursor == null || !tryReserveInline(call, cursor.bytes())) {
                 return null;
             }
             ByteBuf response = encoder.range(call.raw(), headerRevision(query, cursor.revision()), cursor);
@@ -409,8 +417,16 @@ public final class KvServer implements ServiceRegistry.Service {
         }
     }
 
+    private static boolean tryReserveInline(UnaryCall call, long bytes) {
+        long minBytes =
+                bytes <= ResponsePool.SMALL_BYTES ? bytes : 0; // a larger response rather takes chunks than waits
+        return bytes <= ResponsePool.EXEMPT_BYTES
+                || (bytes <= LargeResponseSender.MAX_UNCHUNKED_BYTES
+                        && call.raw().memory().tryReserve(minBytes, bytes) == bytes);
+    }
+
     private @Nullable Runnable encodeSingleKey(UnaryCall call, RangeQuery query, RangeResult result) {
-        if (KvEncoder.maxRangeBytes(result, query.keysOnly()) > LargeResponseSender.MAX_UNCHUNKED_BYTES) {
+        if (!tryReserveInline(call, KvEncoder.maxRangeBytes(result, query.keysOnly()))) {
             return null;
         }
         ByteBuf response =

@@ -9,6 +9,7 @@ import dev.nightjar.core.mvcc.ChunkedRead;
 import dev.nightjar.core.mvcc.RangeCursor.ReadTooLargeException;
 import dev.nightjar.core.mvcc.ResponseBudget;
 import dev.nightjar.server.rpc.CallTasks;
+import dev.nightjar.server.rpc.ChunkSender;
 import dev.nightjar.server.rpc.ChunkedResponse;
 import dev.nightjar.server.rpc.ChunkedResponse.Envelope;
 import dev.nightjar.server.rpc.ChunkedResponse.MinReadRate;
@@ -19,8 +20,8 @@ import io.netty.buffer.ByteBuf;
 import java.util.concurrent.Executor;
 
 /**
- * Sends responses that are read on a reader thread: up to 1 MiB in one buffer, and beyond that as a {@link
- * ChunkedResponse}.
+ * Sends responses that are read on a reader thread: up to 1 MiB in one buffer if the call has reserved that much, and
+ * otherwise as a {@link ChunkedResponse}.
  *
  * <p>A message can only be compressed as a whole, because its length comes first. A client that requests compression
  * therefore gets responses up to 16 MiB compressed and larger ones uncompressed, which gRPC allows per message.
@@ -43,11 +44,13 @@ final class LargeResponseSender {
     private static final int MAX_MEMORY_RETRIES = 500;
 
     private final Executor readers;
+    private final ChunkSender.Readers chunkReaders;
     private final ResponseBudget budget;
     private final KvEncoder encoder;
 
-    LargeResponseSender(Executor readers, ResponseBudget budget, KvEncoder encoder) {
+    LargeResponseSender(Executor readers, ChunkSender.Readers chunkReaders, ResponseBudget budget, KvEncoder encoder) {
         this.readers = readers;
+        this.chunkReaders = chunkReaders;
         this.budget = budget;
         this.encoder = encoder;
     }
@@ -66,16 +69,18 @@ final class LargeResponseSender {
             if (bytes > MAX_MESSAGE_BYTES) {
                 return () -> call.finish(tooLarge(bytes));
             }
-            if (bytes <= MAX_UNCHUNKED_BYTES) {
+            if (bytes <= MAX_UNCHUNKED_BYTES && raw.memory().isReserved(bytes)) {
                 ByteBuf response = KvEncoder.encodeUnchunked(raw, envelope, body);
                 return () -> call.respond(response);
             }
-            if (raw.isCompressionEnabled() && bytes <= MAX_COMPRESSED_BYTES && raw.hasMemoryFor(2 * bytes)) {
+            if (raw.isCompressionEnabled()
+                    && bytes <= MAX_COMPRESSED_BYTES
+                    && raw.memory().isReserved(2 * bytes)) {
                 ByteBuf response = raw.compress(KvEncoder.encodeUnchunked(raw, envelope, body));
                 return () -> call.respond(response);
             }
             transferred = true;
-            return () -> call.respond(new ChunkedResponse(call, readers, envelope, body, MinReadRate.DEFAULT));
+            return () -> call.respond(new ChunkedResponse(call, chunkReaders, envelope, body, MinReadRate.DEFAULT));
         } finally {
             if (!transferred) {
                 body.close();

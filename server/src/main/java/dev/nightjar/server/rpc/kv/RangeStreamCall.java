@@ -15,44 +15,36 @@ import dev.nightjar.core.mvcc.ReadEstimate;
 import dev.nightjar.core.mvcc.RevisionCompactedException;
 import dev.nightjar.server.node.Node;
 import dev.nightjar.server.rpc.Authorization;
-import dev.nightjar.server.rpc.CallTasks;
+import dev.nightjar.server.rpc.ChunkSender;
 import dev.nightjar.server.rpc.ChunkedResponse;
 import dev.nightjar.server.rpc.ChunkedResponse.MinReadRate;
 import dev.nightjar.server.rpc.Errors;
 import dev.nightjar.server.rpc.ServerStreamCall;
 import dev.nightjar.wire.RawCall;
 import io.grpc.Status;
+import io.netty.buffer.ByteBuf;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Serves {@code KV.RangeStream}: the result of a range, as a stream of chunks. Chunks are read on a reader thread, one
- * at a time and only while the call is writable.
- */
-final class RangeStreamCall extends ServerStreamCall<RangeRequest> {
+/** Serves {@code KV.RangeStream}: the result of a range, as a stream of chunks. */
+final class RangeStreamCall extends ServerStreamCall<RangeRequest> implements ChunkSender.Source {
 
     private static final Logger LOG = LoggerFactory.getLogger(RangeStreamCall.class);
-
-    private enum State {
-        /** The call can read the next chunk once it is writable. */
-        IDLE,
-        /** Waiting for memory. */
-        RESERVING,
-        /** A reader thread is using the chunker, which is closed only when its chunk is back. */
-        READING
-    }
 
     private final Node node;
     private final KvEncoder encoder;
     private final ResponseAdmission admission;
+    private final ChunkSender sender;
     private final int targetBytes;
 
     private Authorization.Check permission = Authorization.Check.NONE;
     private @Nullable RangeChunker chunker;
-    private State state = State.IDLE;
+    private boolean complete;
+    private long neededBytes;
 
-    /** The memory that the first read needs for sorting. */
+    /** The memory for sorting. */
     private long sortBytes;
 
     private long sentBytes;
@@ -63,12 +55,14 @@ final class RangeStreamCall extends ServerStreamCall<RangeRequest> {
             Node node,
             KvEncoder encoder,
             ResponseAdmission admission,
+            ChunkSender.Readers readers,
             int targetBytes) {
         super(call, authorization, RangeRequest.parser(), "a range stream");
         this.node = node;
         this.encoder = encoder;
         this.admission = admission;
         this.targetBytes = targetBytes;
+        sender = new ChunkSender(call, readers, this);
     }
 
     @Override
@@ -100,117 +94,83 @@ final class RangeStreamCall extends ServerStreamCall<RangeRequest> {
         }
         RangeQuery query = RangeQueries.of(request);
         if (query.isInKeyOrder()) {
-            chunker = new KeyOrderChunker(node.store(), query, encoder, targetBytes);
+            chunker = new KeyOrderChunker(node.store(), query, encoder);
         } else {
-            chunker = new SortedChunker(node.store(), node.responseBudget(), query, encoder, targetBytes);
-            sortBytes = ResponseAdmission.zeroIfSmall(new ReadEstimate(node.store()).sortBytes(query));
+            chunker = new SortedChunker(node.store(), node.responseBudget(), query, encoder);
+            sortBytes = new ReadEstimate(node.store()).cursorBytes(query);
         }
-        advance();
+        onWritable();
     }
 
     @Override
     public void onWritable() {
-        advance();
+        if (chunker != null && admission.tryHoldCursor(call, sortBytes)) {
+            sender.advance();
+        }
     }
 
     @Override
     protected void onClose(boolean ok) {
-        if (chunker != null && state != State.READING) {
+        sender.close();
+    }
+
+    @Override
+    public long minBytes() {
+        return neededBytes;
+    }
+
+    @Override
+    public long maxBytes() {
+        return 2L * targetBytes;
+    }
+
+    @Override
+    public ByteBuf read(int maxBytes) {
+        RangeChunker.Chunk chunk = Objects.requireNonNull(chunker).next(call, maxBytes);
+        complete = chunk.last();
+        neededBytes = chunk.neededBytes();
+        return chunk.message();
+    }
+
+    @Override
+    public void send(ByteBuf chunk) {
+        boolean first = sentBytes == 0;
+        // The first chunk fixes the revision, possibly long after the request; later ones reveal nothing newer.
+        if (!chunk.isReadable() || (first && !authorize(permission))) {
+            return;
+        }
+        sentBytes += chunk.readableBytes();
+        call.send(chunk.retain());
+        if (complete) {
+            finish(Status.OK);
+        } else if (first) {
+            MinReadRate.DEFAULT.monitor(call, () -> sentBytes, this::isClosed, this::onTooSlow);
+        }
+    }
+
+    @Override
+    public void fail(Throwable cause) {
+        switch (cause) {
+            case RevisionCompactedException _ -> fail(ApiError.COMPACTED);
+            case FutureRevisionException _ -> fail(ApiError.FUTURE_REVISION);
+            case ReadTooLargeException _ -> finish(LargeResponseSender.NO_MEMORY);
+            default -> {
+                LOG.atError().setCause(cause).log("range stream failed");
+                finish(Errors.status(
+                        cause, Status.INTERNAL.withDescription("range stream failed: " + cause.getMessage())));
+            }
+        }
+    }
+
+    @Override
+    public void close() {
+        if (chunker != null) {
             chunker.close();
         }
     }
 
-    private void advance() {
-        RangeChunker source = chunker;
-        if (isClosed() || state != State.IDLE || source == null || !call.isWritable()) {
-            return;
-        }
-        state = State.RESERVING;
-        if (call.hasMemoryFor(targetBytes)) {
-            call.reserveResponse(targetBytes, () -> admit(source));
-        } else {
-            CallTasks.retryLater(call, () -> {
-                state = State.IDLE;
-                advance();
-            });
-        }
-    }
-
-    private void admit(RangeChunker source) {
-        if (sortBytes == 0) {
-            read(source);
-        } else if (!admission.offer(call, sortBytes, () -> read(source))) {
-            fail(ApiError.TOO_MANY_REQUESTS);
-        }
-    }
-
-    private void read(RangeChunker source) {
-        if (!isClosed() && CallTasks.tryOffload(call, node.readExecutor(), () -> readChunk(source))) {
-            state = State.READING;
-        } else {
-            releaseAdmission();
-            fail(ApiError.TOO_MANY_REQUESTS);
-        }
-    }
-
-    /** Runs on a reader thread and returns the next step for the event loop. */
-    private Runnable readChunk(RangeChunker source) {
-        Runnable step = tryReadChunk(source);
-        return () -> {
-            state = State.IDLE;
-            releaseAdmission();
-            if (isClosed()) {
-                source.close();
-            }
-            step.run();
-        };
-    }
-
-    private Runnable tryReadChunk(RangeChunker source) {
-        try {
-            RangeChunker.Chunk chunk = source.next(call);
-            return () -> send(source, chunk);
-        } catch (RevisionCompactedException e) {
-            return () -> fail(ApiError.COMPACTED);
-        } catch (FutureRevisionException e) {
-            return () -> fail(ApiError.FUTURE_REVISION);
-        } catch (ReadTooLargeException e) {
-            return () -> finish(LargeResponseSender.NO_MEMORY);
-        } catch (RuntimeException | Error e) {
-            LOG.atError().setCause(e).log("range stream failed");
-            Status fallback = Status.INTERNAL.withDescription("range stream failed: " + e.getMessage());
-            return () -> finish(Errors.status(e, fallback));
-        }
-    }
-
-    private void releaseAdmission() {
-        if (sortBytes > 0) {
-            admission.release(sortBytes);
-            sortBytes = 0;
-        }
-    }
-
-    private void send(RangeChunker source, RangeChunker.Chunk chunk) {
-        boolean first = sentBytes == 0;
-        // The first chunk fixes the revision, possibly long after the request; later ones reveal nothing newer.
-        if ((first && !authorize(permission)) || isClosed()) {
-            chunk.message().release();
-            return;
-        }
-        sentBytes += chunk.message().readableBytes();
-        call.send(chunk.message());
-        if (chunk.last()) {
-            finish(Status.OK);
-            return;
-        }
-        if (first) {
-            MinReadRate.DEFAULT.monitor(call, () -> sentBytes, this::isClosed, () -> onTooSlow(source));
-        }
-        advance();
-    }
-
-    private void onTooSlow(RangeChunker source) {
-        if (source.blocksCompaction()) {
+    private void onTooSlow() {
+        if (chunker != null && chunker.blocksCompaction()) {
             finish(ChunkedResponse.TOO_SLOW);
         }
     }

@@ -9,133 +9,66 @@ import dev.nightjar.api.etcdserverpb.DeleteRangeRequest;
 import dev.nightjar.api.etcdserverpb.RangeRequest;
 import dev.nightjar.api.etcdserverpb.RequestOp;
 import dev.nightjar.api.etcdserverpb.TxnRequest;
-import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.RangeQueries;
 import dev.nightjar.core.mvcc.RangeQuery;
-import dev.nightjar.server.rpc.CallTasks;
+import dev.nightjar.core.mvcc.ResponseBudget;
 import dev.nightjar.server.rpc.UnaryCall;
 import dev.nightjar.wire.RawCall;
-import java.util.ArrayDeque;
+import dev.nightjar.wire.ResponsePool;
 import java.util.List;
-import java.util.Queue;
+import java.util.function.Predicate;
 import java.util.function.ToLongFunction;
 
 /**
- * Admits calls with large responses, in FIFO order, while their estimated memory fits a server-wide limit. Thread-safe.
+ * Makes KV calls wait until their connection and the server have memory for their responses. Thread-safe.
  *
- * <p>A response passes two limits. Its connection bounds the bytes that one client has not read yet. The server's
- * {@link ResponseBudget} bounds the heap for building responses, and fails a sort once it is exhausted. This queue
- * keeps the sum of the estimates to a part of that budget, so that calls wait instead of failing.
+ * <p>A cursor keeps the addresses that it has buffered or sorted until its client has read the response. They are held
+ * in a pool of their own, a part of the {@link ResponseBudget}, so that calls wait for that budget instead of failing.
  */
 final class ResponseAdmission {
-
-    /** Each waiting call takes a few kilobytes of heap. Further calls are rejected. */
-    static final int MAX_WAITERS = 10_000;
-
-    /** Responses up to this size bypass admission. */
-    private static final long MAX_SMALL_BYTES = 64 << 10;
 
     /**
      * The expected cost of a response.
      *
-     * @param responseBytes reserved on the connection; 0 for a small response
-     * @param memoryBytes reserved on the server, for the response or for sorting one of its ranges
+     * @param responseBytes the most that is built at once
+     * @param cursorBytes the heap for reading one of its ranges
      */
-    record Estimate(long responseBytes, long memoryBytes) {
+    record Estimate(long responseBytes, long cursorBytes) {
         static final Estimate SMALL = new Estimate(0, 0);
     }
 
-    private record Waiter(RawCall call, long bytes, Runnable task) {}
+    private final ResponsePool cursors;
 
-    private final long limitBytes;
-    private final Queue<Waiter> waiters = new ArrayDeque<>();
-    private long admittedBytes;
-    private boolean retryScheduled;
-
-    ResponseAdmission(long limitBytes) {
-        this.limitBytes = limitBytes;
+    ResponseAdmission(ResponseBudget budget) {
+        cursors = new ResponsePool(budget.limitBytes() / 4 * 3);
     }
 
-    /** Runs the task on the call's event loop once the connection and the server have capacity for its response. */
+    /** Runs a command or a transaction, which copies a small response without regard to its reservation. */
     void admit(UnaryCall call, Estimate estimate, Runnable task) {
-        call.raw().reserveResponse(estimate.responseBytes, () -> acquire(call, estimate.memoryBytes, task));
+        admit(call, estimate, ResponsePool.SMALL_BYTES, task);
     }
 
-    /**
-     * Runs the task once the server has capacity, unless the call is closed by then. Fails the call if the queue is
-     * full. The bytes are held until {@link UnaryCall#release}. Must be called on the call's event loop.
-     */
-    void acquire(UnaryCall call, long bytes, Runnable task) {
-        if (bytes == 0) {
-            task.run();
+    /** Runs a range, which can be sent in chunks whatever its size. */
+    void admitRange(UnaryCall call, Estimate estimate, Runnable task) {
+        admit(call, estimate, ResponsePool.MIN_CHUNK_BYTES, task);
+    }
+
+    private void admit(UnaryCall call, Estimate estimate, long minBytes, Runnable task) {
+        long bytes = estimate.responseBytes;
+        if (Math.max(bytes, estimate.cursorBytes) <= ResponsePool.EXEMPT_BYTES) {
+            call.raw().reserveResponse(0, task);
             return;
         }
-        boolean accepted = offer(call.raw(), bytes, () -> {
-            if (call.isClosed()) {
-                release(bytes);
-            } else {
-                call.onRelease(() -> release(bytes));
-                task.run();
-            }
-        });
-        if (!accepted) {
-            call.fail(ApiError.TOO_MANY_REQUESTS);
-        }
+        Predicate<ResponsePool.Account> tryReserve = memory -> tryHoldCursor(call.raw(), estimate.cursorBytes)
+                && memory.tryReserve(Math.clamp(bytes, 1, minBytes), bytes) > 0;
+        call.raw()
+                .reserveResponse(
+                        bytes > ResponsePool.SMALL_BYTES ? bytes : 0, () -> call.afterReserving(tryReserve, task));
     }
 
-    /** Runs the task now or queues it; the task must {@link #release} the bytes. Returns false if the queue is full. */
-    boolean offer(RawCall call, long bytes, Runnable task) {
-        synchronized (this) {
-            if (!waiters.isEmpty() || !hasCapacity(call, bytes)) {
-                if (waiters.size() == MAX_WAITERS) {
-                    return false;
-                }
-                waiters.add(new Waiter(call, bytes, task));
-                scheduleRetry();
-                return true;
-            }
-            admittedBytes += bytes;
-        }
-        task.run();
-        return true;
-    }
-
-    synchronized void release(long bytes) {
-        admittedBytes -= bytes;
-        admitWaiters();
-    }
-
-    /** A response of any size is admitted if it is the only one. */
-    private boolean hasCapacity(RawCall call, long bytes) {
-        return admittedBytes == 0 || (admittedBytes + bytes <= limitBytes && call.hasMemoryFor(bytes));
-    }
-
-    private void admitWaiters() {
-        for (Waiter next = waiters.peek(); next != null && hasCapacity(next.call, next.bytes); next = waiters.peek()) {
-            waiters.remove();
-            admittedBytes += next.bytes;
-            next.call.eventLoop().execute(next.task);
-        }
-    }
-
-    /** The release of direct memory is not signaled, so a non-empty queue polls for it. */
-    private void scheduleRetry() {
-        Waiter first = waiters.peek();
-        if (first != null && !retryScheduled) {
-            retryScheduled = true;
-            CallTasks.retryLater(first.call, this::retry);
-        }
-    }
-
-    private synchronized void retry() {
-        retryScheduled = false;
-        admitWaiters();
-        scheduleRetry();
-    }
-
-    /** Returns 0 for sizes that bypass admission. */
-    static long zeroIfSmall(long bytes) {
-        return bytes > MAX_SMALL_BYTES ? bytes : 0;
+    /** See {@link ResponsePool.Account#tryHold}. */
+    boolean tryHoldCursor(RawCall call, long bytes) {
+        return call.memory().tryHold(cursors, bytes);
     }
 
     /**
@@ -154,17 +87,17 @@ final class ResponseAdmission {
         static final int MAX_LOOKUPS = 512;
 
         private final ToLongFunction<RangeQuery> valueBytes;
-        private final ToLongFunction<RangeQuery> sortBytes;
+        private final ToLongFunction<RangeQuery> cursorBytes;
         private int lookups;
-        private long maxSortBytes;
+        private long maxCursorBytes;
 
         /**
          * @param valueBytes returns the size of one key-value, or of the first few of a range in key order
-         * @param sortBytes returns the memory needed to sort a range
+         * @param cursorBytes returns the memory that the cursor of a range holds
          */
-        Estimator(ToLongFunction<RangeQuery> valueBytes, ToLongFunction<RangeQuery> sortBytes) {
+        Estimator(ToLongFunction<RangeQuery> valueBytes, ToLongFunction<RangeQuery> cursorBytes) {
             this.valueBytes = valueBytes;
-            this.sortBytes = sortBytes;
+            this.cursorBytes = cursorBytes;
         }
 
         Estimate estimate(TxnRequest request) {
@@ -180,8 +113,7 @@ final class ResponseAdmission {
         }
 
         private Estimate toEstimate(long bytes) {
-            long responseBytes = Math.min(zeroIfSmall(bytes), LARGE_BYTES);
-            return new Estimate(responseBytes, Math.max(responseBytes, zeroIfSmall(maxSortBytes)));
+            return new Estimate(Math.min(bytes, LARGE_BYTES), maxCursorBytes);
         }
 
         private long bytes(TxnRequest request) {
@@ -210,10 +142,7 @@ final class ResponseAdmission {
                 return 0;
             }
             RangeQuery query = RangeQueries.of(request);
-            if (!query.isInKeyOrder() && ++lookups <= MAX_LOOKUPS) {
-                // Ranges are sorted one at a time.
-                maxSortBytes = Math.max(maxSortBytes, sortBytes.applyAsLong(query));
-            }
+            addCursor(query);
             boolean fewKeys = request.getRangeEnd().isEmpty()
                     || (request.getLimit() > 0 && request.getLimit() <= MAX_LOOKUP_KEYS);
             // For other sort orders, the first keys in key order are only an approximation.
@@ -224,7 +153,19 @@ final class ResponseAdmission {
             if (!request.getPrevKv()) {
                 return 0;
             }
-            return request.getRangeEnd().isEmpty() ? lookUp(request.getKey()) : LARGE_BYTES;
+            if (request.getRangeEnd().isEmpty()) {
+                return lookUp(request.getKey());
+            }
+            addCursor(RangeQuery.range(
+                    request.getKey().toByteArray(), request.getRangeEnd().toByteArray()));
+            return LARGE_BYTES;
+        }
+
+        /** Ranges are read one at a time. */
+        private void addCursor(RangeQuery query) {
+            if (!query.isSingleKey() && ++lookups <= MAX_LOOKUPS) {
+                maxCursorBytes = Math.max(maxCursorBytes, cursorBytes.applyAsLong(query));
+            }
         }
 
         private long lookUp(ByteString key) {

@@ -21,22 +21,20 @@ final class SortedChunker implements RangeChunker {
     private final ResponseBudget budget;
     private final RangeQuery query;
     private final KvEncoder encoder;
-    private final int targetBytes;
 
     private volatile @Nullable RangeCursor cursor;
     private long headerRevision;
     private long remainingBytes;
 
-    SortedChunker(MvccStore store, ResponseBudget budget, RangeQuery query, KvEncoder encoder, int targetBytes) {
+    SortedChunker(MvccStore store, ResponseBudget budget, RangeQuery query, KvEncoder encoder) {
         this.store = store;
         this.budget = budget;
         this.query = query;
         this.encoder = encoder;
-        this.targetBytes = targetBytes;
     }
 
     @Override
-    public Chunk next(RawCall call) {
+    public Chunk next(RawCall call, int maxBytes) {
         RangeCursor sorted = cursor;
         if (sorted == null) {
             sorted = store.cursor(query, budget);
@@ -44,7 +42,10 @@ final class SortedChunker implements RangeChunker {
             headerRevision = query.revision() > 0 ? store.publishedRevision() : sorted.revision();
             remainingBytes = sorted.bytes();
         }
-        long bytes = sorted.nextChunkBytes(targetBytes);
+        long bytes = sorted.nextChunkBytes(maxBytes / 2);
+        if (bytes > maxBytes) {
+            return Chunk.needs(bytes);
+        }
         remainingBytes -= bytes;
         return remainingBytes == 0
                 ? new Chunk(encoder.lastStreamChunk(call, headerRevision, sorted, bytes, sorted.count()), true)

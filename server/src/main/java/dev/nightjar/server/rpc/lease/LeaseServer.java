@@ -191,7 +191,10 @@ public final class LeaseServer implements ServiceRegistry.Service {
         };
         respondOnReader(call, check, () -> {
             keys.forEach(key -> response.addKeys(UnsafeByteOperations.unsafeWrap(key)));
-            return response.build();
+            LeaseTimeToLiveResponse message = response.build();
+            response.clearKeys(); // the call may have to wait for memory
+            keys.clear();
+            return message;
         });
     }
 
@@ -201,9 +204,11 @@ public final class LeaseServer implements ServiceRegistry.Service {
     }
 
     private void leaseLeases(UnaryCall call) {
-        call.raw().reserveResponse((long) MAX_STATUS_BYTES * lessor.all().size(), () -> {
+        long bytes = (long) MAX_STATUS_BYTES * lessor.all().size();
+        call.raw().reserveResponse(bytes, () -> {
             if (call.reauthorize()) {
                 Caller caller = call.caller();
+                var _ = call.raw().memory().tryReserve(0, bytes);
                 respondOnReader(call, () -> checkReadAllLeases(caller), this::listLeases);
             }
         });
@@ -234,7 +239,10 @@ public final class LeaseServer implements ServiceRegistry.Service {
         return response.build();
     }
 
-    /** Authorizes, builds and encodes a potentially large response on a reader thread. */
+    /**
+     * Authorizes, builds and encodes a potentially large response on a reader thread. If it exceeds the call's reservation,
+     * it is built again once there is memory for it and some growth.
+     */
     private void respondOnReader(UnaryCall call, Supplier<@Nullable ApiError> check, Supplier<MessageLite> response) {
         call.reauthorizeBeforeResponse(Authorization.Check.NONE);
         call.offload(node.readExecutor(), () -> {
@@ -243,6 +251,11 @@ public final class LeaseServer implements ServiceRegistry.Service {
                 return () -> call.runFinalStep(() -> call.fail(denied));
             }
             MessageLite message = response.get();
+            if (!call.raw().memory().isReserved(message.getSerializedSize())) {
+                long bytes = message.getSerializedSize() / 4 * 5L;
+                return () -> call.afterReserving(
+                        memory -> memory.tryReserve(bytes, bytes) > 0, () -> respondOnReader(call, check, response));
+            }
             ByteBuf framed = Unpooled.buffer(ProtoEncoding.PREFIX_BYTES + message.getSerializedSize());
             var _ = ProtoEncoding.frame(framed, message);
             return () -> call.runFinalStep(() -> call.respond(framed));

@@ -19,6 +19,9 @@ final class ChangeAssembler {
     /** The size limit of a response's events, unless a single one is larger. */
     static final int MAX_BYTES = 1 << 20;
 
+    /** A full buffer of events and the response that is copied from it. */
+    private static final int PENDING_BYTES = 2 * MAX_BYTES;
+
     /** Larger batches are not cached for other subscribers, because the cache lasts for the whole dispatch round. */
     private static final int MAX_SHARED_BYTES = 64 << 10;
 
@@ -26,10 +29,7 @@ final class ChangeAssembler {
     private final ResponseSender responses;
     private final EventFormat format;
 
-    /**
-     * The events that have not been sent. A buffer of the connection, so that it counts against the limit on direct
-     * memory.
-     */
+    /** The events that have not been sent. Charged with {@link #PENDING_BYTES}. */
     private @Nullable ByteBuf pending;
 
     /** The length of the complete transactions at the start of {@link #pending}. */
@@ -58,6 +58,9 @@ final class ChangeAssembler {
             return;
         }
         ByteBuf events = pending == null ? connection.buffer(MAX_SHARED_BYTES) : pending;
+        if (pending == null) {
+            connection.memory().addBuffered(PENDING_BYTES);
+        }
         // Sending can end the call, and with it discard() the buffer.
         pending = events.retain();
         try {
@@ -73,11 +76,17 @@ final class ChangeAssembler {
         }
     }
 
+    /** Returns whether a chunk may be added. A response that has been started has its memory. */
+    boolean hasMemory() {
+        return pending != null || connection.memory().hasMemoryFor(PENDING_BYTES);
+    }
+
     /** Releases the events that have not been sent. */
     void discard() {
         if (pending != null) {
             pending.release();
             pending = null;
+            connection.memory().addBuffered(-PENDING_BYTES);
         }
     }
 

@@ -16,7 +16,6 @@ import dev.nightjar.core.watch.model.WatchCreate;
 import dev.nightjar.core.watch.model.WatchOptions;
 import dev.nightjar.core.watch.stats.ClientInfo;
 import dev.nightjar.server.node.Node;
-import dev.nightjar.server.rpc.CallTasks;
 import dev.nightjar.server.rpc.watch.WatchServer;
 import dev.nightjar.wire.RawCall;
 import org.jspecify.annotations.Nullable;
@@ -38,7 +37,6 @@ final class ChangeFeed implements WatchSink {
     private final WatchStream stream;
     private final ChangeAssembler assembler;
     private boolean paused = true;
-    private boolean retryScheduled;
     private boolean closed;
 
     /** The revision at which the current chunked response ends, or 0 if there is none. */
@@ -135,7 +133,7 @@ final class ChangeFeed implements WatchSink {
 
     @Override
     public boolean prefersChunks() {
-        return call.prefersParts();
+        return call.memory().isLow();
     }
 
     /** The client chooses the interval of its bookmarks. */
@@ -186,20 +184,12 @@ final class ChangeFeed implements WatchSink {
 
     @Override
     public boolean acceptsChunk() {
-        if (!call.isWritable()) {
-            return false;
-        }
-        if (call.hasMemoryFor(2L * ChangeAssembler.MAX_BYTES)) {
-            return true;
-        }
-        if (!retryScheduled) {
-            retryScheduled = true;
-            CallTasks.retryLater(call, () -> {
-                retryScheduled = false;
-                stream.onWritable();
-            });
-        }
-        return false;
+        return call.isWritable();
+    }
+
+    @Override
+    public boolean hasMemoryForChunk() {
+        return assembler.hasMemory();
     }
 
     @Override

@@ -75,7 +75,7 @@ final class SnapshotPin {
         long readBytes = responses.readBytes();
         long lag = catchingUp ? feed.lag() : Long.MAX_VALUE;
         // Waiting for a reader thread is not the client's fault, and ends by itself.
-        boolean blocked = !call.isWritable() || !call.hasMemoryFor(SnapshotReader.CHUNK_BYTES);
+        boolean blocked = !call.isWritable() || call.memory().isLow();
         boolean slow = blocked && readBytes - lastReadBytes < minReadRate.bytes();
         boolean expired = view.blocksCompaction() && (slow || (catchingUp && lag >= lastLag));
         lastReadBytes = readBytes;

@@ -4,10 +4,12 @@
  */
 package dev.nightjar.server.rpc.subscribe;
 
+import dev.nightjar.common.fs.DiskReads;
 import dev.nightjar.core.mvcc.KvView;
 import dev.nightjar.core.mvcc.RangeQuery;
 import dev.nightjar.core.mvcc.ReadView;
 import dev.nightjar.core.watch.model.KeyRange;
+import dev.nightjar.server.rpc.ChunkSender;
 import dev.nightjar.server.rpc.ProtoEncoding;
 import dev.nightjar.wire.CallConnection;
 import io.netty.buffer.ByteBuf;
@@ -16,21 +18,23 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads the entries of a set of ranges in key order, one chunk at a time. Holds only the next key between chunks. Not
- * thread-safe.
+ * The initial state of a subscription: the entries of a set of ranges in key order. Holds only the next key between
+ * chunks. The first chunk is read on the event loop, like a small range, unless it needs the disk.
  */
-final class SnapshotReader {
-    /** The size limit of a chunk, unless a single entry is larger. */
-    static final int CHUNK_BYTES = 256 << 10;
-
-    /** The size limit of a chunk while direct memory is short. Every stream may queue this much. */
-    static final int SMALL_CHUNK_BYTES = 16 << 10;
+final class SnapshotReader implements ChunkSender.Source {
+    /** The most keys that are read on the event loop. */
+    private static final int MAX_INLINE_KEYS = 1024;
 
     private static final int INITIAL_BUFFER_BYTES = 1024;
 
     /** The tag of {@code SnapshotChunk.kvs}. */
     private static final int TAG_KVS = 0x0a;
 
+    private final CallConnection connection;
+    private final ResponseSender responses;
+    private final ReadView view;
+    private final SubscriptionControl control;
+    private final Runnable onComplete;
     private final List<KeyRange> ranges;
     private final boolean keysOnly;
     private int rangeIndex;
@@ -41,33 +45,71 @@ final class SnapshotReader {
     private int nextEntryBytes;
     private int chunkKeys;
 
-    SnapshotReader(SubscribeOptions options) {
+    /** @param onComplete must close the sender */
+    SnapshotReader(
+            CallConnection connection,
+            ResponseSender responses,
+            SubscribeOptions options,
+            ReadView view,
+            SubscriptionControl control,
+            Runnable onComplete) {
+        this.connection = connection;
+        this.responses = responses;
+        this.view = view.from(view.revision()); // outlives the caller's view if that is closed during a read
+        this.control = control;
+        this.onComplete = onComplete;
         ranges = options.ranges().ranges();
         keysOnly = options.keysOnly();
     }
 
-    /** Starts again at the first key. */
-    void rewind() {
-        rangeIndex = 0;
-        nextKey = null;
+    @Override
+    public long minBytes() {
+        return nextEntryBytes;
     }
 
-    boolean isDone() {
-        return rangeIndex == ranges.size();
+    @Override
+    public @Nullable ByteBuf tryReadInline(int maxBytes) {
+        return DiskReads.<@Nullable ByteBuf>ifCached(() -> readChunk(view, MAX_INLINE_KEYS, maxBytes), () -> {
+            rangeIndex = 0;
+            nextKey = null;
+            return null;
+        });
     }
 
-    /** Returns whether the previous chunk ended at an entry that does not fit into a small chunk. */
-    boolean isAtLargeEntry() {
-        return nextEntryBytes > SMALL_CHUNK_BYTES;
+    @Override
+    public ByteBuf read(int maxBytes) {
+        // A view per chunk keeps merged segments mapped only for that read.
+        try (ReadView chunkView = view.from(view.revision())) {
+            return readChunk(chunkView, Integer.MAX_VALUE, maxBytes);
+        }
     }
 
-    /**
-     * Returns the next encoded {@code SnapshotChunk}, which may be empty. The caller must release it.
-     *
-     * @param view at the same revision in every call
-     * @param small whether the chunk is limited to {@link #SMALL_CHUNK_BYTES}, even if no entry fits
-     */
-    ByteBuf read(ReadView view, int maxKeys, boolean small, CallConnection connection) {
+    @Override
+    public void send(ByteBuf chunk) {
+        if (!control.checkPermission()) {
+            return;
+        }
+        if (chunk.isReadable()) {
+            responses.snapshot(chunk);
+        }
+        if (rangeIndex == ranges.size()) {
+            responses.synced(view.revision());
+            onComplete.run();
+        }
+    }
+
+    @Override
+    public void fail(Throwable cause) {
+        control.abort(cause);
+    }
+
+    @Override
+    public void close() {
+        view.close();
+    }
+
+    /** Returns the next encoded {@code SnapshotChunk}, which is empty if no entry fits. */
+    private ByteBuf readChunk(ReadView view, int maxKeys, int maxBytes) {
         ByteBuf chunk = connection.buffer(INITIAL_BUFFER_BYTES);
         chunkKeys = 0;
         try {
@@ -75,7 +117,7 @@ final class SnapshotReader {
                 KeyRange range = ranges.get(rangeIndex);
                 RangeQuery query = RangeQuery.range(Objects.requireNonNullElse(nextKey, range.key()), range.rangeEnd());
                 nextKey = null;
-                view.forEach(query.atRevision(view.revision()), kv -> tryAppend(chunk, kv, maxKeys, small));
+                view.forEach(query.atRevision(view.revision()), kv -> tryAppend(chunk, kv, maxKeys, maxBytes));
                 if (nextKey != null) {
                     break;
                 }
@@ -87,11 +129,9 @@ final class SnapshotReader {
         }
     }
 
-    private boolean tryAppend(ByteBuf chunk, KvView kv, int maxKeys, boolean small) {
+    private boolean tryAppend(ByteBuf chunk, KvView kv, int maxKeys, int maxBytes) {
         int bytes = ProtoEncoding.bytesFieldSize(keysOnly ? kv.encodedLengthWithoutValue() : kv.encodedLength());
-        int chunkBytes = chunk.readableBytes() + bytes;
-        boolean full = small ? chunkBytes > SMALL_CHUNK_BYTES : chunkKeys > 0 && chunkBytes > CHUNK_BYTES;
-        if (full || chunkKeys == maxKeys) {
+        if (chunk.readableBytes() + bytes > maxBytes || chunkKeys == maxKeys) {
             nextKey = kv.key();
             nextEntryBytes = bytes;
             return false;

@@ -5,6 +5,7 @@
 package dev.nightjar.server.rpc.subscribe;
 
 import dev.nightjar.server.node.Node;
+import dev.nightjar.server.rpc.ChunkSender;
 import dev.nightjar.server.rpc.ChunkedResponse.MinReadRate;
 import dev.nightjar.server.rpc.RequestObserver;
 
@@ -15,4 +16,4 @@ record SubscribeContext(
         int maxKeyBytes,
         MinReadRate minReadRate,
         PermissionMonitor permissions,
-        SnapshotQueue snapshots) {}
+        ChunkSender.Readers readers) {}

@@ -9,6 +9,7 @@ import dev.nightjar.core.ApiError;
 import dev.nightjar.core.cluster.Timeline;
 import dev.nightjar.core.mvcc.ReadView;
 import dev.nightjar.server.node.Node;
+import dev.nightjar.server.rpc.ChunkSender;
 import dev.nightjar.server.rpc.Errors;
 import dev.nightjar.wire.RawCall;
 import io.grpc.Status;
@@ -31,7 +32,7 @@ import org.slf4j.LoggerFactory;
  *   any        waiting    history is lost, or the client has stalled while it delays a compaction
  * </pre>
  *
- * <p>A waiting subscriber has neither a view nor a watcher. A {@link SnapshotSender} sends the snapshot,
+ * <p>A waiting subscriber has neither a view nor a watcher. A {@link ChunkSender} sends the snapshot,
  * a {@link ChangeFeed} sends the changes, and a {@link SnapshotPin} keeps compaction from coming between them.
  */
 final class Subscriber implements SubscriptionControl {
@@ -51,7 +52,7 @@ final class Subscriber implements SubscriptionControl {
     private Reset.@Nullable Reason resetReason;
 
     private @Nullable ChangeFeed feed;
-    private @Nullable SnapshotSender snapshot;
+    private @Nullable ChunkSender snapshot;
     private @Nullable SnapshotPin pin;
     private @Nullable Future<?> bookmarkTimer;
     private boolean awaitingBarrier;
@@ -173,8 +174,10 @@ final class Subscriber implements SubscriptionControl {
         pin = new SnapshotPin(view, call, responses, changes, context.minReadRate(), this);
         if (tryWatch(changes, view.revision())) {
             resetReason = null;
-            snapshot = new SnapshotSender(
-                    call, responses, new SnapshotReader(options), view, context, this, this::onSnapshotComplete);
+            snapshot = new ChunkSender(
+                    call,
+                    context.readers(),
+                    new SnapshotReader(call, responses, options, view, this, this::onSnapshotComplete));
             context.observer().onSubscriptionReset(reason);
             responses.reset(reason);
             advance();
@@ -188,7 +191,7 @@ final class Subscriber implements SubscriptionControl {
     }
 
     private void onSnapshotComplete() {
-        snapshot = null;
+        closeSnapshot();
         if (pin != null && feed != null) {
             pin.onSnapshotComplete();
             feed.resume();
@@ -249,11 +252,15 @@ final class Subscriber implements SubscriptionControl {
         context.observer().onSubscriptionCountChanged(-1);
     }
 
-    private void release() {
+    private void closeSnapshot() {
         if (snapshot != null) {
             snapshot.close();
             snapshot = null;
         }
+    }
+
+    private void release() {
+        closeSnapshot();
         if (pin != null) {
             pin.close();
             pin = null;

@@ -8,6 +8,7 @@ import dev.nightjar.api.v1.SubscriptionGrpc;
 import dev.nightjar.server.node.Node;
 import dev.nightjar.server.rpc.AccessPolicy;
 import dev.nightjar.server.rpc.Authorization;
+import dev.nightjar.server.rpc.ChunkSender;
 import dev.nightjar.server.rpc.ChunkedResponse.MinReadRate;
 import dev.nightjar.server.rpc.RequestObserver;
 import dev.nightjar.server.rpc.ServiceRegistry;
@@ -18,6 +19,9 @@ import java.util.concurrent.ConcurrentHashMap;
 
 /** The {@code nightjar.v1.Subscription} service. Starts a {@link SubscribeCall} for each call. Thread-safe. */
 public final class SubscriptionServer implements ServiceRegistry.Service {
+    /** One chunk is read while the previous one is sent. */
+    private static final int MAX_CHUNK_READS = 2;
+
     private final Node node;
     private final RequestObserver observer;
     private final int maxKeyBytes;
@@ -48,6 +52,11 @@ public final class SubscriptionServer implements ServiceRegistry.Service {
         PermissionMonitor permissions =
                 new PermissionMonitor(eventLoop, node.registries().auth()::view);
         return new SubscribeContext(
-                node, observer, maxKeyBytes, minReadRate, permissions, new SnapshotQueue(eventLoop));
+                node,
+                observer,
+                maxKeyBytes,
+                minReadRate,
+                permissions,
+                new ChunkSender.Readers(node.readExecutor(), MAX_CHUNK_READS));
     }
 }

@@ -20,7 +20,6 @@ import dev.nightjar.core.watch.model.WatchCreate;
 import dev.nightjar.core.watch.model.WatchOptions;
 import dev.nightjar.core.watch.stats.ClientInfo;
 import dev.nightjar.server.rpc.Authorization;
-import dev.nightjar.server.rpc.CallTasks;
 import dev.nightjar.server.rpc.Errors;
 import dev.nightjar.server.rpc.ProtoEncoding;
 import dev.nightjar.server.rpc.RequestObserver;
@@ -75,7 +74,6 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink {
     /** Responses for other watchers, such as cancellations, that wait for the end of a chunked response. */
     private final ArrayDeque<Responses> deferredResponses = new ArrayDeque<>(0);
 
-    private boolean retryScheduled;
     private long headerRevision;
     private @Nullable EventHead head;
 
@@ -206,7 +204,7 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink {
 
     @Override
     public boolean prefersChunks() {
-        return call.prefersParts();
+        return call.memory().isLow();
     }
 
     @Override
@@ -270,21 +268,12 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink {
 
     @Override
     public boolean acceptsChunk() {
-        if (!call.isWritable()) {
-            return false;
-        }
-        if (call.hasMemoryFor(CHUNK_BYTES)) {
-            return true;
-        }
-        if (!retryScheduled) {
-            retryScheduled = true;
-            CallTasks.retryLater(call, () -> {
-                retryScheduled = false;
-                stream.onWritable();
-                flush();
-            });
-        }
-        return false;
+        return call.isWritable();
+    }
+
+    @Override
+    public boolean hasMemoryForChunk() {
+        return call.memory().hasMemoryFor(CHUNK_BYTES);
     }
 
     @Override

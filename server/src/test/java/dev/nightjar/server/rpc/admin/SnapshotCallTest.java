@@ -18,6 +18,7 @@ import dev.nightjar.core.lease.LeaseTable;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.server.Polling;
 import dev.nightjar.server.TestStore;
+import dev.nightjar.server.rpc.ChunkSender;
 import dev.nightjar.server.rpc.ChunkedResponse;
 import dev.nightjar.server.rpc.FakeCall;
 import dev.nightjar.server.rpc.NoAuth;
@@ -30,7 +31,6 @@ import java.lang.foreign.MemorySegment;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.Queue;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -52,7 +52,6 @@ final class SnapshotCallTest {
     private final Queue<Runnable> work = new ArrayDeque<>();
     private final LeaseTable leases = new LeaseTable();
     private MvccStore store;
-    private boolean readersBusy;
     private volatile boolean contended;
     private int releases;
 
@@ -91,12 +90,7 @@ final class SnapshotCallTest {
         return new SnapshotCall(
                 fake,
                 NoAuth.INSTANCE,
-                task -> {
-                    if (readersBusy) {
-                        throw new RejectedExecutionException("busy");
-                    }
-                    work.add(task);
-                },
+                new ChunkSender.Readers(work::add, 1),
                 () -> StoreBackup.take(store, new Registries(store, leases, LoginListener.NONE)),
                 minReadRate,
                 permit,
@@ -208,37 +202,5 @@ final class SnapshotCallTest {
         awaitEnd();
         assertThat(fake.finalStatus).isEqualTo(SnapshotCall.BLOCKS_OTHERS);
         assertThat(releases).isEqualTo(1);
-    }
-
-    @Test
-    void running_snapshot_waits_for_memory_and_readers_but_a_new_one_is_rejected() throws Exception {
-        var _ = start(ChunkedResponse.MinReadRate.DEFAULT);
-        fake.hasMemory = false;
-        measure();
-        assertThat(loop.schedule(work::isEmpty, 100, TimeUnit.MILLISECONDS).get())
-                .isTrue();
-        readersBusy = true;
-        fake.hasMemory = true;
-        assertThat(loop.schedule(work::isEmpty, 100, TimeUnit.MILLISECONDS).get())
-                .isTrue();
-        readersBusy = false;
-        finish();
-        assertThat(keysSent()).isEqualTo(KEYS);
-        FakeCall other = new FakeCall(loop);
-        SnapshotCall rejected = new SnapshotCall(
-                other,
-                NoAuth.INSTANCE,
-                task -> {
-                    throw new RejectedExecutionException("busy");
-                },
-                () -> {
-                    throw new IllegalStateException("must not be opened");
-                },
-                STRICT,
-                permit,
-                Throttle.DEFAULT_MAX_DELAY,
-                store::publishedRevision);
-        onLoop(() -> rejected.onMessage(Unpooled.EMPTY_BUFFER));
-        assertThat(other.status().getCode()).isEqualTo(Status.Code.RESOURCE_EXHAUSTED);
     }
 }

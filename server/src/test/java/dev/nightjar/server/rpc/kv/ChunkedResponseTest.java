@@ -13,10 +13,12 @@ import dev.nightjar.core.mvcc.RangeQuery;
 import dev.nightjar.core.mvcc.ResponseBudget;
 import dev.nightjar.server.Polling;
 import dev.nightjar.server.TestStore;
+import dev.nightjar.server.rpc.ChunkSender;
 import dev.nightjar.server.rpc.ChunkedResponse;
 import dev.nightjar.server.rpc.FakeCall;
 import dev.nightjar.server.rpc.HeaderWriter;
 import dev.nightjar.server.rpc.UnaryCall;
+import dev.nightjar.wire.ResponsePool;
 import io.grpc.Status;
 import io.netty.channel.DefaultEventLoop;
 import java.io.IOException;
@@ -74,12 +76,14 @@ final class ChunkedResponseTest {
     private void send(ChunkedResponse.MinReadRate minReadRate) throws Exception {
         onLoop(() -> call.respond(new ChunkedResponse(
                 call,
-                read -> {
-                    if (readersBusy) {
-                        throw new RejectedExecutionException("busy");
-                    }
-                    reads.add(read);
-                },
+                new ChunkSender.Readers(
+                        read -> {
+                            if (readersBusy) {
+                                throw new RejectedExecutionException("busy");
+                            }
+                            reads.add(read);
+                        },
+                        1),
                 encoder.rangeEnvelope(7, cursor),
                 cursor,
                 minReadRate)));
@@ -106,7 +110,7 @@ final class ChunkedResponseTest {
             read();
         }
         assertThat(fake.finalStatus).isEqualTo(Status.OK);
-        assertThat(fake.parts).hasSizeGreaterThan(2).allMatch(part -> part.length <= ChunkedResponse.CHUNK_BYTES);
+        assertThat(fake.parts).hasSizeGreaterThan(2).allMatch(part -> part.length <= ChunkSender.CHUNK_BYTES);
         assertThat(RangeResponse.parseFrom(fake.joinedParts())).isEqualTo(expected);
         assertThat(fake.buffers).allMatch(buffer -> buffer.refCnt() == 0);
         compactPast();
@@ -184,11 +188,12 @@ final class ChunkedResponseTest {
 
     @Test
     void response_waits_for_memory_and_reader_threads() throws Exception {
-        fake.hasMemory = false;
+        Runnable release = fake.exhaust(fake.pool, ResponsePool.MIN_CHUNK_BYTES);
+        fake.onMemoryAvailable = call::onWritable;
         send(ChunkedResponse.MinReadRate.DEFAULT);
         assertThat(reads).isEmpty();
         readersBusy = true;
-        fake.hasMemory = true;
+        onLoop(release);
         assertThat(loop.schedule(reads::isEmpty, 100, TimeUnit.MILLISECONDS).get())
                 .isTrue();
         readersBusy = false;
@@ -209,5 +214,16 @@ final class ChunkedResponseTest {
         }
         assertThat(fake.status().getCode()).isEqualTo(Status.Code.INTERNAL);
         assertThat(fake.buffers).allMatch(buffer -> buffer.refCnt() == 0);
+    }
+
+    @Test
+    void failed_allocation_ends_the_call_and_releases_the_cursor() throws Exception {
+        send(ChunkedResponse.MinReadRate.DEFAULT);
+        fake.canAllocate = false;
+        read();
+        assertThat(fake.status().isOk()).isFalse();
+        assertThat(fake.pool.usedBytes()).isZero();
+        compactPast();
+        assertThat(TestStore.compact(store)).isTrue();
     }
 }

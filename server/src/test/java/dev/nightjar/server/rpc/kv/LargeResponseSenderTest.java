@@ -32,6 +32,7 @@ import dev.nightjar.core.watch.WatchableStore;
 import dev.nightjar.core.watch.model.WatchLimits;
 import dev.nightjar.server.Polling;
 import dev.nightjar.server.TestStore;
+import dev.nightjar.server.rpc.ChunkSender;
 import dev.nightjar.server.rpc.FakeCall;
 import dev.nightjar.server.rpc.HeaderWriter;
 import dev.nightjar.server.rpc.UnaryCall;
@@ -65,8 +66,8 @@ final class LargeResponseSenderTest {
     private final ResponseBudget budget = new ResponseBudget(1 << 20);
     private volatile boolean readersBusy;
     private volatile boolean released;
-    private final LargeResponseSender sender =
-            new LargeResponseSender(this::read, budget, new KvEncoder(new HeaderWriter(1, 2, () -> 3)));
+    private final LargeResponseSender sender = new LargeResponseSender(
+            this::read, new ChunkSender.Readers(this::read, 1), budget, new KvEncoder(new HeaderWriter(1, 2, () -> 3)));
     private MvccStore store;
     private Applier applier;
     private long index;
@@ -145,6 +146,7 @@ final class LargeResponseSenderTest {
     private void respond(Result.Deferred result) throws Exception {
         loop.submit(() -> {
                     call.onRelease(() -> released = true);
+                    var _ = fake.memory().tryReserve(0, LargeResponseSender.MAX_UNCHUNKED_BYTES);
                     sender.respond(call, result);
                 })
                 .get();

@@ -57,13 +57,12 @@ final class ResponseEstimatorTest {
                 .build();
         assertThat(estimator().estimate(failure)).isEqualTo(estimator().estimate(success));
         ResponseAdmission.Estimate expected = estimator().estimate(success);
-        assertThat(expected.memoryBytes()).isEqualTo(expected.responseBytes());
         return expected.responseBytes();
     }
 
     @Test
-    void few_keys_count_with_their_size_and_small_responses_as_zero() {
-        assertThat(bytes(range(ByteString.EMPTY, 0), 1)).isZero();
+    void few_keys_count_with_their_size() {
+        assertThat(bytes(range(ByteString.EMPTY, 0), 1)).isEqualTo(VALUE);
         assertThat(bytes(range(ByteString.EMPTY, 0), 2)).isEqualTo(2 * VALUE);
         assertThat(bytes(range(END, Estimator.MAX_LOOKUP_KEYS), 3)).isEqualTo(3 * VALUE);
     }
@@ -93,7 +92,7 @@ final class ResponseEstimatorTest {
         assertThat(bytes(delete, 1)).isEqualTo(LARGE);
         assertThat(estimator().estimate(delete(END, false)).responseBytes()).isZero();
         assertThat(estimator().estimate(delete(ByteString.EMPTY, true)).responseBytes())
-                .isZero();
+                .isEqualTo(VALUE);
         assertThat(estimator().estimate(delete(END, true)).responseBytes()).isEqualTo(LARGE);
     }
 

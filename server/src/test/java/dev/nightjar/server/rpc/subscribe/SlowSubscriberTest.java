@@ -13,6 +13,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.nightjar.api.v1.Event;
 import dev.nightjar.api.v1.SubscribeResponse;
 import dev.nightjar.server.rpc.ChunkedResponse.MinReadRate;
+import dev.nightjar.wire.ResponsePool;
 import io.grpc.Status;
 import java.nio.file.Path;
 import java.util.List;
@@ -132,7 +133,7 @@ final class SlowSubscriberTest {
         try (TestMember member = new TestMember(directory, PATIENT)) {
             member.fill("a", 100, 1000);
             long revision = member.put("b", "v".repeat(100_000));
-            member.memoryShortage = true;
+            Runnable release = member.exhaustMemory();
 
             TestSubscription large = member.subscribe(prefixes("b"));
             assertThat(large.next().hasReset()).isTrue();
@@ -140,11 +141,10 @@ final class SlowSubscriberTest {
 
             assertThat(entries(small)).hasSize(100);
             assertThat(small)
-                    .allMatch(
-                            response -> response.getSnapshot().getSerializedSize() <= SnapshotReader.SMALL_CHUNK_BYTES);
+                    .allMatch(response -> response.getSnapshot().getSerializedSize() <= ResponsePool.MIN_CHUNK_BYTES);
             assertThat(large.responses.poll()).isNull();
 
-            member.memoryShortage = false;
+            release.run();
             assertThat(entries(large.readTo(revision))).hasSize(1);
         }
     }

@@ -34,7 +34,7 @@ import dev.nightjar.server.node.maintenance.MaintenanceObserver;
 import dev.nightjar.server.rpc.Authenticator;
 import dev.nightjar.server.rpc.CallInterceptor;
 import dev.nightjar.server.rpc.ChunkedResponse.MinReadRate;
-import dev.nightjar.server.rpc.ForwardingCall;
+import dev.nightjar.server.rpc.FakeCall;
 import dev.nightjar.server.rpc.HeaderWriter;
 import dev.nightjar.server.rpc.NoopRequestObserver;
 import dev.nightjar.server.rpc.RequestObserver;
@@ -46,20 +46,18 @@ import dev.nightjar.server.rpc.watch.WatchServer;
 import dev.nightjar.server.security.token.PasswordHasher;
 import dev.nightjar.server.security.token.TokenProvider;
 import dev.nightjar.wire.EventLoops;
-import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.RawHandler;
 import dev.nightjar.wire.RequestBudget;
+import dev.nightjar.wire.ResponsePool;
 import dev.nightjar.wire.WireObserver;
 import dev.nightjar.wire.inprocess.InProcessChannel;
 import dev.nightjar.wire.inprocess.InProcessResponses;
 import io.grpc.MethodDescriptor;
-import io.grpc.Status;
 import java.io.ByteArrayInputStream;
 import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.time.InstantSource;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -82,7 +80,7 @@ final class TestMember implements AutoCloseable {
 
     final Node node;
     /** Whether calls report that direct memory is exhausted. */
-    volatile boolean memoryShortage;
+    final ResponsePool responses = new ResponsePool(256 << 20);
 
     private final EventLoops loops = EventLoops.create(1);
     private final InProcessChannel channel;
@@ -119,10 +117,11 @@ final class TestMember implements AutoCloseable {
                 .add(new SubscriptionServer(node, observer, MAX_REQUEST_BYTES, minReadRate))
                 .handlers();
         channel = new InProcessChannel(
-                withMemoryShortage(handlers),
+                handlers,
                 loops,
                 new WireObserver() {},
                 RequestBudget.unlimited(),
+                responses,
                 2 * MAX_REQUEST_BYTES,
                 256 << 20);
     }
@@ -160,22 +159,9 @@ final class TestMember implements AutoCloseable {
                 ResourceBudget.of(0));
     }
 
-    private Map<String, RawHandler> withMemoryShortage(Map<String, RawHandler> handlers) {
-        Map<String, RawHandler> wrapped = new HashMap<>(handlers);
-        wrapped.replaceAll((_, handler) -> (call, headers) -> handler.start(withMemoryShortage(call), headers));
-        return wrapped;
-    }
-
-    private RawCall withMemoryShortage(RawCall call) {
-        return new ForwardingCall(call) {
-            @Override
-            public boolean hasMemoryFor(long bytes) {
-                return !memoryShortage;
-            }
-
-            @Override
-            protected void onClose(Status status) {}
-        };
+    /** Leaves memory only for small chunks, and returns the action that frees the rest. */
+    Runnable exhaustMemory() {
+        return new FakeCall(loops.all().getFirst()).exhaust(responses, ResponsePool.SMALL_BYTES + 1);
     }
 
     static ByteString bytes(String text) {
