@@ -320,7 +320,8 @@ class RequestFloodTest {
                         .http2()
                         .headers(gzipHeaders("/etcdserverpb.KV/Range"), 0)
                         .data(range, END_STREAM),
-                attacker -> attacker.received("too many unread responses"));
+                _ -> metric("nightjar_response_pool_used_bytes")
+                        > metric("nightjar_response_pool_limit_bytes") / 4);
         assertThat(fresh.server().output().lines()).noneMatch(line -> line.contains("OutOf"));
     }
 
