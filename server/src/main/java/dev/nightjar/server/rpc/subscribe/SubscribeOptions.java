@@ -18,7 +18,6 @@ import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
@@ -112,13 +111,16 @@ record SubscribeOptions(
         }
         digest.update((byte) ((keysOnly ? 1 : 0) | (prevKv ? 2 : 0) | (changesOnly() ? 4 : 0)));
         for (KeyRange range : ranges.ranges()) {
-            for (byte[] bound : List.of(range.key(), Objects.requireNonNullElse(range.upperBound(), new byte[0]))) {
-                digest.update(
-                        ByteBuffer.allocate(Integer.BYTES).putInt(bound.length).array());
-                digest.update(bound);
-            }
+            byte[] end = range.upperBound();
+            updateDelimited(digest, range.key());
+            updateDelimited(digest, end == null ? new byte[0] : end);
         }
         return ByteBuffer.wrap(digest.digest()).getLong();
+    }
+
+    private static void updateDelimited(MessageDigest digest, byte[] bytes) {
+        digest.update(ByteBuffer.allocate(Integer.BYTES).putInt(bytes.length).array());
+        digest.update(bytes);
     }
 
     /** Returns null if the caller may read every range. */
