@@ -62,16 +62,20 @@ public final class ResponsePool {
     private static final long MAX_READ_AHEAD_BYTES = 128L << 20;
 
     /** Clients are hashed to counters, which therefore need no life cycle. Those that collide have one share. */
-    private static final int CLIENT_COUNTERS = 4096;
+    private static final int CLIENT_BITS = 12;
+
+    private static final int GOLDEN_RATIO = 0x9e3779b9;
 
     private static final long TICK_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
     private static final long SECOND_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     private static final Logger LOG = LoggerFactory.getLogger(ResponsePool.class);
 
-    /** What memory is needed for. */
+    /** What memory is needed for, and how much of the pool a single client can take for it. */
     private enum Priority {
-        /** Watch events, and the start of a response. A single client can take 4/5 of the pool for these. */
+        /** A small response that has been built without a reservation, and fails otherwise: 8/9. */
+        UNRESERVED(0.125),
+        /** Watch events, and the start of a response: 4/5. */
         SMALL(0.25),
         /** The next chunk of a long transfer: 2/3. */
         CHUNK(0.5),
@@ -100,6 +104,11 @@ public final class ResponsePool {
         /** Ends the call with {@link #EVICTED} and discards what it has queued. */
         void evict();
 
+        /** Returns whether the client accepts no data, although none is queued. */
+        default boolean isBlocked() {
+            return false;
+        }
+
         /** Returns whether its stream rather waits for memory than have others evicted after a short stall. */
         default boolean isPatient() {
             return false;
@@ -118,7 +127,7 @@ public final class ResponsePool {
     private final long limitBytes;
     private final LongSupplier nanoTime;
     private final AtomicLong usedBytes = new AtomicLong();
-    private final AtomicLongArray clientBytes = new AtomicLongArray(CLIENT_COUNTERS);
+    private final AtomicLongArray clientBytes = new AtomicLongArray(1 << CLIENT_BITS);
     private final AtomicLong evictions = new AtomicLong();
     private final AtomicLong nextLogNanos;
     private final AtomicBoolean wakeScheduled = new AtomicBoolean();
@@ -158,11 +167,6 @@ public final class ResponsePool {
         return evictions.get();
     }
 
-    /** Returns whether responses that were sent without a reservation have taken more than the pool has. */
-    private boolean isOverdrawn() {
-        return usedBytes.get() > limitBytes;
-    }
-
     /** Returns how much a client may add; negative if it holds too much. */
     private long available(int client, Priority priority) {
         double factor = priority.freePerHeldByte;
@@ -171,7 +175,12 @@ public final class ResponsePool {
 
     /** Caps the charge of a call, so that a client can get a message of any size, one at a time. */
     private long charge(long bytes) {
-        return Math.min(bytes, limitBytes / 3);
+        return bytes <= EXEMPT_BYTES ? 0 : Math.min(bytes, limitBytes / 3);
+    }
+
+    /** Caps a request at what is left for a client when another one has its whole share of large messages. */
+    private long required(long bytes) {
+        return Math.min(bytes, limitBytes / 4);
     }
 
     // ---- Waiting
@@ -200,18 +209,18 @@ public final class ResponsePool {
         }
     }
 
-    /** Takes from both ends in turn, so that a new call need not wait for a flood, and an old one cannot starve. */
+    /** Takes from both ends in turn, so that a new call need not wait for the end of a flood. */
     private synchronized void wakeWaiters() {
         wakeScheduled.set(false);
         queues.forEach((key, queue) -> {
             long available = available(key.client, key.priority);
             while (!queue.accounts.isEmpty()) {
                 var next = queue.newestNext ? queue.accounts.lastEntry() : queue.accounts.firstEntry();
+                queue.newestNext = !queue.newestNext;
                 available -= next.getValue();
                 if (available < 0) {
                     break;
                 }
-                queue.newestNext = !queue.newestNext;
                 queue.servedNanos = nanoTime.getAsLong();
                 dequeue(next.getKey());
                 execute(next.getKey().loop, next.getKey().owner::onMemoryAvailable);
@@ -237,24 +246,23 @@ public final class ResponsePool {
     private synchronized void tick(EventLoop loop) {
         tickScheduled.set(false);
         wakeWaiters(); // those woken before may have left the memory unused
-        if (queues.isEmpty() && !isOverdrawn()) {
+        if (queues.isEmpty()) {
             return;
         }
         scheduleTick(loop);
         long now = nanoTime.getAsLong();
         List<Holder> largestFirst = holders.stream()
                 .map(account -> new Holder(account, account.heldBytes, account.primary.stalledNanos(now)))
-                .filter(holder -> holder.bytes > EXEMPT_BYTES && holder.stalledNanos >= TICK_NANOS)
+                .filter(holder -> holder.bytes > 0 && holder.stalledNanos >= Priority.SMALL.stallNanos())
                 .sorted(Comparator.comparingLong(Holder::bytes).reversed())
                 .toList();
-        evict(largestFirst, usedBytes.get() - limitBytes, TICK_NANOS, 0);
         queues.forEach((key, queue) -> {
             // Long transfers that take turns are only slow.
             if (key.priority == Priority.SMALL || now - queue.servedNanos >= SECOND_NANOS) {
                 long wanted = queue.accounts.values().stream()
                         .mapToLong(Long::longValue)
                         .sum();
-                long missing = wanted - available(key.client, key.priority);
+                long missing = required(wanted) - available(key.client, key.priority);
                 evict(largestFirst, missing, key.priority.stallNanos(), clientBytes.get(key.client));
             }
         });
@@ -311,7 +319,7 @@ public final class ResponsePool {
 
         private static int client(SocketAddress address, String user) {
             int host = address instanceof InetSocketAddress inet ? Objects.hashCode(inet.getAddress()) : 0;
-            return Math.floorMod(31 * host + user.hashCode(), CLIENT_COUNTERS);
+            return ((host * GOLDEN_RATIO + user.hashCode()) * GOLDEN_RATIO) >>> (Integer.SIZE - CLIENT_BITS);
         }
 
         /** Names the authenticated user, to whose share the call then counts. */
@@ -336,6 +344,9 @@ public final class ResponsePool {
             release();
             if (closed || (minBytes > 0 && !hasMemoryFor(minBytes))) {
                 return 0;
+            }
+            if (minBytes > 0 && waitingIn != null) {
+                dequeue(this);
             }
             reservedBytes = Math.clamp(available(client, Priority.READ_AHEAD), minBytes, Math.max(minBytes, maxBytes));
             update();
@@ -374,7 +385,8 @@ public final class ResponsePool {
         /** Returns whether a response that has already been built, and so cannot wait, may be sent. */
         public boolean admits(long bytes) {
             return isReserved(bytes)
-                    || (bytes <= SMALL_BYTES ? !isOverdrawn() : charge(bytes) <= available(client, Priority.LARGE));
+                    || required(bytes)
+                            <= available(client, bytes <= SMALL_BYTES ? Priority.UNRESERVED : Priority.LARGE);
         }
 
         /** Releases the reservation, if any. */
@@ -455,11 +467,11 @@ public final class ResponsePool {
 
         private boolean fitsOrWait(long bytes, Priority priority) {
             QueueKey current = waitingIn;
-            if (charge(bytes) <= available(client, priority)) {
+            if (required(bytes) <= available(client, priority)) {
                 return true;
             }
             if (!closed && (current == null || priority.compareTo(current.priority) < 0)) {
-                enqueue(this, new QueueKey(client, priority), charge(bytes));
+                enqueue(this, new QueueKey(client, priority), required(bytes));
             }
             return false;
         }
@@ -468,11 +480,11 @@ public final class ResponsePool {
         private void update() {
             long held = charge(reservedBytes + queuedBytes + bufferedBytes);
             long added = held - heldBytes;
-            if (hasUnread != (queuedBytes + bufferedBytes > EXEMPT_BYTES)) {
+            if (hasUnread != (queuedBytes > EXEMPT_BYTES)) {
                 progressIfDrained();
                 hasUnread = !hasUnread;
             }
-            if (!registered && held > EXEMPT_BYTES) {
+            if (!registered && held > 0) {
                 registered = holders.add(this);
             } else if (registered && closed && held == 0) {
                 registered = !holders.remove(this);
@@ -482,9 +494,8 @@ public final class ResponsePool {
             }
             heldBytes = held;
             clientBytes.addAndGet(client, added);
-            if (usedBytes.addAndGet(added) > limitBytes) {
-                scheduleTick(loop);
-            } else if (added < 0 && !queues.isEmpty() && wakeScheduled.compareAndSet(false, true)) {
+            usedBytes.addAndGet(added);
+            if (added < 0 && !queues.isEmpty() && wakeScheduled.compareAndSet(false, true)) {
                 execute(loop, ResponsePool.this::wakeWaiters);
             }
         }
@@ -503,6 +514,9 @@ public final class ResponsePool {
 
         private void evictIfStalled(long stallNanos, long bytes) {
             long now = nanoTime.getAsLong();
+            if (queuedBytes == 0 && !owner.isBlocked()) {
+                progressNanos = now; // the server has yet to produce more
+            }
             if (stalledNanos(now) < stallNanos || (closed && heldBytes == 0)) {
                 return;
             }

@@ -151,20 +151,11 @@ class ResponsePoolTest {
     void messages_larger_than_the_pool_are_sent_one_at_a_time() {
         List<Call> calls = send("a", 2, 100 * MIB);
         assertThat(calls).extracting(Call::isWaiting).containsExactly(false, true);
+        assertThat(send("a", 4, MIB)).noneMatch(Call::isWaiting);
+        assertThat(new Call("b").memory.hasMemoryFor(100 * MIB)).isTrue();
         calls.getFirst().close();
         loop.runPendingTasks();
         assertThat(calls.getLast().isWaiting()).isFalse();
-    }
-
-    @Test
-    void responses_without_a_reservation_are_refused_and_evicted_when_they_overdraw_the_pool() {
-        for (int i = 0; i < 26; i++) {
-            new Call("a").memory.onQueued(MIB);
-        }
-        assertThat(new Call("a").memory.admits(50_000)).isFalse();
-        assertThat(new Call("a").memory.admits(100)).isTrue();
-        advanceSeconds(1);
-        assertThat(evicted).hasSize(2);
     }
 
     @Test
@@ -184,5 +175,26 @@ class ResponsePoolTest {
         assertThat(waiter.memory.tryHold(cursors, MIB)).isTrue();
         waiter.close();
         assertThat(cursors.usedBytes() + pool.usedBytes()).isZero();
+    }
+
+    @Test
+    void responses_without_a_reservation_cannot_take_the_whole_pool() {
+        for (Call call = new Call("a"); call.memory.admits(50_000); call = new Call("a")) {
+            call.memory.onQueued(50_000);
+        }
+        for (int i = 0; i < 5000; i++) {
+            new Call("a").memory.onQueued(ResponsePool.EXEMPT_BYTES);
+        }
+        assertThat(new Call("a").memory.admits(100)).isTrue();
+        assertThat(new Call("b").send(MIB).isWaiting()).isFalse();
+    }
+
+    @Test
+    void buffered_bytes_that_the_server_has_yet_to_send_are_no_stall() {
+        new Call("a").memory.addBuffered(8 * MIB);
+        Call waiter = new Call("a").send(8 * MIB);
+        advanceSeconds(30);
+        assertThat(waiter.isWaiting()).isTrue();
+        assertThat(evicted).isEmpty();
     }
 }

@@ -242,6 +242,11 @@ public final class ServerStream implements ResponseLimiter.Caller, ResponsePool.
     }
 
     @Override
+    public boolean isBlocked() {
+        return limiter.isFull() || !writer.isWritable(stream, 0);
+    }
+
+    @Override
     public void evict() {
         writer.evict(stream, listener.onEvicted());
     }

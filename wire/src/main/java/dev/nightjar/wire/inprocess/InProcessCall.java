@@ -101,6 +101,11 @@ final class InProcessCall implements RawCall, ResponsePool.Owner {
         fail(ResponsePool.EVICTED);
     }
 
+    @Override
+    public boolean isBlocked() {
+        return !responses.hasCapacity();
+    }
+
     /** Listeners of the host application may block for seconds. */
     @Override
     public boolean isPatient() {

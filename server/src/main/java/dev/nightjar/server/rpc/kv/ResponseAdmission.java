@@ -73,7 +73,7 @@ final class ResponseAdmission {
 
     /**
      * Estimates the response to one transaction, delete or put. Single keys and ranges with a small limit are looked
-     * up; all other ranges count as large. Not thread-safe.
+     * up at the current revision; all other ranges count as large. Not thread-safe.
      */
     static final class Estimator {
 
@@ -146,7 +146,7 @@ final class ResponseAdmission {
             boolean fewKeys = request.getRangeEnd().isEmpty()
                     || (request.getLimit() > 0 && request.getLimit() <= MAX_LOOKUP_KEYS);
             // For other sort orders, the first keys in key order are only an approximation.
-            return fewKeys ? lookUp(query) : LARGE_BYTES;
+            return fewKeys && request.getRevision() <= 0 ? lookUp(query) : LARGE_BYTES;
         }
 
         private long bytes(DeleteRangeRequest request) {

@@ -20,6 +20,7 @@ import dev.nightjar.server.rpc.HeaderWriter;
 import dev.nightjar.server.rpc.ProtoEncoding;
 import dev.nightjar.server.rpc.RequestObserver;
 import dev.nightjar.wire.RawCall;
+import dev.nightjar.wire.ResponsePool;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
@@ -230,7 +231,9 @@ final class KeepAliveStream implements RawCall.Listener {
     }
 
     private void updateReading() {
-        call.setAutoRead(!closed && pending.size() < MAX_PENDING && call.isWritable());
+        // Renewals must not wait for memory that other calls hold.
+        boolean reading = call.queuedBytes() <= ResponsePool.EXEMPT_BYTES || call.isWritable();
+        call.setAutoRead(!closed && pending.size() < MAX_PENDING && reading);
     }
 
     @Override
