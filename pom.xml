@@ -427,6 +427,7 @@
                   <exclude>com/alipay/sofa/jraft/NodeManager.class</exclude>
                   <exclude>com/alipay/sofa/jraft/rpc/ProtobufMsgFactory.class</exclude>
                   <exclude>com/alipay/sofa/jraft/rpc/RpcUtils.class</exclude>
+                  <exclude>com/alipay/sofa/jraft/util/LogExceptionHandler*</exclude>
                   <exclude>com/alipay/sofa/jraft/util/NamedThreadFactory*</exclude>
                   <exclude>com/alipay/sofa/jraft/util/SignalHelper*</exclude>
                   <exclude>com/alipay/sofa/jraft/util/SystemPropertyUtil*</exclude>

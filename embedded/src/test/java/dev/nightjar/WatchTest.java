@@ -13,6 +13,7 @@ import java.util.Optional;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.Flow;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.Semaphore;
 import java.util.stream.LongStream;
@@ -32,6 +33,35 @@ class WatchTest {
     @AfterEach
     void close() {
         server.close();
+    }
+
+    @Test
+    void subscriber_that_runs_out_of_memory_gets_an_error() {
+        Error fullHeap = new OutOfMemoryError("Java heap space");
+        CompletableFuture<Throwable> error = new CompletableFuture<>();
+        store.watch(Watch.prefix("full-heap")).subscribe(new Flow.Subscriber<>() {
+            @Override
+            public void onSubscribe(Flow.Subscription subscription) {
+                subscription.request(1);
+            }
+
+            @Override
+            public void onNext(WatchBatch batch) {
+                throw fullHeap;
+            }
+
+            @Override
+            public void onError(Throwable cause) {
+                error.complete(cause.getCause());
+            }
+
+            @Override
+            public void onComplete() {}
+        });
+
+        store.put("full-heap", "1");
+
+        assertThat(error).succeedsWithin(Duration.ofSeconds(30)).isSameAs(fullHeap);
     }
 
     @Test

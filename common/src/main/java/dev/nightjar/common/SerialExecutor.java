@@ -62,6 +62,7 @@ public class SerialExecutor implements Executor {
         try {
             delegate.execute(this::drain);
         } catch (RuntimeException | Error e) {
+            Supervisor.reportIfError(e);
             synchronized (tasks) {
                 tasks.clear();
                 running = false;
@@ -75,6 +76,7 @@ public class SerialExecutor implements Executor {
             try {
                 task.run();
             } catch (RuntimeException | Error e) {
+                Supervisor.reportIfError(e);
                 LOG.error("a serial task failed", e);
             }
         }

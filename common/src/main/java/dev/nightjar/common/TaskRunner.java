@@ -12,8 +12,6 @@ import java.util.concurrent.Future;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
-import java.util.concurrent.SynchronousQueue;
-import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import org.slf4j.Logger;
@@ -23,41 +21,45 @@ import org.slf4j.LoggerFactory;
  * Runs tasks that may block, now or after a delay. It replaces virtual threads and the delays and timeouts of {@link
  * CompletableFuture}, whose scheduler threads belong to the JVM and would outlive an embedded server. Thread-safe.
  *
- * <p>A task never waits for another one, so callers must limit how many they submit. No task is lost, because a future
- * may depend on it: delays end early on {@link #close}, and later tasks get a thread each.
+ * <p>A task waits for another one only if no thread can be started, so callers must limit how many they submit. No task
+ * is lost, because a future may depend on it: delays end early on {@link #close}, and later tasks get a thread each.
  */
 public final class TaskRunner implements Executor, AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(TaskRunner.class);
 
-    private static final long KEEP_ALIVE_SECONDS = 10;
-
-    private final ThreadPoolExecutor workers;
+    private final Supervisor supervisor;
+    private final ElasticExecutor workers;
     private final ScheduledThreadPoolExecutor timer;
     private volatile boolean closed;
 
     /** @param name prefix of the thread names */
     public TaskRunner(ThreadTracker threads, String name) {
-        workers = new ThreadPoolExecutor(
-                0,
-                Integer.MAX_VALUE,
-                KEEP_ALIVE_SECONDS,
-                TimeUnit.SECONDS,
-                new SynchronousQueue<>(),
-                threads.factory(name + "-worker"),
-                (task, _) -> threads.start(name + "-worker", task));
+        supervisor = threads.supervisor();
         timer = new ScheduledThreadPoolExecutor(1, threads.factory(name + "-timer"));
         timer.setRemoveOnCancelPolicy(true);
+        timer.prestartCoreThread();
+        try {
+            workers = new ElasticExecutor(threads.factory(name + "-worker"));
+        } catch (Error e) {
+            timer.shutdown();
+            throw e;
+        }
     }
 
     @Override
     public void execute(Runnable task) {
-        workers.execute(() -> {
-            try {
-                task.run();
-            } catch (RuntimeException e) {
-                LOG.error("a background task failed", e);
-            }
-        });
+        try {
+            workers.execute(() -> {
+                try {
+                    task.run();
+                } catch (RuntimeException e) {
+                    LOG.error("a background task failed", e);
+                }
+            });
+        } catch (Error e) {
+            supervisor.fail(e); // the caller may be a library that swallows it
+            throw e;
+        }
     }
 
     /** Runs a task after a delay, or at once if this is closed. */
@@ -105,7 +107,7 @@ public final class TaskRunner implements Executor, AutoCloseable {
         if (closed) {
             throw new RejectedExecutionException("closed");
         }
-        return timer.schedule(task, delayNanos, TimeUnit.NANOSECONDS);
+        return timer.schedule(supervisor.guard(task), delayNanos, TimeUnit.NANOSECONDS);
     }
 
     public boolean isClosed() {
@@ -124,6 +126,6 @@ public final class TaskRunner implements Executor, AutoCloseable {
             }
         }
         timer.shutdown();
-        workers.shutdown();
+        workers.close();
     }
 }

@@ -15,7 +15,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Creates daemon threads and waits for them to exit. A terminated executor is not enough for an embedded server,
- * because its threads are still alive for a moment. Thread-safe.
+ * because its threads are still alive for a moment. The threads report to the {@link Supervisor} of the thread that
+ * creates the tracker. Thread-safe.
  */
 public final class ThreadTracker {
     private static final Logger LOG = LoggerFactory.getLogger(ThreadTracker.class);
@@ -23,8 +24,16 @@ public final class ThreadTracker {
     /** Only a thread that is stuck in a system call, such as a name lookup, takes this long. */
     private static final Duration JOIN_TIMEOUT = Duration.ofSeconds(10);
 
+    private static final long JOIN_POLL_MILLIS = 100;
+
+    private final Supervisor supervisor = Supervisor.current();
+
     /** Guarded by this. */
     private final List<Thread> threads = new ArrayList<>();
+
+    public Supervisor supervisor() {
+        return supervisor;
+    }
 
     /** Returns a factory of threads named {@code prefix-1}, {@code prefix-2} and so on. */
     public ThreadFactory factory(String prefix) {
@@ -34,23 +43,54 @@ public final class ThreadTracker {
 
     /** Runs a task on a new thread. */
     public void start(String name, Runnable task) {
-        newThread(name, task).start();
+        try {
+            newThread(name, task).start();
+        } catch (Error e) {
+            supervisor.fail(e);
+            throw e;
+        }
     }
 
     private synchronized Thread newThread(String name, Runnable task) {
         threads.removeIf(thread -> thread.getState() == Thread.State.TERMINATED);
-        Thread thread = new Thread(task, name);
+        Thread thread = new Thread(task, name) {
+            @Override
+            public void start() {
+                try {
+                    super.start();
+                } catch (Error e) {
+                    forget(this);
+                    throw e;
+                }
+            }
+        };
         thread.setDaemon(true);
+        thread.setUncaughtExceptionHandler(supervisor);
         threads.add(thread);
         return thread;
     }
 
-    /** Waits until all threads but the current one have exited, including those started meanwhile. Uninterruptible. */
+    /** A thread that could not be started never terminates. */
+    private synchronized void forget(Thread thread) {
+        threads.remove(thread);
+    }
+
+    /**
+     * Waits until all threads but the current one have exited, including those started meanwhile. Uninterruptible. After
+     * an error, it interrupts threads that do not exit, because they may be waiting for work that was lost.
+     */
     public void join() {
         boolean interrupted = false;
         for (Thread thread = nextAlive(); thread != null; thread = nextAlive()) {
             try {
-                thread.join(JOIN_TIMEOUT.toMillis()); // join(Duration) throws for a thread that is just starting
+                for (long waited = 0;
+                        thread.isAlive() && waited < JOIN_TIMEOUT.toMillis();
+                        waited += JOIN_POLL_MILLIS) {
+                    if (waited > 0 && supervisor.hasError()) {
+                        interruptOthers();
+                    }
+                    thread.join(JOIN_POLL_MILLIS); // join(Duration) throws for a thread that is just starting
+                }
                 if (thread.isAlive()) {
                     LOG.atWarn().addKeyValue("thread", thread.getName()).log("a thread did not stop in time");
                     break;
@@ -61,6 +101,18 @@ public final class ThreadTracker {
         }
         if (interrupted) {
             Thread.currentThread().interrupt();
+        }
+    }
+
+    private void interruptOthers() {
+        List<Thread> all;
+        synchronized (this) {
+            all = List.copyOf(threads);
+        }
+        for (Thread thread : all) {
+            if (thread != Thread.currentThread()) {
+                thread.interrupt();
+            }
         }
     }
 

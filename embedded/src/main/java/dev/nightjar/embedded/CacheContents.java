@@ -116,8 +116,9 @@ final class CacheContents {
     synchronized void fail(NightjarException cause) {
         if (!isTerminated()) {
             terminate(State.FAILED, cause);
-            listeners.forEach(listener -> listener.fail(cause));
         }
+        // An earlier call may have run out of memory before it reached all listeners.
+        listeners.forEach(listener -> listener.fail(Objects.requireNonNull(error)));
     }
 
     synchronized void close() {

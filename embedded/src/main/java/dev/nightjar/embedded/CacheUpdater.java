@@ -13,11 +13,13 @@ import dev.nightjar.NightjarException;
 import dev.nightjar.Subscription;
 import dev.nightjar.SubscriptionMessage;
 import dev.nightjar.UnavailableException;
+import dev.nightjar.common.Heap;
 import dev.nightjar.core.ApiError;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Flow;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.pcollections.TreePMap;
@@ -39,6 +41,7 @@ final class CacheUpdater {
     private final Subscription subscription;
     private final CacheContents contents;
     private final CallbackThreads callbacks;
+    private final Consumer<Throwable> failToSubscribe = this::failToSubscribe;
 
     private volatile Flow.@Nullable Subscription stream;
     private volatile int maxLoadedEntries;
@@ -90,9 +93,14 @@ final class CacheUpdater {
             } else if (!contents.isTerminated()) {
                 source.apply(subscription.withResumeToken(resumeToken)).subscribe(new Stream());
             }
-        } catch (InterruptedException | RuntimeException e) {
-            fail(new NightjarException("the cache could not subscribe", e));
+        } catch (InterruptedException | RuntimeException | Error e) {
+            Heap.awaitSpaceAfter(e);
+            Heap.retry(failToSubscribe, e);
         }
+    }
+
+    private void failToSubscribe(Throwable cause) {
+        fail(new NightjarException("the cache could not subscribe", cause));
     }
 
     private void retry(NightjarException cause) {
@@ -107,11 +115,14 @@ final class CacheUpdater {
 
     private void fail(NightjarException cause) {
         boolean thrownToCreator = committedRevision == 0;
-        if (!thrownToCreator && !contents.isTerminated() && !Errors.isStopped(cause)) {
-            LOG.warn("the cache of \"{}\" has failed at revision {}", firstKey(), committedRevision, cause);
+        try {
+            if (!thrownToCreator && !contents.isTerminated() && !Errors.isStopped(cause)) {
+                LOG.warn("the cache of \"{}\" has failed at revision {}", firstKey(), committedRevision, cause);
+            }
+        } finally {
+            contents.fail(cause);
+            stop();
         }
-        contents.fail(cause);
-        stop();
     }
 
     private Bytes firstKey() {
@@ -145,6 +156,7 @@ final class CacheUpdater {
             } catch (RuntimeException | OutOfMemoryError e) {
                 staged = committed;
                 stagedEvents.clear();
+                Heap.awaitSpaceAfter(e);
                 fail(new NightjarException("the cache could not apply a change", e));
             }
         }
@@ -193,10 +205,14 @@ final class CacheUpdater {
         @Override
         public void onError(Throwable error) {
             NightjarException cause = (NightjarException) error;
-            if (cause instanceof UnavailableException || (accepted && cause instanceof AuthException)) {
-                retry(cause);
-            } else {
-                fail(cause);
+            try {
+                if (cause instanceof UnavailableException || (accepted && cause instanceof AuthException)) {
+                    retry(cause);
+                } else {
+                    fail(cause);
+                }
+            } catch (Error e) {
+                Heap.retry(failToSubscribe, e);
             }
         }
 

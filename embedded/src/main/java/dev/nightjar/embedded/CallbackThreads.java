@@ -4,13 +4,12 @@
  */
 package dev.nightjar.embedded;
 
+import dev.nightjar.common.ElasticExecutor;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Executor;
-import java.util.concurrent.SynchronousQueue;
-import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
@@ -20,19 +19,28 @@ import org.jspecify.annotations.Nullable;
  * platform threads, because the JDK's scheduler for virtual threads would outlive the server. Thread-safe.
  */
 final class CallbackThreads implements Executor {
-    private static final long IDLE_SECONDS = 10;
+
     private static final long CLOSE_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(2);
 
     private final Set<Thread> threads = ConcurrentHashMap.newKeySet();
     private final @Nullable ClassLoader hostLoader = Thread.currentThread().getContextClassLoader();
     private final AtomicInteger nextNumber = new AtomicInteger();
     private final CountDownLatch closed = new CountDownLatch(1);
-    private final ThreadPoolExecutor pool = new ThreadPoolExecutor(
-            0, Integer.MAX_VALUE, IDLE_SECONDS, TimeUnit.SECONDS, new SynchronousQueue<>(), this::newThread);
+    private final ElasticExecutor pool = new ElasticExecutor(this::newThread);
 
     private Thread newThread(Runnable worker) {
         threads.removeIf(thread -> thread.getState() == Thread.State.TERMINATED);
-        Thread thread = new Thread(worker, "nightjar-callback-" + nextNumber.getAndIncrement());
+        Thread thread = new Thread(worker, "nightjar-callback-" + nextNumber.getAndIncrement()) {
+            @Override
+            public void start() {
+                try {
+                    super.start();
+                } catch (Error e) {
+                    threads.remove(this); // it will never terminate
+                    throw e;
+                }
+            }
+        };
         thread.setDaemon(true);
         thread.setContextClassLoader(hostLoader);
         threads.add(thread);
@@ -54,7 +62,7 @@ final class CallbackThreads implements Executor {
      * if called from a callback. Tasks submitted later still run, so that a late subscriber receives its error.
      */
     void close() {
-        pool.setKeepAliveTime(1, TimeUnit.NANOSECONDS);
+        pool.close();
         closed.countDown();
         if (!threads.contains(Thread.currentThread()) && !join()) {
             threads.forEach(Thread::interrupt);

@@ -15,6 +15,7 @@ import dev.nightjar.api.etcdserverpb.MemberAddRequest;
 import dev.nightjar.api.etcdserverpb.MemberListRequest;
 import dev.nightjar.api.etcdserverpb.MemberRemoveRequest;
 import dev.nightjar.api.etcdserverpb.MemberUpdateRequest;
+import dev.nightjar.common.Supervisor;
 import dev.nightjar.server.NightjarServer;
 import dev.nightjar.server.StartupException;
 import dev.nightjar.server.config.ConfigException;
@@ -34,8 +35,8 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -51,10 +52,11 @@ public final class EmbeddedServer implements Nightjar {
     private final Rpc rpc;
     private final InProcessStore store;
     private final CompletableFuture<Void> stopped = new CompletableFuture<>();
-    private volatile @Nullable NightjarException failure;
 
-    /** Guarded by this. */
-    private boolean closed;
+    private final AtomicBoolean stopLogged = new AtomicBoolean();
+
+    /** Set if {@link #close} was called before any failure. */
+    private volatile boolean closedByHost;
 
     private EmbeddedServer(NightjarServer server, ServerConfig config, boolean temporary, Duration requestTimeout) {
         this.server = server;
@@ -76,9 +78,15 @@ public final class EmbeddedServer implements Nightjar {
             }
             ServerConfig config = Defaults.apply(all);
             NightjarServer server = NightjarServer.start(config, startTimeout);
-            var embedded = new EmbeddedServer(server, config, temporary != null, requestTimeout);
+            EmbeddedServer embedded;
+            try {
+                embedded = new EmbeddedServer(server, config, temporary != null, requestTimeout);
+                server.onFailure(embedded::closeAfterFailure);
+            } catch (Error e) {
+                server.abort();
+                throw e;
+            }
             temporary = null;
-            var unused = server.stopped().thenAccept(embedded::closeAfterFailure);
             LOG.info(
                     "Nightjar member {} ({}) is ready: endpoints={} data-dir={}",
                     config.member().name(),
@@ -95,20 +103,18 @@ public final class EmbeddedServer implements Nightjar {
         }
     }
 
-    /** Closes the server on a new thread, because this runs on a server thread, which {@link #close} would join. */
-    private synchronized void closeAfterFailure(Throwable cause) {
-        if (closed) {
-            return;
+    private void closeAfterFailure(Throwable cause) {
+        if (!closedByHost) {
+            Supervisor.runAll(() -> logFailure(cause), this::close);
         }
+    }
+
+    private void logFailure(Throwable cause) {
         if (cause instanceof MemberRemovedException) {
             LOG.warn("Nightjar member {} was removed from its cluster and stops", memberId());
         } else {
             LOG.error("Nightjar member {} has failed and stops", memberId(), cause);
         }
-        failure = new NightjarException(String.valueOf(cause.getMessage()), cause);
-        Thread thread = new Thread(this::close, "nightjar-stop");
-        thread.setDaemon(true);
-        thread.start();
     }
 
     @Override
@@ -217,23 +223,31 @@ public final class EmbeddedServer implements Nightjar {
 
     @Override
     public void close() {
-        boolean first;
-        synchronized (this) {
-            first = !closed;
-            closed = true;
+        if (server.failure() == null) {
+            closedByHost = true;
         }
-        server.close();
+        Supervisor.runAll(
+                server::close, this::deleteIfTemporary, store::close, this::logStopped, this::completeStopped);
+    }
+
+    private void deleteIfTemporary() {
         if (temporary) {
             delete(directory);
         }
-        store.close();
-        if (first) {
+    }
+
+    private void logStopped() {
+        if (stopLogged.compareAndSet(false, true)) {
             LOG.info("Nightjar member {} has stopped", memberId());
         }
-        if (failure == null) {
+    }
+
+    private void completeStopped() {
+        Throwable cause = server.failure();
+        if (closedByHost || cause == null) {
             stopped.complete(null);
         } else {
-            stopped.completeExceptionally(failure);
+            stopped.completeExceptionally(new NightjarException(String.valueOf(cause.getMessage()), cause));
         }
     }
 

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.embedded;
 
+import dev.nightjar.common.Supervisor;
 import dev.nightjar.internal.log.HostLogger;
 import dev.nightjar.server.logging.JsonValues;
 import java.util.List;
@@ -77,6 +78,7 @@ final class ForwardingLogger extends LegacyAbstractLogger implements LoggingEven
             Object @Nullable [] arguments,
             @Nullable List<KeyValuePair> pairs,
             @Nullable Throwable cause) {
+        Supervisor.reportIfFatal(cause); // for some errors that Netty and JRaft catch, this is the only sign
         FormattingTuple formatted = MessageFormatter.arrayFormat(pattern, arguments);
         StringBuilder line = new StringBuilder().append(formatted.getMessage());
         String separator = ": ";

@@ -10,6 +10,8 @@ import dev.nightjar.KeyValue;
 import dev.nightjar.LocalCache;
 import dev.nightjar.LocalCache.Snapshot;
 import dev.nightjar.NightjarException;
+import dev.nightjar.common.ElasticExecutor;
+import dev.nightjar.common.Heap;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -20,6 +22,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Queue;
 import java.util.concurrent.Executor;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -42,6 +45,8 @@ final class ListenerQueue {
 
     private final LocalCache.Listener listener;
     private final Executor callbacks;
+    private final Runnable drain = ElasticExecutor.preallocate(this::drain);
+    private final Consumer<Throwable> onListenerFailure = this::onListenerFailure;
 
     // Guarded by this.
     private final Queue<Update> updates = new ArrayDeque<>();
@@ -108,7 +113,7 @@ final class ListenerQueue {
     private void scheduleDrain() {
         if (!draining) {
             draining = true;
-            callbacks.execute(this::drain);
+            callbacks.execute(drain);
         }
     }
 
@@ -146,8 +151,17 @@ final class ListenerQueue {
                 listener.onChange(after, events);
             }
         } catch (Throwable e) { // other JVM languages throw checked exceptions here
-            LOG.warn("a cache listener failed at revision {} and was removed", after.revision(), e);
-            end(new NightjarException("the listener failed at revision " + after.revision(), e));
+            Heap.awaitSpaceAfter(e);
+            Heap.retry(onListenerFailure, e);
+        }
+    }
+
+    private void onListenerFailure(Throwable cause) {
+        long revision = Objects.requireNonNull(delivered).revision();
+        try {
+            LOG.warn("a cache listener failed at revision {} and was removed", revision, cause);
+        } finally {
+            end(new NightjarException("the listener failed at revision " + revision, cause));
         }
     }
 

@@ -8,6 +8,7 @@ import dev.nightjar.NightjarException;
 import dev.nightjar.Watch;
 import dev.nightjar.WatchBatch;
 import dev.nightjar.WatchListener;
+import dev.nightjar.common.Heap;
 import java.util.Objects;
 import java.util.concurrent.Flow;
 import org.jspecify.annotations.Nullable;
@@ -38,17 +39,26 @@ final class ListenerSubscriber implements Flow.Subscriber<WatchBatch> {
         try {
             listener.onEvents(batch);
         } catch (Throwable e) { // other JVM languages throw checked exceptions here
-            Objects.requireNonNull(subscription).cancel();
-            onError(new NightjarException("the listener failed at revision " + batch.revision(), e));
+            Heap.awaitSpaceAfter(e);
+            // Created first: if that fails, the subscription is still open and reports the error.
+            var error = new NightjarException("the listener failed at revision " + batch.revision(), e);
+            try {
+                Objects.requireNonNull(subscription).cancel();
+            } finally {
+                onError(error);
+            }
         }
     }
 
     @Override
     public void onError(Throwable error) {
-        if (!Errors.isStopped(error)) {
-            LOG.warn("the watch of \"{}\" has ended", watch.range().key(), error);
+        try {
+            if (!Errors.isStopped(error)) {
+                LOG.warn("the watch of \"{}\" has ended", watch.range().key(), error);
+            }
+        } finally {
+            listener.onError((NightjarException) error);
         }
-        listener.onError((NightjarException) error);
     }
 
     @Override

@@ -5,6 +5,8 @@
 package dev.nightjar.embedded;
 
 import dev.nightjar.NightjarException;
+import dev.nightjar.common.ElasticExecutor;
+import dev.nightjar.common.Heap;
 import dev.nightjar.wire.inprocess.InProcessResponses;
 import io.grpc.Status;
 import java.util.Objects;
@@ -31,6 +33,7 @@ final class StreamSubscription<T> implements Flow.Subscription {
     private final InProcessResponses responses;
     private final Function<byte[], T> decoder;
     private final Executor callbacks;
+    private final Runnable drain = ElasticExecutor.preallocate(this::drain);
     private final AtomicLong demand = new AtomicLong();
 
     /**
@@ -45,6 +48,9 @@ final class StreamSubscription<T> implements Flow.Subscription {
 
     /** A dequeued item that is waiting for demand. Accessed only by the drain. */
     private @Nullable T next;
+
+    /** An error of the JVM that may have lost an item. Accessed only by {@link #start} and the drain. */
+    private @Nullable Error deliveryError;
 
     /**
      * Takes over a stream that the server has accepted. The subscriber is not called before {@link #start}.
@@ -93,10 +99,12 @@ final class StreamSubscription<T> implements Flow.Subscription {
         responses.onChange(this::signal);
         try {
             target.onSubscribe(this);
+        } catch (VirtualMachineError | LinkageError e) {
+            deliveryError = e;
         } catch (Throwable e) {
             abandon(e);
         }
-        callbacks.execute(this::drain);
+        callbacks.execute(drain);
     }
 
     @Override
@@ -117,7 +125,7 @@ final class StreamSubscription<T> implements Flow.Subscription {
 
     private void signal() {
         if (subscriber != null && pendingSignals.getAndIncrement() == 0) {
-            callbacks.execute(this::drain);
+            callbacks.execute(drain);
         }
     }
 
@@ -125,6 +133,13 @@ final class StreamSubscription<T> implements Flow.Subscription {
         for (int signals = pendingSignals.get(); signals > 0; signals = pendingSignals.addAndGet(-signals)) {
             try {
                 deliver();
+            } catch (VirtualMachineError | LinkageError e) {
+                if (subscriber != null && (Heap.awaitSpaceAfter(e) || deliveryError == null)) {
+                    deliveryError = e;
+                    pendingSignals.incrementAndGet(); // the next round tells the subscriber
+                } else {
+                    abandon(e);
+                }
             } catch (Throwable e) {
                 abandon(e);
             }
@@ -169,20 +184,22 @@ final class StreamSubscription<T> implements Flow.Subscription {
      * @throws NightjarException if the stream cannot continue
      */
     private @Nullable T peek() {
+        if (deliveryError != null) {
+            throw new NightjarException("a response could not be delivered: " + deliveryError, deliveryError);
+        }
         byte[] message = next == null ? responses.poll() : null;
         if (message == null) {
             return next;
         }
-        try {
-            next = decoder.apply(message);
-            return next;
-        } catch (OutOfMemoryError e) {
-            throw new NightjarException("no memory for a response of " + message.length + " bytes", e);
-        }
+        next = decoder.apply(message);
+        return next;
     }
 
     private void fail(Flow.Subscriber<?> target, RuntimeException error) {
-        cancel();
-        target.onError(error);
+        try {
+            cancel();
+        } finally {
+            target.onError(error);
+        }
     }
 }

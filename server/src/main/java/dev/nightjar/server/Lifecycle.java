@@ -4,12 +4,16 @@
  */
 package dev.nightjar.server;
 
+import dev.nightjar.common.Supervisor;
 import dev.nightjar.common.ThreadTracker;
 import dev.nightjar.consensus.jraft.JraftConsensus;
 import dev.nightjar.wire.EventLoops;
 import java.time.Duration;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 
@@ -53,13 +57,37 @@ final class Lifecycle {
             throw new StartupException("interrupted before startup");
         }
         preload();
+        Supervisor supervisor = Supervisor.start();
+        boolean started = false;
+        try {
+            NightjarServer server = start(starter, timeoutNanos, supervisor);
+            started = true;
+            return server;
+        } finally {
+            if (!started) {
+                supervisor.close();
+            }
+        }
+    }
+
+    private static NightjarServer start(Starter starter, long timeoutNanos, Supervisor supervisor)
+            throws StartupException {
         CompletableFuture<NightjarServer> result = new CompletableFuture<>();
-        Thread thread = Thread.ofPlatform().daemon().name("nightjar-start").start(() -> {
-            useOwnClassLoader();
-            try {
-                result.complete(starter.start());
-            } catch (StartupException | RuntimeException | Error e) {
-                result.completeExceptionally(e);
+        Thread thread = Thread.ofPlatform()
+                .daemon()
+                .name("nightjar-start")
+                .uncaughtExceptionHandler(supervisor)
+                .start(() -> {
+                    useOwnClassLoader();
+                    try {
+                        result.complete(starter.start());
+                    } catch (StartupException | RuntimeException | Error e) {
+                        result.completeExceptionally(e);
+                    }
+                });
+        supervisor.onFailure(_ -> {
+            if (supervisor.hasError()) {
+                thread.interrupt(); // it may be waiting for a thread that has died
             }
         });
         boolean abandoned = !awaitExit(thread, timeoutNanos);
@@ -68,6 +96,10 @@ final class Lifecycle {
         }
         ThreadTracker.joinUninterruptibly(thread);
         PRELOADER.join();
+        if (supervisor.hasError() && result.state() != Future.State.SUCCESS) {
+            Throwable cause = Objects.requireNonNull(supervisor.failure());
+            throw new StartupException("failed during startup: " + cause, cause);
+        }
         if (result.isCompletedExceptionally()) {
             // Checked first, so that an interrupted file operation is not reported as a disk error.
             if (Thread.currentThread().isInterrupted()) {
@@ -86,19 +118,20 @@ final class Lifecycle {
         return get(result);
     }
 
-    /** Runs the stopper and waits for it uninterruptibly. Preserves the interrupt status. */
-    static void stop(Runnable stopper) {
-        CompletableFuture<Boolean> result = new CompletableFuture<>();
-        Thread thread = Thread.ofPlatform().daemon().name("nightjar-stop").start(() -> {
-            try {
-                stopper.run();
-                result.complete(true);
-            } catch (RuntimeException | Error e) {
-                result.completeExceptionally(e);
+    /** Runs all steps and waits for them uninterruptibly. Preserves the interrupt status. */
+    static void stop(Supervisor supervisor, Runnable... steps) {
+        FutureTask<Boolean> task = new FutureTask<>(() -> supervisor.supervise(() -> Supervisor.runAll(steps)), true);
+        try {
+            ThreadTracker.joinUninterruptibly(
+                    Thread.ofPlatform().daemon().name("nightjar-stop").start(task));
+        } catch (OutOfMemoryError e) { // no thread could be started
+            boolean interrupted = Thread.interrupted();
+            task.run();
+            if (interrupted) {
+                Thread.currentThread().interrupt();
             }
-        });
-        ThreadTracker.joinUninterruptibly(thread);
-        var _ = get(result);
+        }
+        var _ = get(task);
     }
 
     /** Returns false on timeout or interrupt. Preserves the interrupt status. */
@@ -111,15 +144,14 @@ final class Lifecycle {
         }
     }
 
-    private static <T> T get(CompletableFuture<T> result) {
-        try {
-            return result.join();
-        } catch (CompletionException e) {
-            switch (e.getCause()) {
-                case RuntimeException failure -> throw failure;
-                case Error failure -> throw failure;
-                case null, default -> throw e;
-            }
+    private static <T> T get(Future<T> result) {
+        if (result.state() == Future.State.SUCCESS) {
+            return result.resultNow();
+        }
+        switch (result.exceptionNow()) {
+            case RuntimeException failure -> throw failure;
+            case Error failure -> throw failure;
+            case Throwable failure -> throw new CompletionException(failure);
         }
     }
 }

@@ -5,6 +5,7 @@
 package dev.nightjar.server;
 
 import dev.nightjar.api.etcdserverpb.Member;
+import dev.nightjar.common.Supervisor;
 import dev.nightjar.consensus.ConsensusStatus;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerUrl;
@@ -24,7 +25,7 @@ import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -52,8 +53,12 @@ public final class NightjarServer implements AutoCloseable {
     private final ClientListener clientListener;
     private final WireServer metricsListener;
     private final @Nullable Tracing tracing;
-    private final AtomicBoolean closing = new AtomicBoolean();
-    private final CompletableFuture<Void> closed = new CompletableFuture<>();
+    private final Supervisor supervisor = Supervisor.current();
+
+    /** Guards {@link #closed}, and is held for the whole shutdown. */
+    private final Object closeLock = new Object();
+
+    private boolean closed;
 
     NightjarServer(
             ServerConfig config,
@@ -148,6 +153,9 @@ public final class NightjarServer implements AutoCloseable {
 
     /** Returns the current term if this member considers itself the leader, otherwise 0. */
     public long leaderTerm() {
+        if (failure() != null) {
+            return 0;
+        }
         ConsensusStatus status = node.status();
         return status.isLeader() ? status.term() : 0;
     }
@@ -162,12 +170,27 @@ public final class NightjarServer implements AutoCloseable {
         return node.stopped();
     }
 
+    /** Returns why the server cannot continue, or null. Unlike {@link #stopped}, this is not delayed by a full heap. */
+    public @Nullable Throwable failure() {
+        return supervisor.failure();
+    }
+
+    /** Adds an idempotent handler that runs when the server cannot continue, on a thread that may close the server. */
+    public void onFailure(Consumer<Throwable> handler) {
+        supervisor.onFailure(handler);
+    }
+
     /**
      * Shuts down gracefully: drains client calls for up to one request timeout, transfers leadership, and closes the
-     * Raft log and the store. Blocks uninterruptibly until the server has stopped. Idempotent.
+     * Raft log and the store. Blocks uninterruptibly until the server has stopped. Idempotent. After an
+     * {@link Error}, it aborts instead.
      */
     @Override
     public void close() {
+        if (supervisor.hasError()) {
+            abort();
+            return;
+        }
         // Duration.multipliedBy would load BigDecimal, which takes 30 ms.
         Duration electionTimeout = config.raft().electionTimeout();
         Duration grace = Duration.ofSeconds(5).plus(electionTimeout).plus(electionTimeout);
@@ -180,26 +203,26 @@ public final class NightjarServer implements AutoCloseable {
     }
 
     private void stop(Runnable stopClients, Runnable transferLeadership) {
-        if (!closing.compareAndSet(false, true)) {
-            closed.join();
-            return;
-        }
+        Runnable[] steps = {
+            () -> closed = true,
+            node::failCompactionWaiters,
+            stopClients,
+            () -> supervisor.await(metricsListener.shutdown(Duration.ZERO)),
+            tracing == null ? () -> {} : tracing::close,
+            transferLeadership,
+            peerListener::close,
+            node::close,
+            peerConnections::close, // Raft needs its outgoing connections until the node has closed
+            loops::close
+        };
         try {
-            Lifecycle.stop(() -> {
-                node.failCompactionWaiters();
-                stopClients.run();
-                metricsListener.shutdown(Duration.ZERO).join();
-                if (tracing != null) {
-                    tracing.close();
+            synchronized (closeLock) {
+                if (!closed) {
+                    Lifecycle.stop(supervisor, steps);
                 }
-                transferLeadership.run();
-                peerListener.close();
-                node.close();
-                peerConnections.close(); // Raft needs its outgoing connections until the node has closed
-                loops.close();
-            });
+            }
         } finally {
-            closed.complete(null);
+            supervisor.close();
         }
     }
 }

@@ -5,6 +5,7 @@
 package dev.nightjar.server;
 
 import dev.nightjar.api.etcdserverpb.Member;
+import dev.nightjar.common.Supervisor;
 import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.core.watch.model.WatchLimits;
 import dev.nightjar.server.bootstrap.Bootstrap;
@@ -109,7 +110,7 @@ final class ServerStartup {
             throw new StartupException(String.valueOf(e.getMessage()), e);
         } finally {
             if (!rollback.isEmpty()) {
-                Lifecycle.stop(() -> rollback.forEach(Runnable::run));
+                Lifecycle.stop(Supervisor.current(), rollback.toArray(Runnable[]::new));
             }
         }
     }

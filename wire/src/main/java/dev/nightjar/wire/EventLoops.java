@@ -4,6 +4,7 @@
  */
 package dev.nightjar.wire;
 
+import dev.nightjar.common.Supervisor;
 import io.netty.bootstrap.Bootstrap;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.channel.ChannelOption;
@@ -12,7 +13,6 @@ import io.netty.channel.EventLoop;
 import io.netty.channel.IoEventLoop;
 import io.netty.channel.IoHandlerFactory;
 import io.netty.channel.MultiThreadIoEventLoopGroup;
-import io.netty.channel.SingleThreadIoEventLoop;
 import io.netty.channel.epoll.Epoll;
 import io.netty.channel.epoll.EpollChannelOption;
 import io.netty.channel.epoll.EpollDomainSocketChannel;
@@ -29,7 +29,6 @@ import io.netty.channel.unix.DomainSocketAddress;
 import io.netty.channel.unix.UnixChannelOption;
 import io.netty.util.concurrent.EventExecutor;
 import io.netty.util.concurrent.FastThreadLocalThread;
-import io.netty.util.concurrent.Future;
 import io.netty.util.concurrent.ImmediateEventExecutor;
 import io.netty.util.concurrent.Promise;
 import java.net.SocketAddress;
@@ -64,6 +63,7 @@ public final class EventLoops implements AutoCloseable {
     private final MultiThreadIoEventLoopGroup group;
     private final List<EventLoop> all;
     private final boolean epoll;
+    private final Supervisor supervisor = Supervisor.current();
     private final List<EventLoops> dedicated = new CopyOnWriteArrayList<>();
     private final List<Thread> threads = new CopyOnWriteArrayList<>();
     private final List<Thread> blockingThreads = new CopyOnWriteArrayList<>();
@@ -129,8 +129,9 @@ public final class EventLoops implements AutoCloseable {
     public void runBlocking(Runnable task) {
         blockingThreads.removeIf(thread -> thread.getState() == Thread.State.TERMINATED);
         Thread thread = Thread.ofPlatform().daemon().name("nightjar-lookup").unstarted(task);
+        thread.setUncaughtExceptionHandler(supervisor);
         blockingThreads.add(thread);
-        thread.start();
+        supervisor.guard(thread::start).run();
     }
 
     /**
@@ -213,6 +214,7 @@ public final class EventLoops implements AutoCloseable {
         return task -> {
             var thread = new FastThreadLocalThread(task, name + "-" + next.getAndIncrement());
             thread.setDaemon(true);
+            thread.setUncaughtExceptionHandler(supervisor);
             threads.add(thread);
             return thread;
         };
@@ -246,12 +248,7 @@ public final class EventLoops implements AutoCloseable {
                     terminated.trySuccess(true);
                 }
             });
-            return new SingleThreadIoEventLoop(this, reporting, handlers) {
-                @Override
-                public Future<?> terminationFuture() {
-                    return terminated;
-                }
-            };
+            return new SupervisedEventLoop(this, reporting, handlers, terminated);
         }
     }
 }

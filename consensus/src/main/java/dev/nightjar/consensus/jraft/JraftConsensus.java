@@ -13,6 +13,7 @@ import com.alipay.sofa.jraft.entity.Task;
 import com.alipay.sofa.jraft.error.RaftError;
 import com.alipay.sofa.jraft.error.RaftException;
 import com.alipay.sofa.jraft.rpc.RpcRequests;
+import dev.nightjar.common.Supervisor;
 import dev.nightjar.common.TaskRunner;
 import dev.nightjar.common.ThreadTracker;
 import dev.nightjar.common.fs.FileSystem;
@@ -45,6 +46,8 @@ import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.ReadWriteLock;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
@@ -306,17 +309,17 @@ public final class JraftConsensus implements Consensus {
         long index = stateMachine.committedIndex();
         BooleanSupplier applied = () -> isStopped() || node.getLastAppliedLogIndex() >= index;
         CompletableFuture<Long> first = new CompletableFuture<>();
-        var _ = executor.orTimeout(Polling.until(executor, applied), SNAPSHOT_WAIT)
-                .whenCompleteAsync((_, _) -> saveSnapshot(first), executor);
-        var _ = first.whenComplete((saved, failure) -> {
+        Supervisor.observe(executor.orTimeout(Polling.until(executor, applied), SNAPSHOT_WAIT)
+                .whenCompleteAsync((_, _) -> saveSnapshot(first), executor));
+        Supervisor.observe(first.whenComplete((saved, failure) -> {
             if (failure != null) {
                 result.completeExceptionally(failure);
             } else if (saved >= index) {
                 result.complete(saved);
             } else {
-                var _ = Polling.until(executor, applied).whenComplete((_, _) -> saveSnapshot(result));
+                Supervisor.observe(Polling.until(executor, applied).whenComplete((_, _) -> saveSnapshot(result)));
             }
-        });
+        }));
         return result;
     }
 
@@ -410,7 +413,7 @@ public final class JraftConsensus implements Consensus {
     }
 
     private boolean isStopped() {
-        return closed || stateMachine.failure() != null;
+        return closed || stateMachine.failure() != null || threads.supervisor().hasError();
     }
 
     private static <T> CompletableFuture<T> stoppedFuture() {
@@ -420,6 +423,16 @@ public final class JraftConsensus implements Consensus {
 
     @Override
     public void close() {
+        Runnable[] steps = {
+            receiver::close,
+            earlyElection::close,
+            this::shutDownNode,
+            transport::close, // only now, because a leader sends TimeoutNow to its most up-to-date follower
+            () -> LogLoader.closeQuietly(log),
+            executor::close,
+            threads::join,
+            () -> JraftTasks.unregister(node.getGroupId())
+        };
         closeLock.writeLock().lock();
         try {
             if (closed) {
@@ -429,30 +442,40 @@ public final class JraftConsensus implements Consensus {
         } finally {
             closeLock.writeLock().unlock();
         }
-        receiver.close();
-        earlyElection.close();
-        boolean interrupted = Thread.interrupted(); // an interrupt would keep JRaft from stopping its threads
+        boolean interrupted = Thread.interrupted(); // an interrupt would close the log's files abruptly
         try {
-            // A leader sends TimeoutNow to its most up-to-date follower, so the transport is closed afterwards.
-            node.shutdown();
-            if (initialized) {
-                node.join();
-            }
-            if (!window.awaitEmpty(CLOSE_TIMEOUT) || !urgentWindow.awaitEmpty(CLOSE_TIMEOUT)) {
-                LOG.warn("timed out waiting for pending proposals to complete");
-            }
-        } catch (InterruptedException e) {
-            interrupted = true;
+            Supervisor.runAll(steps);
         } finally {
-            transport.close();
-            LogLoader.closeQuietly(log);
-            executor.close();
-            threads.join();
-            JraftTasks.unregister(node.getGroupId());
             if (interrupted) {
                 Thread.currentThread().interrupt();
             }
         }
+    }
+
+    /** JRaft waits forever for a thread that has died, so it is shut down on workers, which can be interrupted. */
+    private void shutDownNode() {
+        Supervisor supervisor = threads.supervisor();
+        FutureTask<Boolean> joined = new FutureTask<>(this::joinNode);
+        // Two tasks, so that those that the shutdown submits run first if threads are scarce.
+        if (supervisor.await(CompletableFuture.runAsync(node::shutdown, executor))) {
+            executor.execute(joined);
+            supervisor.await(joined);
+        }
+        if (joined.state() != Future.State.SUCCESS) {
+            stateMachine.recordFailure(new IllegalStateException("JRaft did not shut down"));
+            executor.close();
+            threads.join(); // they must not outlive the log
+        } else if (!joined.resultNow()) {
+            LOG.warn("timed out waiting for pending proposals to complete");
+        }
+    }
+
+    /** Returns whether all proposals have completed. */
+    private boolean joinNode() throws InterruptedException {
+        if (initialized) {
+            node.join();
+        }
+        return window.awaitEmpty(CLOSE_TIMEOUT) && urgentWindow.awaitEmpty(CLOSE_TIMEOUT);
     }
 
     /** Passes the apply thread's events on to the other components. */

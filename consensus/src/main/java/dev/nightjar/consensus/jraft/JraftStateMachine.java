@@ -15,6 +15,7 @@ import com.alipay.sofa.jraft.error.RaftError;
 import com.alipay.sofa.jraft.error.RaftException;
 import com.alipay.sofa.jraft.storage.snapshot.SnapshotReader;
 import com.alipay.sofa.jraft.storage.snapshot.SnapshotWriter;
+import dev.nightjar.common.Supervisor;
 import dev.nightjar.consensus.Activity;
 import dev.nightjar.consensus.ConsensusStatus;
 import dev.nightjar.consensus.MemberId;
@@ -119,6 +120,7 @@ final class JraftStateMachine implements com.alipay.sofa.jraft.StateMachine {
     /** Records why the member is about to stop. The first cause wins. */
     void recordFailure(Throwable cause) {
         failure.compareAndSet(null, cause);
+        Supervisor.reportIfError(cause);
     }
 
     @Override
@@ -134,8 +136,8 @@ final class JraftStateMachine implements com.alipay.sofa.jraft.StateMachine {
                 listener.onCommit(role.term(), committedIndex);
             }
         } catch (RuntimeException | Error e) {
-            LOG.error("failed to apply entry {}", iterator.getIndex(), e);
             recordFailure(e);
+            LOG.error("failed to apply entry {}", iterator.getIndex(), e);
             throw e;
         } finally {
             applying.end();
@@ -153,8 +155,8 @@ final class JraftStateMachine implements com.alipay.sofa.jraft.StateMachine {
             } catch (IOException | RuntimeException | Error e) {
                 saved = CompletableFuture.failedFuture(e);
             }
-            var _ = saved.whenComplete(
-                    (_, error) -> done.run(error == null ? finishSnapshot(writer) : snapshotFailed(error)));
+            Supervisor.observe(saved.whenComplete(
+                    (_, error) -> done.run(error == null ? finishSnapshot(writer) : snapshotFailed(error))));
         } finally {
             applying.end();
         }
@@ -190,8 +192,8 @@ final class JraftStateMachine implements com.alipay.sofa.jraft.StateMachine {
             lastSnapshot = lastEntryOf(meta);
             return true;
         } catch (IOException | RuntimeException | Error e) {
-            LOG.error("failed to load the Raft snapshot at index {}", index, e);
             recordFailure(e);
+            LOG.error("failed to load the Raft snapshot at index {}", index, e);
             return false;
         }
     }
@@ -225,8 +227,8 @@ final class JraftStateMachine implements com.alipay.sofa.jraft.StateMachine {
         try {
             delegate.onLeaderChange(listener.statusOf(newRole));
         } catch (RuntimeException | Error e) {
-            LOG.error("the state machine failed to handle a leader change", e);
             recordFailure(e);
+            LOG.error("the state machine failed to handle a leader change", e);
             listener.onFatalError(e);
         }
     }
@@ -240,6 +242,7 @@ final class JraftStateMachine implements com.alipay.sofa.jraft.StateMachine {
         try {
             delegate.onError(cause == null ? error : cause);
         } catch (RuntimeException | Error e) {
+            Supervisor.reportIfError(e);
             LOG.error("the state machine failed to handle a Raft error", e);
         }
     }

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.consensus.jraft;
 
+import dev.nightjar.common.Supervisor;
 import dev.nightjar.common.TaskRunner;
 import dev.nightjar.common.ThreadTracker;
 import dev.nightjar.consensus.jraft.rpc.PeerLatency;
@@ -31,8 +32,7 @@ public final class JraftTasks {
     static final ScopedValue<Owner> OWNER = ScopedValue.newInstance();
 
     /** The fallback for the rare task whose member is unknown. */
-    private static final Executor NEW_THREAD =
-            task -> Thread.ofPlatform().daemon().name("nightjar-raft-callback").start(task);
+    private static final Executor NEW_THREAD = task -> new ThreadTracker().start("nightjar-raft-callback", task);
 
     /** The threads of one member, and the measurements that its election timers allow for. */
     record Owner(ThreadTracker threads, TaskRunner tasks, VoteStorage vote, PeerLatency latency) {}
@@ -66,6 +66,7 @@ public final class JraftTasks {
         FutureTask<Boolean> future = new FutureTask<>(task, true) {
             @Override
             protected void setException(Throwable failure) {
+                Supervisor.reportIfError(failure);
                 LOG.error("a Raft task failed", failure); // JRaft never reads the future
                 super.setException(failure);
             }

@@ -10,6 +10,7 @@ import com.alipay.sofa.jraft.util.timer.RaftTimerFactory;
 import com.alipay.sofa.jraft.util.timer.Timeout;
 import com.alipay.sofa.jraft.util.timer.Timer;
 import com.alipay.sofa.jraft.util.timer.TimerTask;
+import dev.nightjar.common.Supervisor;
 import dev.nightjar.common.TaskRunner;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -82,9 +83,14 @@ public final class JraftTimerFactory implements RaftTimerFactory {
 
         @Override
         public Timeout newTimeout(TimerTask task, long delay, TimeUnit unit) {
-            ScheduledTimeout timeout = new ScheduledTimeout(this, task, unit.toNanos(delay));
-            timeout.schedule(timeout.delayNanos);
-            return timeout;
+            try {
+                ScheduledTimeout timeout = new ScheduledTimeout(this, task, unit.toNanos(delay));
+                timeout.schedule(timeout.delayNanos);
+                return timeout;
+            } catch (Error e) {
+                Supervisor.reportIfError(e); // JRaft only logs it, and the timer never fires again
+                throw e;
+            }
         }
 
         @Override

@@ -6,6 +6,7 @@ package dev.nightjar.consensus.jraft;
 
 import com.alipay.sofa.jraft.Status;
 import com.alipay.sofa.jraft.core.NodeImpl;
+import dev.nightjar.common.Supervisor;
 import dev.nightjar.common.TaskRunner;
 import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.ConsensusException;
@@ -82,13 +83,13 @@ final class LeadershipTransfer {
         long startNanos = nanoClock.getAsLong();
         Attempt attempt = new Attempt(target, membership.awaitCaughtUp(target), new CompletableFuture<>());
         current = attempt;
-        var _ = attempt.caughtUp
+        Supervisor.observe(attempt.caughtUp
                 .thenRunAsync(() -> begin(attempt, nanoClock.getAsLong() - startNanos), executor)
                 .whenComplete((_, failure) -> {
                     if (failure != null) {
                         attempt.done.completeExceptionally(failure);
                     }
-                });
+                }));
         return attempt.done.exceptionallyCompose(failure -> CompletableFuture.failedFuture(transferFailed(failure)));
     }
 

@@ -9,6 +9,7 @@ import com.alipay.sofa.jraft.closure.ReadIndexClosure;
 import com.alipay.sofa.jraft.core.NodeImpl;
 import com.alipay.sofa.jraft.error.RaftError;
 import com.alipay.sofa.jraft.option.ReadOnlyOption;
+import dev.nightjar.common.Supervisor;
 import dev.nightjar.common.TaskRunner;
 import dev.nightjar.consensus.ConsensusException;
 import dev.nightjar.consensus.Proposal.ProposalFailure;
@@ -97,7 +98,7 @@ final class ReadBarriers {
     }
 
     private void startRound(CompletableFuture<Long> round) {
-        var _ = executor.orTimeout(round, timeout).whenComplete((_, _) -> onRoundComplete());
+        Supervisor.observe(executor.orTimeout(round, timeout).whenComplete((_, _) -> onRoundComplete()));
         attempt(round);
     }
 

@@ -315,10 +315,13 @@ public final class SegmentedLog implements Closeable {
 
     @Override
     public void close() throws IOException {
-        preallocator.close();
-        deletions.join();
-        for (Segment segment : segments) {
-            segment.close();
+        try {
+            preallocator.close();
+            deletions.join();
+        } finally {
+            for (Segment segment : segments) {
+                segment.close();
+            }
         }
     }
 

@@ -7,6 +7,7 @@ package dev.nightjar.server.gateway;
 import static dev.nightjar.wire.grpc.MessageDeframer.PREFIX_BYTES;
 
 import com.google.protobuf.Message;
+import dev.nightjar.common.Supervisor;
 import dev.nightjar.wire.HttpCall;
 import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.RequestBudget;
@@ -196,6 +197,7 @@ final class JsonCall implements RawCall, HttpCall.Listener, JsonRequestReader.Si
         try {
             return work.get();
         } catch (RuntimeException | Error e) {
+            Supervisor.reportIfFatal(e);
             return () -> abort(e);
         }
     }
@@ -204,6 +206,7 @@ final class JsonCall implements RawCall, HttpCall.Listener, JsonRequestReader.Si
         try {
             continuation.run();
         } catch (RuntimeException | Error e) {
+            Supervisor.reportIfFatal(e);
             abort(e);
         }
     }
@@ -225,6 +228,7 @@ final class JsonCall implements RawCall, HttpCall.Listener, JsonRequestReader.Si
         try {
             task.run();
         } catch (RuntimeException | Error e) {
+            Supervisor.reportIfFatal(e);
             LOG.error("{} failed", route.name(), e);
             fail(listener.statusOf(e, HANDLER_FAILED));
         }

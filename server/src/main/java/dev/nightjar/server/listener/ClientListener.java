@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.listener;
 
+import dev.nightjar.common.Supervisor;
 import dev.nightjar.common.ThreadTracker;
 import dev.nightjar.server.budget.ResourceBudget;
 import dev.nightjar.server.config.ConfigException;
@@ -167,14 +168,14 @@ public final class ClientListener {
         var _ = calls.pollIdle();
         Future<?> poller = timer.scheduleWithFixedDelay(
                 this::closeIfIdle, DRAIN_IDLE_MILLIS, DRAIN_IDLE_MILLIS, TimeUnit.MILLISECONDS);
-        closed.join();
+        Supervisor.current().await(closed);
         poller.cancel(false);
     }
 
     /** Closes all connections immediately, and blocks until that is done. */
     public void abort() {
         inProcess.close();
-        shutdown(Duration.ZERO).join();
+        Supervisor.current().await(shutdown(Duration.ZERO));
     }
 
     private void closeIfIdle() {

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.listener;
 
+import dev.nightjar.common.Supervisor;
 import dev.nightjar.consensus.Transport;
 import dev.nightjar.server.budget.ResourceBudget;
 import dev.nightjar.server.config.ConfigException;
@@ -101,7 +102,7 @@ public final class PeerListener implements AutoCloseable {
     @Override
     public void close() {
         logForEachUrl("stopping serving peer traffic");
-        server.shutdown(Duration.ZERO).join();
+        Supervisor.current().await(server.shutdown(Duration.ZERO));
         logForEachUrl("stopped serving peer traffic");
     }
 

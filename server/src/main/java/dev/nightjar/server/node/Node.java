@@ -8,6 +8,7 @@ import static dev.nightjar.server.node.NodeThreads.repeat;
 
 import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.api.v1.MemberStatus;
+import dev.nightjar.common.Supervisor;
 import dev.nightjar.common.TaskRunner;
 import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.consensus.Consensus;
@@ -307,8 +308,12 @@ public final class Node implements AutoCloseable {
     private void startBackgroundTasks() {
         MvccStore store = store();
         ScheduledExecutorService ticker = threads.ticker;
-        var _ = stopped.thenRun(proposer::close); // a failed member rejects writes even before it is closed
-        var _ = store.corruption().thenAccept(this::onCorruption);
+        threads.prestart();
+        Supervisor supervisor = Supervisor.current();
+        supervisor.onFailure(events::onError);
+        var _ = stopped.thenAccept(supervisor::fail);
+        Supervisor.observe(stopped.thenRun(proposer::close)); // a failed member rejects writes even before it is closed
+        Supervisor.observe(store.corruption().thenAccept(this::onCorruption));
 
         events.setSnapshotTrigger(new SnapshotTrigger(
                 settings.snapshotCount(),
@@ -417,15 +422,16 @@ public final class Node implements AutoCloseable {
     @Override
     public void close() {
         closing = true;
-        files.reserve().close();
-        maintenance.close();
-        membership.close();
-        proposer.stopAccepting();
-        stateMachine.abortSnapshots();
-        consensus.close();
-        proposer.close();
-        threads.close();
-        files.close();
+        Supervisor.runAll(
+                files.reserve()::close,
+                maintenance::close,
+                membership::close,
+                proposer::stopAccepting,
+                stateMachine::abortSnapshots,
+                consensus::close,
+                proposer::close,
+                threads::close,
+                files::close);
     }
 
     // ---- Reads and writes

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.node;
 
+import dev.nightjar.common.Supervisor;
 import dev.nightjar.consensus.ConsensusStatus;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.core.lease.Lessor;
@@ -96,14 +97,18 @@ final class NodeEvents implements NodeStateMachine.Listener {
 
     @Override
     public void onError(Throwable failure) {
+        Supervisor.reportIfError(failure);
         if (!stopped.isDone()) {
             Throwable cause = MemberLostException.wrapIfDataLoss(failure);
             // Log first, because the process may exit as soon as the future completes.
-            LOG.atError()
-                    .setCause(cause)
-                    .addKeyValue("error", Corruption.describe(cause))
-                    .log("stopping member after a fatal error");
-            stopped.complete(cause);
+            try {
+                LOG.atError()
+                        .setCause(cause)
+                        .addKeyValue("error", Corruption.describe(cause))
+                        .log("stopping member after a fatal error");
+            } finally {
+                stopped.complete(cause);
+            }
         }
     }
 

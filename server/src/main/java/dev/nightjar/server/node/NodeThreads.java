@@ -4,17 +4,17 @@
  */
 package dev.nightjar.server.node;
 
+import dev.nightjar.common.Supervisor;
 import dev.nightjar.common.TaskRunner;
 import dev.nightjar.common.ThreadTracker;
 import java.util.List;
 import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
-import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.ThreadFactory;
-import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -67,7 +67,7 @@ final class NodeThreads implements AutoCloseable {
     final ExecutorService history = new ReaderPool(HISTORY_THREADS, Integer.MAX_VALUE, named("nightjar-history"));
 
     /** Converts large messages to and from JSON. The queue needs no bound, as a call has at most two tasks in it. */
-    final ExecutorService json = Executors.newFixedThreadPool(CPU_BOUND_THREADS, named("nightjar-json"));
+    final ExecutorService json = bounded(CPU_BOUND_THREADS, Integer.MAX_VALUE, "nightjar-json");
 
     /** Runs compaction, syncs and other background file I/O. */
     final ScheduledExecutorService maintenance = scheduled("nightjar-maintenance");
@@ -78,17 +78,26 @@ final class NodeThreads implements AutoCloseable {
     /** Runs only the {@link Watchdog}, which must continue while the ticker is blocked. */
     final ScheduledExecutorService watchdog = scheduled("nightjar-watchdog");
 
+    private final List<ExecutorService> executors =
+            List.of(watchdog, ticker, maintenance, readers, coldReaders, history, scrapes, hashes, passwords, json);
+
+    /** Starts a thread in each pool, so that the member keeps working if the process reaches its thread limit. */
+    void prestart() {
+        executors.forEach(executor -> executor.execute(() -> {}));
+    }
+
     /** Returns a factory of threads that {@link #close} waits for. */
     ThreadFactory named(String name) {
         return tracker.factory(name);
     }
 
-    /** Runs a task with a fixed delay until the executor is shut down. A failure is logged and does not cancel it. */
+    /** Runs a task with a fixed delay until the executor is shut down. An exception is logged and does not cancel it. */
     static void repeat(ScheduledExecutorService executor, long delayMillis, Runnable task) {
         Runnable guarded = () -> {
             try {
                 task.run();
             } catch (RuntimeException | Error e) {
+                Supervisor.reportIfError(e);
                 LOG.atError().setCause(e).log("a periodic task failed");
             }
         };
@@ -96,12 +105,19 @@ final class NodeThreads implements AutoCloseable {
     }
 
     private ExecutorService bounded(int threads, int maxQueued, String name) {
-        return new ThreadPoolExecutor(
-                threads, threads, 0, TimeUnit.SECONDS, new LinkedBlockingQueue<>(maxQueued), named(name));
+        return new WorkerPool(threads, threads, maxQueued, named(name));
     }
 
     private ScheduledExecutorService scheduled(String name) {
-        ScheduledThreadPoolExecutor executor = new ScheduledThreadPoolExecutor(1, named(name));
+        ScheduledThreadPoolExecutor executor = new ScheduledThreadPoolExecutor(1, named(name)) {
+            // Every task runs in a future, which keeps what the task has thrown.
+            @Override
+            protected void afterExecute(Runnable task, @Nullable Throwable thrown) {
+                if (task instanceof Future<?> future && future.state() == Future.State.FAILED) {
+                    Supervisor.reportIfError(future.exceptionNow());
+                }
+            }
+        };
         executor.setExecuteExistingDelayedTasksAfterShutdownPolicy(false);
         return executor;
     }
@@ -109,13 +125,13 @@ final class NodeThreads implements AutoCloseable {
     /** Cancels delayed tasks and waits for the others and for all threads to finish. */
     @Override
     public void close() {
-        List<ExecutorService> executors =
-                List.of(watchdog, ticker, maintenance, readers, coldReaders, history, scrapes, hashes, passwords, json);
+
         executors.forEach(ExecutorService::shutdown);
         tasks.close();
         try {
             for (ExecutorService executor : executors) {
-                if (!executor.awaitTermination(SHUTDOWN_TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
+                long seconds = tracker.supervisor().hasError() ? 1 : SHUTDOWN_TIMEOUT_SECONDS;
+                if (!executor.awaitTermination(seconds, TimeUnit.SECONDS)) {
                     executor.shutdownNow();
                 }
             }

@@ -5,33 +5,22 @@
 package dev.nightjar.server.node;
 
 import dev.nightjar.common.fs.DiskReads;
-import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.ThreadFactory;
-import java.util.concurrent.ThreadPoolExecutor;
-import java.util.concurrent.TimeUnit;
 
 /**
  * A pool that runs a fixed number of tasks at a time, not counting those that have needed the disk. Such a task gives up
  * its permit, and the pool adds a thread for as long as the task runs. Thread-safe.
  */
-final class ReaderPool extends ThreadPoolExecutor {
+final class ReaderPool extends WorkerPool {
     /** More than the queue depth that saturates a cloud volume. Further tasks wait for the disk with their permit. */
     static final int MAX_COLD_TASKS = 64;
-
-    private static final long KEEP_ALIVE_SECONDS = 10;
 
     /** Added threads stay for reuse, so the number of threads does not limit the running tasks. */
     private final Semaphore permits;
 
     ReaderPool(int threads, int maxQueued, ThreadFactory factory) {
-        super(
-                threads,
-                threads + MAX_COLD_TASKS,
-                KEEP_ALIVE_SECONDS,
-                TimeUnit.SECONDS,
-                new LinkedBlockingQueue<>(maxQueued),
-                factory);
+        super(threads, threads + MAX_COLD_TASKS, maxQueued, factory);
         permits = new Semaphore(threads, true);
     }
 
@@ -58,8 +47,13 @@ final class ReaderPool extends ThreadPoolExecutor {
         if (getCorePoolSize() == getMaximumPoolSize()) {
             return false;
         }
-        setCorePoolSize(getCorePoolSize() + 1);
-        prestartCoreThread();
+        try {
+            setCorePoolSize(getCorePoolSize() + 1);
+            prestartCoreThread();
+        } catch (OutOfMemoryError e) { // no thread could be started, so the task keeps its permit
+            shrink();
+            return false;
+        }
         permits.release();
         return true;
     }

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.peer;
 
+import dev.nightjar.common.Supervisor;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.server.logging.LogRateLimiter;
 import dev.nightjar.server.peer.PeerNetwork.PeerHandler;
@@ -97,7 +98,7 @@ final class ChannelService implements RawHandler {
                 previous.disconnect("replaced by a newer stream");
             }
             ByteBuffer hello = handshake.hello();
-            var _ = verified.thenRunAsync(() -> stream.accept(hello), call.eventLoop());
+            Supervisor.observe(verified.thenRunAsync(() -> stream.accept(hello), call.eventLoop()));
             return stream;
         } catch (RejectedException e) {
             reject(call, e.getMessage());

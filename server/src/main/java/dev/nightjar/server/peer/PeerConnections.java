@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.peer;
 
+import dev.nightjar.common.Supervisor;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.WireLimits;
@@ -226,7 +227,7 @@ public final class PeerConnections implements PeerNetwork {
         if (!eventLoop.isShuttingDown()) {
             var linksClosed = eventLoop.submit(() -> peers.values().forEach(RemotePeer::close));
             if (!eventLoop.inEventLoop()) {
-                linksClosed.awaitUninterruptibly(); // also waits for a handler that is still running
+                Supervisor.current().await(linksClosed); // also waits for a handler that is still running
             }
         }
     }

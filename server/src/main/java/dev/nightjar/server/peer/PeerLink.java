@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.peer;
 
+import dev.nightjar.common.Supervisor;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.Transport;
 import dev.nightjar.server.peer.PeerException.Reason;
@@ -492,7 +493,8 @@ final class PeerLink implements PeerStream.Listener {
                 return;
             }
             try {
-                var _ = dialer.handshake().verify(target, hello, true).thenRunAsync(this::activate, eventLoop);
+                Supervisor.observe(
+                        dialer.handshake().verify(target, hello, true).thenRunAsync(this::activate, eventLoop));
             } catch (PeerException e) {
                 disconnect(String.valueOf(e.getMessage()));
             }

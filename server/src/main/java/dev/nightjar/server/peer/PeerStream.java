@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.peer;
 
+import dev.nightjar.common.Supervisor;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.server.peer.PeerNetwork.PeerHandler;
 import io.netty.buffer.ByteBuf;
@@ -235,9 +236,9 @@ abstract class PeerStream {
         pendingRequests++;
         pendingBytes += bytes;
         deferred.add(() -> {
-            var _ = handler.handle(peer, ByteBuffer.wrap(request))
+            Supervisor.observe(handler.handle(peer, ByteBuffer.wrap(request))
                     .whenComplete(
-                            (response, failure) -> eventLoop.execute(() -> respond(id, bytes, response, failure)));
+                            (response, failure) -> eventLoop.execute(() -> respond(id, bytes, response, failure))));
         });
         updateBackpressure();
     }

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.rpc;
 
+import dev.nightjar.common.Supervisor;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.auth.AuthView;
 import dev.nightjar.core.auth.Caller;
@@ -269,6 +270,7 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
             try {
                 resume();
             } catch (RuntimeException | Error e) {
+                Supervisor.reportIfFatal(e);
                 // The transport handles failures only for messages that it delivers itself.
                 LOG.atError().setCause(e).log("call failed");
                 reject(statusOf(e, Errors.INTERNAL_ERROR));

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.rpc;
 
+import dev.nightjar.common.Supervisor;
 import dev.nightjar.common.fs.ReadLimiter;
 import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.ResponsePool;
@@ -164,6 +165,7 @@ public final class ChunkSender {
         try {
             chunk = source.read(bytes);
         } catch (RuntimeException | Error e) {
+            Supervisor.reportIfFatal(e);
             handOver(Unpooled.EMPTY_BUFFER, e, permit);
             return;
         }
@@ -226,6 +228,7 @@ public final class ChunkSender {
         try {
             task.run();
         } catch (RuntimeException | Error e) {
+            Supervisor.reportIfFatal(e);
             fail(e);
         }
     }

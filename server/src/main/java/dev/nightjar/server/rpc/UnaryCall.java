@@ -8,6 +8,7 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
 import com.google.protobuf.MessageLite;
 import com.google.protobuf.Parser;
+import dev.nightjar.common.Supervisor;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.ProtoParser;
 import dev.nightjar.core.apply.CommandType;
@@ -231,6 +232,7 @@ public final class UnaryCall implements RawCall.Listener {
             try {
                 return work.get();
             } catch (RuntimeException | Error e) {
+                Supervisor.reportIfFatal(e);
                 return () -> runFinalStep(() -> failInternal(e));
             }
         });

@@ -7,7 +7,9 @@ package dev.nightjar.server.node;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.nightjar.common.Supervisor;
 import dev.nightjar.common.fs.DiskReads;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -16,12 +18,42 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Future;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 @Timeout(300)
 final class NodeThreadsTest {
+
+    @Test
+    void error_in_a_task_of_any_kind_of_pool_reaches_the_supervisor() {
+        Error error = new Error("expected by the test");
+        Runnable task = () -> {
+            throw error;
+        };
+        List<Consumer<NodeThreads>> submissions = List.of(
+                threads -> threads.readers.execute(task),
+                threads -> threads.json.execute(task),
+                threads -> threads.maintenance.execute(task),
+                threads -> NodeThreads.repeat(threads.ticker, 1, task),
+                threads -> threads.tasks.execute(task),
+                threads -> threads.tasks.executeAfter(1, Runnable::run, task));
+        for (Consumer<NodeThreads> submission : submissions) {
+            try (Supervisor supervisor = Supervisor.start()) {
+                CompletableFuture<Throwable> failure = new CompletableFuture<>();
+                supervisor.onFailure(failure::complete);
+                supervisor.supervise(() -> {
+                    try (NodeThreads threads = new NodeThreads()) {
+                        submission.accept(threads);
+                        assertThat(failure)
+                                .succeedsWithin(Duration.ofSeconds(30))
+                                .isSameAs(error);
+                    }
+                });
+            }
+        }
+    }
 
     @Test
     @Timeout(8) // shorter than the shutdown timeout, which a pending delayed task would exhaust

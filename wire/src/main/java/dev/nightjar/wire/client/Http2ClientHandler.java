@@ -4,6 +4,7 @@
  */
 package dev.nightjar.wire.client;
 
+import dev.nightjar.common.Supervisor;
 import dev.nightjar.wire.grpc.GrpcHeaders;
 import dev.nightjar.wire.grpc.MessageDeframer;
 import io.grpc.Status;
@@ -150,6 +151,7 @@ final class Http2ClientHandler extends Http2ConnectionHandler implements ClientS
     }
 
     void onFailure(Throwable cause) {
+        Supervisor.reportIfFatal(cause);
         Throwable reason = cause;
         while (reason.getCause() != null && !isDescriptive(reason)) {
             reason = reason.getCause();

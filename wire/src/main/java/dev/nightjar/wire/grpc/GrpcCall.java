@@ -4,6 +4,7 @@
  */
 package dev.nightjar.wire.grpc;
 
+import dev.nightjar.common.Supervisor;
 import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.RawHandler;
 import dev.nightjar.wire.RequestBudget;
@@ -116,6 +117,7 @@ final class GrpcCall extends AbstractCall implements RawCall, ServerStream.Liste
         try {
             listener = handler.start(this, headers);
         } catch (RuntimeException | Error e) {
+            Supervisor.reportIfFatal(e);
             onHandlerFailure(e);
         }
     }
@@ -184,6 +186,7 @@ final class GrpcCall extends AbstractCall implements RawCall, ServerStream.Liste
         try {
             event.accept(listener);
         } catch (RuntimeException | Error e) {
+            Supervisor.reportIfFatal(e);
             onHandlerFailure(e);
         }
     }

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.wire.http1;
 
+import dev.nightjar.common.Supervisor;
 import dev.nightjar.wire.HttpCall;
 import dev.nightjar.wire.RequestBudget;
 import dev.nightjar.wire.transport.AbstractHttpExchange;
@@ -343,6 +344,7 @@ public final class Http1ServerHandler extends SimpleChannelInboundHandler<Object
 
     @Override
     public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
+        Supervisor.reportIfFatal(cause);
         LOG.debug("I/O error on connection {}", channel, cause);
         channel.close();
     }

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.wire.http2;
 
+import dev.nightjar.common.Supervisor;
 import dev.nightjar.wire.RequestBudget;
 import dev.nightjar.wire.TimeSlicedQueue;
 import dev.nightjar.wire.WireLimits;
@@ -234,6 +235,7 @@ public final class Http2ServerHandler extends Http2ConnectionHandler {
 
     @Override
     public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) throws Exception {
+        Supervisor.reportIfFatal(cause);
         if (cause instanceof Http2Exception) {
             super.exceptionCaught(ctx, cause);
         } else {
@@ -256,6 +258,7 @@ public final class Http2ServerHandler extends Http2ConnectionHandler {
     @Override
     protected void onConnectionError(
             ChannelHandlerContext ctx, boolean outbound, Throwable cause, @Nullable Http2Exception error) {
+        Supervisor.reportIfFatal(cause);
         if (error == null && cause instanceof IOException) {
             LOG.debug("I/O error on connection {}", ctx.channel(), cause);
             ctx.close();

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.wire.inprocess;
 
+import dev.nightjar.common.Supervisor;
 import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.RawHandler;
 import dev.nightjar.wire.RequestBudget;
@@ -62,7 +63,13 @@ final class InProcessCall implements RawCall, ResponsePool.Owner {
     }
 
     void start(RawHandler handler, Http2Headers headers) {
-        Status rejection = connection.add(this);
+        Status rejection;
+        try {
+            rejection = connection.add(this);
+        } catch (Error e) {
+            responses.end(InProcessConnection.CLOSED);
+            throw e;
+        }
         if (rejection != null) {
             responses.end(rejection);
             return;
@@ -135,6 +142,7 @@ final class InProcessCall implements RawCall, ResponsePool.Owner {
         try {
             task.run();
         } catch (RuntimeException | Error e) {
+            Supervisor.reportIfFatal(e);
             LOG.error("{} failed", method, e);
             fail(listener.statusOf(e, HANDLER_FAILED));
         }
@@ -161,11 +169,14 @@ final class InProcessCall implements RawCall, ResponsePool.Owner {
         open = false;
         request = null;
         partial = null;
-        updateMemory();
-        memory.close();
-        connection.remove(this);
-        connection.observer().callEnded(method, status.getCode(), System.nanoTime() - startNanos);
-        responses.end(status);
+        try {
+            updateMemory();
+            memory.close();
+            connection.remove(this);
+            connection.observer().callEnded(method, status.getCode(), System.nanoTime() - startNanos);
+        } finally {
+            responses.end(status);
+        }
     }
 
     @Override

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.wire.inprocess;
 
+import dev.nightjar.common.Supervisor;
 import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.RawHandler;
 import dev.nightjar.wire.RequestBudget;
@@ -17,11 +18,11 @@ import io.netty.handler.codec.http2.Http2Headers;
 import io.netty.util.AttributeKey;
 import io.netty.util.DefaultAttributeMap;
 import java.net.SocketAddress;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Supplier;
@@ -86,7 +87,9 @@ public final class InProcessChannel {
     public void close() {
         for (InProcessConnection connection : connections) {
             EventLoop loop = connection.eventLoop();
-            CompletableFuture.runAsync(connection::close, loop).join();
+            if (!Supervisor.current().await(CompletableFuture.runAsync(connection::close, loop))) {
+                connection.abandon();
+            }
         }
     }
 
@@ -103,8 +106,8 @@ public final class InProcessChannel {
         private final RequestBudget.Account account;
         private final ResponsePool responses;
         private final DefaultAttributeMap attributes = new DefaultAttributeMap();
-        private final Set<InProcessCall> calls = new HashSet<>();
-        private boolean closed;
+        private final Set<InProcessCall> calls = ConcurrentHashMap.newKeySet();
+        private volatile boolean closed;
 
         InProcessConnection(EventLoop eventLoop, WireObserver observer, RequestBudget budget, ResponsePool responses) {
             this.responses = responses;
@@ -169,6 +172,12 @@ public final class InProcessChannel {
             closed = true;
             failAll(CLOSED);
             account.close();
+        }
+
+        /** Tells the callers, but not the handlers, if the event loop could not close the connection. Thread-safe. */
+        void abandon() {
+            closed = true;
+            calls.forEach(call -> call.responses().end(CLOSED));
         }
 
         private void failAll(Status status) {

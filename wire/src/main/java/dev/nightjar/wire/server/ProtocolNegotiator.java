@@ -4,6 +4,7 @@
  */
 package dev.nightjar.wire.server;
 
+import dev.nightjar.common.Supervisor;
 import dev.nightjar.wire.TlsHandlers;
 import dev.nightjar.wire.WireTls;
 import dev.nightjar.wire.grpc.GrpcRouter;
@@ -104,6 +105,7 @@ final class ProtocolNegotiator extends ByteToMessageDecoder {
 
     @Override
     public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
+        Supervisor.reportIfFatal(cause);
         LOG.debug("I/O error on connection {}", ctx.channel(), cause);
         ctx.close();
     }
@@ -193,6 +195,7 @@ final class ProtocolNegotiator extends ByteToMessageDecoder {
 
         @Override
         public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
+            Supervisor.reportIfFatal(cause);
             // A handshake failure has already been reported. Its exception must not be logged, because it may contain
             // the bytes of a plaintext request, including credentials.
             if (!handshakeFailed) {

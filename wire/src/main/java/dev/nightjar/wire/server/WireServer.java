@@ -4,6 +4,7 @@
  */
 package dev.nightjar.wire.server;
 
+import dev.nightjar.common.Supervisor;
 import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.HttpHandler;
 import dev.nightjar.wire.RawHandler;
@@ -128,7 +129,7 @@ public final class WireServer {
             return;
         }
         for (Channel listener : listeners) {
-            listener.close().awaitUninterruptibly();
+            Supervisor.current().await(listener.close());
         }
         for (SocketAddress address : addresses) {
             if (address instanceof DomainSocketAddress unix) {

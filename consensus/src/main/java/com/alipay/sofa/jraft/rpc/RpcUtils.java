@@ -6,6 +6,7 @@ package com.alipay.sofa.jraft.rpc;
 
 import com.alipay.sofa.jraft.Closure;
 import com.alipay.sofa.jraft.Status;
+import dev.nightjar.common.Supervisor;
 import dev.nightjar.consensus.jraft.JraftTasks;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
@@ -43,6 +44,7 @@ public final class RpcUtils {
             try {
                 done.run(status);
             } catch (RuntimeException | Error e) {
+                Supervisor.reportIfError(e);
                 LOG.error("a JRaft callback failed", e);
             }
         };

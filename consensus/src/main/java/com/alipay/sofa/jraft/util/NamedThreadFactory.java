@@ -8,15 +8,12 @@ import dev.nightjar.consensus.jraft.JraftTasks;
 import java.util.Locale;
 import java.util.concurrent.ThreadFactory;
 import org.jspecify.annotations.NullMarked;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Creates daemon threads that the owning member joins when it is closed. JRaft does not wait for its threads to exit.
  */
 @NullMarked
 public final class NamedThreadFactory implements ThreadFactory {
-    private static final Logger LOG = LoggerFactory.getLogger(NamedThreadFactory.class);
 
     private final ThreadFactory delegate;
 
@@ -27,8 +24,6 @@ public final class NamedThreadFactory implements ThreadFactory {
 
     @Override
     public Thread newThread(Runnable task) {
-        Thread thread = delegate.newThread(task);
-        thread.setUncaughtExceptionHandler((failed, e) -> LOG.error("uncaught exception in {}", failed.getName(), e));
-        return thread;
+        return delegate.newThread(task);
     }
 }

@@ -27,6 +27,7 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
 import com.google.protobuf.UnsafeByteOperations;
 import com.google.protobuf.WireFormat;
+import dev.nightjar.common.Supervisor;
 import dev.nightjar.consensus.LogObserver;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.Transport;
@@ -157,13 +158,13 @@ public final class PeerMessages {
      * Reports the outcome of a snapshot transfer from its InstallSnapshot response, which is sent after installation.
      */
     static void observeSnapshotResponse(CompletableFuture<ByteBuffer> response, LogObserver.Transfer transfer) {
-        var _ = response.whenComplete((bytes, _) -> {
+        Supervisor.observe(response.whenComplete((bytes, _) -> {
             boolean installed = bytes != null && isInstalled(bytes);
             transfer.onComplete(installed);
             if (bytes != null && !installed) {
                 transfer.onRejected();
             }
-        });
+        }));
     }
 
     private static boolean isInstalled(ByteBuffer response) {

@@ -23,6 +23,7 @@ import com.alipay.sofa.jraft.storage.FileService;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
 import dev.nightjar.common.SerialExecutor;
+import dev.nightjar.common.Supervisor;
 import dev.nightjar.common.Throttle;
 import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.LogObserver;
@@ -184,6 +185,7 @@ public final class RequestReceiver implements Transport.Receiver {
             }
             context.reject(RaftError.EREQUEST, "bad request");
         } catch (RuntimeException | Error e) {
+            Supervisor.reportIfFatal(e);
             if (service == null) {
                 LOG.debug("request from member {} failed during shutdown", from, e);
             } else if (shouldLog(failedRequests)) {

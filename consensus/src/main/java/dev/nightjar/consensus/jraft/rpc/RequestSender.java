@@ -14,6 +14,7 @@ import com.alipay.sofa.jraft.rpc.RpcRequests.InstallSnapshotResponse;
 import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteRequest;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
+import dev.nightjar.common.Supervisor;
 import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.LogObserver;
 import dev.nightjar.consensus.MemberId;
@@ -169,7 +170,7 @@ public final class RequestSender {
         } else if (PeerMessages.isHeartbeat(request)) {
             heartbeatsInFlight.put(target, call);
         }
-        var _ = response.whenComplete(call::onResponse);
+        Supervisor.observe(response.whenComplete(call::onResponse));
     }
 
     private CompletableFuture<ByteBuffer> send(MemberId target, Message request, Duration timeout) {

@@ -17,6 +17,7 @@ import com.alipay.sofa.jraft.storage.snapshot.SnapshotWriter;
 import com.alipay.sofa.jraft.storage.snapshot.local.LocalSnapshotMetaTable;
 import com.alipay.sofa.jraft.storage.snapshot.local.LocalSnapshotWriter;
 import com.alipay.sofa.jraft.util.Utils;
+import dev.nightjar.common.Supervisor;
 import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.ConsensusException;
@@ -321,8 +322,11 @@ public final class SnapshotDirectory implements SnapshotStorage {
     private final class Download extends SnapshotCopier {
         private final RemoteSnapshot remote;
         private final CountDownLatch canceled = new CountDownLatch(1);
-        private final Thread thread =
-                Thread.ofPlatform().daemon().name("nightjar-snapshot-fetch").unstarted(this::run);
+        private final Thread thread = Thread.ofPlatform()
+                .daemon()
+                .name("nightjar-snapshot-fetch")
+                .uncaughtExceptionHandler(Supervisor.current())
+                .unstarted(this::run);
 
         Download(RemoteSnapshot remote) {
             this.remote = remote;

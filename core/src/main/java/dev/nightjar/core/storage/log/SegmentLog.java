@@ -77,6 +77,9 @@ public final class SegmentLog implements RecordStore {
 
     private boolean appended;
 
+    /** Stays set if an error ends a write, after which the files may not match {@link #tail}. */
+    private boolean stepUnfinished;
+
     /** Whether this log came from {@link #openReplacement} and is not yet current. Confined to the apply thread. */
     private boolean isPendingReplacement;
 
@@ -400,9 +403,11 @@ public final class SegmentLog implements RecordStore {
         ByteBuffer sealed =
                 written.seal(info, syncer.position(), before.segment().header().storeId());
         // A failed append publishes nothing, so it can be retried from the start.
-        runWithRetry("write", () -> before.segment().append(sealed.duplicate(), info, written.rowBytes()));
+        runWithRetry("write", () -> {
+            before.segment().append(sealed.duplicate(), info, written.rowBytes());
+            tail = Tail.of(before.segment(), info);
+        });
         appended = true;
-        tail = Tail.of(before.segment(), info);
         if (written.rewriteStartAddress() != 0) {
             rewriteStartAddress = written.rewriteStartAddress();
         }
@@ -419,7 +424,9 @@ public final class SegmentLog implements RecordStore {
     private void runWithRetry(String operation, Step step) {
         while (true) {
             try {
+                stepUnfinished = true;
                 step.run();
+                stepUnfinished = false;
                 return;
             } catch (IOException e) {
                 if (!options.files.reclaimSpace(e)) {
@@ -502,7 +509,7 @@ public final class SegmentLog implements RecordStore {
         }
         syncer.lock.lock();
         try (directory) {
-            if (!syncer.hasFailed()) {
+            if (!syncer.hasFailed() && !stepUnfinished) {
                 closeCleanly();
             }
         } finally {

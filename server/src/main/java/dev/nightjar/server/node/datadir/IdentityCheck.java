@@ -5,6 +5,7 @@
 package dev.nightjar.server.node.datadir;
 
 import dev.nightjar.api.etcdserverpb.Member;
+import dev.nightjar.common.Supervisor;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.StateMachine.Applied;
 import dev.nightjar.core.cluster.MemberRegistry;
@@ -386,7 +387,8 @@ public final class IdentityCheck implements Handshake {
 
     private PeerException stop(String reason) {
         lost = true;
-        var _ = identities.saveAsync().whenComplete((_, _) -> stop.accept(new MemberLostException(reason, null)));
+        Supervisor.observe(
+                identities.saveAsync().whenComplete((_, _) -> stop.accept(new MemberLostException(reason, null))));
         return rejection(reason);
     }
 

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.node.datadir;
 
+import dev.nightjar.common.Supervisor;
 import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.consensus.Consensus;
 import dev.nightjar.consensus.ConsensusConfig;
@@ -238,17 +239,22 @@ public final class NodeFiles implements AutoCloseable {
 
     @Override
     public void close() {
-        log.close();
+        Supervisor.runAll(log::close, this::closePeerIdentities, this::closeStore, () -> close(directory));
+    }
+
+    private void closePeerIdentities() {
         if (peerIdentities != null) {
             peerIdentities.close();
         }
+    }
+
+    private void closeStore() {
         try {
             store.close();
         } catch (IOException | RuntimeException e) {
             // Unsynced changes are replayed from the log at the next startup.
             LOG.atWarn().setCause(e).log("failed to close the store");
         }
-        close(directory);
     }
 
     private static void close(DataDirectory directory) {

@@ -8,6 +8,7 @@ import dev.nightjar.api.etcdserverpb.AlarmMember;
 import dev.nightjar.api.etcdserverpb.AlarmRequest;
 import dev.nightjar.api.etcdserverpb.AlarmType;
 import dev.nightjar.api.etcdserverpb.Member;
+import dev.nightjar.common.Supervisor;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.CommandType;
@@ -113,7 +114,8 @@ public final class AutoDisarm {
             defragment();
         } else if (!ownedAlarms().isEmpty()) {
             busy = true;
-            var _ = tryDisarm().whenCompleteAsync((_, failure) -> onFinished("disarm NOSPACE", failure), ticker);
+            Supervisor.observe(
+                    tryDisarm().whenCompleteAsync((_, failure) -> onFinished("disarm NOSPACE", failure), ticker));
         }
     }
 

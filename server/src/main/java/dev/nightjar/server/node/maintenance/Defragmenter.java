@@ -5,6 +5,7 @@
 package dev.nightjar.server.node.maintenance;
 
 import dev.nightjar.api.etcdserverpb.AlarmRequest;
+import dev.nightjar.common.Supervisor;
 import dev.nightjar.common.TaskRunner;
 import dev.nightjar.consensus.Consensus;
 import dev.nightjar.consensus.ConsensusException;
@@ -97,7 +98,8 @@ public final class Defragmenter {
                 if (result instanceof Result.Failed) {
                     mergeAndSnapshot(onFinished); // the segments that are already sealed can still be merged
                 } else {
-                    var _ = sealed.thenRun(() -> mergeAndSnapshot(onFinished)); // the result may precede the sealing
+                    Supervisor.observe(
+                            sealed.thenRun(() -> mergeAndSnapshot(onFinished))); // the result may precede the sealing
                 }
             });
         } catch (RejectedExecutionException e) {
@@ -110,7 +112,7 @@ public final class Defragmenter {
         // A snapshot needs some space before it frees any. On a full disk a second snapshot follows, which truncates
         // the log up to the first.
         maintenance.mergeAll(mergeFailure -> {
-            var _ = forceSnapshot()
+            Supervisor.observe(forceSnapshot()
                     .exceptionallyCompose(
                             failure -> reserve.lend() ? forceSnapshot() : CompletableFuture.failedFuture(failure))
                     .thenCompose(index ->
@@ -122,7 +124,7 @@ public final class Defragmenter {
                                     .log("failed to save snapshot after defragmenting; the Raft log was not truncated");
                         }
                         onFinished.accept(mergeFailure);
-                    });
+                    }));
         });
     }
 

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.node.maintenance;
 
+import dev.nightjar.common.Supervisor;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
@@ -75,14 +76,14 @@ public final class SnapshotTrigger {
         running = true;
         lastIndex = index;
         bytesSinceSnapshot = 0;
-        var _ = snapshot.get().whenComplete((snapshotIndex, failure) -> {
+        Supervisor.observe(snapshot.get().whenComplete((snapshotIndex, failure) -> {
             running = false;
             if (failure != null) {
                 LOG.atWarn().addKeyValue("error", failure.toString()).log("failed to save snapshot");
             } else {
                 LOG.atInfo().addKeyValue("snapshot-index", snapshotIndex).log("saved snapshot");
             }
-        });
+        }));
     }
 
     private boolean shouldDefer() {

@@ -7,6 +7,7 @@ package dev.nightjar.server.node.maintenance;
 import dev.nightjar.api.etcdserverpb.AlarmRequest;
 import dev.nightjar.api.etcdserverpb.AlarmType;
 import dev.nightjar.api.etcdserverpb.Member;
+import dev.nightjar.common.Supervisor;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.Registries;
@@ -145,7 +146,7 @@ public final class StoreQuota implements Proposer.SpaceGuard {
                 callback.accept(ApiError.TOO_MANY_REQUESTS); // a retry will be accepted
             }
         };
-        var _ = isClusterOutOfSpace.get().thenAcceptAsync(respond, eventLoop);
+        Supervisor.observe(isClusterOutOfSpace.get().thenAcceptAsync(respond, eventLoop));
     }
 
     /**
@@ -279,7 +280,7 @@ public final class StoreQuota implements Proposer.SpaceGuard {
             } else if (isAlarmRaised()) {
                 callback.accept(ApiError.NO_SPACE);
             } else {
-                var _ = proposeAlarm(shortage, eventLoop).thenAcceptAsync(callback, eventLoop);
+                Supervisor.observe(proposeAlarm(shortage, eventLoop).thenAcceptAsync(callback, eventLoop));
             }
         });
     }
@@ -307,7 +308,8 @@ public final class StoreQuota implements Proposer.SpaceGuard {
                     .log(shortage.reason() + "; raising alarm");
             submitAlarm(eventLoop, attempt::complete);
         };
-        var _ = CompletableFuture.supplyAsync(shortage.persists(), tasks).whenCompleteAsync(decide, eventLoop);
+        Supervisor.observe(
+                CompletableFuture.supplyAsync(shortage.persists(), tasks).whenCompleteAsync(decide, eventLoop));
         return attempt;
     }
 

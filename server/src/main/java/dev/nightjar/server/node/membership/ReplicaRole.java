@@ -5,6 +5,7 @@
 package dev.nightjar.server.node.membership;
 
 import dev.nightjar.api.etcdserverpb.Member;
+import dev.nightjar.common.Supervisor;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.MemberChange;
@@ -78,7 +79,7 @@ public final class ReplicaRole {
 
     private void convert(CompletableFuture<Void> converted) {
         Member member = Member.newBuilder().setID(self.value()).build();
-        var _ = requests.submit(new MemberChange(MemberChange.Kind.CONVERT_TO_REPLICA, member, 0))
+        Supervisor.observe(requests.submit(new MemberChange(MemberChange.Kind.CONVERT_TO_REPLICA, member, 0))
                 .whenComplete((result, failure) -> {
                     if (failure != null) {
                         converted.completeExceptionally(failure);
@@ -87,7 +88,7 @@ public final class ReplicaRole {
                     } else {
                         converted.complete(null);
                     }
-                });
+                }));
     }
 
     private void onRejected(ApiError error, CompletableFuture<Void> converted) {

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.node.proposal;
 
+import dev.nightjar.common.Supervisor;
 import dev.nightjar.consensus.Consensus;
 import dev.nightjar.consensus.ConsensusStatus;
 import dev.nightjar.consensus.MemberId;
@@ -112,12 +113,12 @@ final class ProposalRouter {
         }
         if (needsBarrier && !barrierInFlight) {
             barrierInFlight = true;
-            var _ = consensus.readBarrier(timeout).whenComplete((_, failure) -> {
+            Supervisor.observe(consensus.readBarrier(timeout).whenComplete((_, failure) -> {
                 if (failure == null) {
                     resendBefore(status.term());
                 }
                 barrierInFlight = false;
-            });
+            }));
         }
     }
 
@@ -149,7 +150,7 @@ final class ProposalRouter {
     }
 
     private void forward(ProposalBatch batch, State sent, MemberId leader, PeerChannel channel) {
-        var _ = network.send(leader, channel, encodeRequest(sent.term(), batch.encode()), timeout)
+        Supervisor.observe(network.send(leader, channel, encodeRequest(sent.term(), batch.encode()), timeout)
                 .whenComplete((response, failure) -> {
                     boolean neverSent = PeerException.reasonOf(failure) == PeerException.Reason.UNREACHABLE;
                     if (neverSent && channel == PeerChannel.URGENT) {
@@ -160,7 +161,7 @@ final class ProposalRouter {
                     } else {
                         markInDoubt(batch, sent); // also if it is committed: it completes only when it is applied here
                     }
-                });
+                }));
     }
 
     static ByteBuffer encodeRequest(long term, ByteBuffer entry) {

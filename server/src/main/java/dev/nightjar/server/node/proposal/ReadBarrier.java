@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.node.proposal;
 
+import dev.nightjar.common.Supervisor;
 import dev.nightjar.common.TaskRunner;
 import dev.nightjar.consensus.Consensus;
 import dev.nightjar.consensus.ConsensusException;
@@ -77,7 +78,7 @@ public final class ReadBarrier {
             callback.accept(null);
             return;
         }
-        var _ = barrier.whenComplete((_, failure) -> {
+        Supervisor.observe(barrier.whenComplete((_, failure) -> {
             if (failure == null || isShutdown(failure) || isStopped.getAsBoolean()) {
                 eventLoop.execute(() -> callback.accept(failure == null ? null : ApiError.STOPPED));
             } else if (deadlineNanos - System.nanoTime() <= 0) {
@@ -87,7 +88,7 @@ public final class ReadBarrier {
                 retries.increment();
                 tasks.executeAfter(RETRY_MILLIS, eventLoop, () -> attempt(eventLoop, callback, deadlineNanos));
             }
-        });
+        }));
     }
 
     private static boolean isShutdown(Throwable failure) {

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.node.proposal;
 
+import dev.nightjar.common.Supervisor;
 import dev.nightjar.common.TaskRunner;
 import dev.nightjar.consensus.Consensus;
 import dev.nightjar.consensus.ConsensusStatus;
@@ -148,11 +149,11 @@ public final class RenewalRouter {
             }
             eventLoop.execute(() -> callback.accept(new Result.Renewed(ttlSeconds)));
         });
-        var _ = tasks.orTimeout(renewed.copy(), timeout).whenComplete((_, failure) -> {
+        Supervisor.observe(tasks.orTimeout(renewed.copy(), timeout).whenComplete((_, failure) -> {
             if (failure != null) {
                 eventLoop.execute(() -> callback.accept(new Result.Failed(ApiError.NO_LEADER)));
             }
-        });
+        }));
     }
 
     /**

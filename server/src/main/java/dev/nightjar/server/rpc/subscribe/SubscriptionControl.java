@@ -4,6 +4,8 @@
  */
 package dev.nightjar.server.rpc.subscribe;
 
+import dev.nightjar.common.Supervisor;
+
 /** How the parts of a subscription end or restart it. Called on the call's event loop. */
 interface SubscriptionControl {
     /** Returns whether data that has already been read may be sent, and otherwise ends the call. */
@@ -24,6 +26,7 @@ interface SubscriptionControl {
         try {
             task.run();
         } catch (RuntimeException | Error e) {
+            Supervisor.reportIfFatal(e);
             abort(e);
         }
     }
