@@ -54,12 +54,14 @@ public final class Compaction implements RecordStore.MergeIndex {
     private boolean snapshotPending;
 
     private boolean defragmenting;
+private boolean shortOfSpace;
 
     /** Whether an installed Raft snapshot has replaced this state. */
     private boolean replaced;
 
     private volatile long indexCompactedRevision = -1;
     private final AtomicLong droppedRecords = new AtomicLong();
+private final AtomicLong droppedBytes = new AtomicLong();
 
     Compaction(
             RecordStore records,
@@ -81,7 +83,16 @@ public final class Compaction implements RecordStore.MergeIndex {
         return droppedRecords.get();
     }
 
-    /** Returns the hash of a recent compaction, or null if there is none. Thread-safe. */
+    /** Returns the size of the changes dropped since startup. Thread-safe. */
+public long droppedBytes() { return droppedBytes.get(); }
+
+/** Gives up the hashes of unfinished compactions, each of which reads the whole store before it frees anything. */
+public synchronized void skipHashes() { hashes.skipPending(); }
+
+/** Sets whether merges also rewrite segments that are less than half garbage, those with the most first. */
+public synchronized void setShortOfSpace(boolean shortOfSpace) { this.shortOfSpace = shortOfSpace; }
+
+/** Returns the hash of a recent compaction, or null if there is none. Thread-safe. */
     public @Nullable KvHash hash(long revision) {
         return hashes.find(revision);
     }
@@ -188,7 +199,9 @@ public final class Compaction implements RecordStore.MergeIndex {
     }
 
     private void release(long address) {
-        bytesInUse.addAndGet(-records.release(address));
+        long bytes = records.release(address);
+bytesInUse.addAndGet(-bytes);
+droppedBytes.addAndGet(bytes);
     }
 
     /**
@@ -290,7 +303,8 @@ public final class Compaction implements RecordStore.MergeIndex {
         records.replaceWith(successor.records);
         replaced = true;
         hashes.endHash();
-        successor.droppedRecords.addAndGet(droppedRecords.get()); // the counter is monotonic
+        successor.droppedRecords.addAndGet(droppedRecords.get()); // the counters are monotonic
+successor.droppedBytes.addAndGet(droppedBytes.get());
     }
 
     // ---- segment merge callbacks
@@ -306,9 +320,11 @@ public final class Compaction implements RecordStore.MergeIndex {
         return defragmenting;
     }
 
+@Override public boolean isShortOfSpace() { return shortOfSpace; }
+
     @Override
     public boolean isReachable(long address, StoredRecord change) {
-        if (change.revision() > indexCompactedRevision) {
+        if (change.revision() > (indexCompaction == null ? indexCompactedRevision : indexCompaction.revision())) {
             return true;
         }
         byte[] key = change.key();

@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  * thread reads the results. The monitor guards the two queues.
  *
  * <p>A compaction gets no hash if the index is not compacted to exactly the previous compaction's revision at that
- * point, or if the store is too large to read on every compaction.
+ * point, if the store is too large to read on every compaction, or if its space is needed urgently.
  */
 final class CompactionHashes {
 
@@ -116,7 +116,10 @@ final class CompactionHashes {
         }
     }
 
-    /** Dequeues the published compaction that directly follows the given revision; returns null if there is none. */
+    /** Like {@link #endHash}, and also forgets the queued compactions. */
+void skipPending() { endHash(); synchronized (this) { pending.clear(); } }
+
+/** Dequeues the published compaction that directly follows the given revision; returns null if there is none. */
     private synchronized @Nullable Pending poll(long indexCompactedRevision) {
         long compacted = published.compactedRevision();
         for (Iterator<Pending> iterator = pending.iterator(); iterator.hasNext(); ) {

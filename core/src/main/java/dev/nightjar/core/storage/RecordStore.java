@@ -257,6 +257,9 @@ public interface RecordStore extends AutoCloseable {
         /** Returns whether to merge segments even for a small gain. */
         boolean isDefragmenting();
 
+/** Returns whether to merge the segments with the most garbage even if none is half garbage. */
+boolean isShortOfSpace();
+
         /** Returns whether a reader can still reach a change. */
         boolean isReachable(long address, StoredRecord change);
 

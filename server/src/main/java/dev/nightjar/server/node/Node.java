@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.node;
 
+import dev.nightjar.server.node.maintenance.QuotaUsage;
 import static dev.nightjar.server.node.NodeThreads.repeat;
 
 import dev.nightjar.api.etcdserverpb.Member;
@@ -174,8 +175,7 @@ public final class Node implements AutoCloseable {
                     directory,
                     disk,
                     logFiles -> consensusConfig(settings, directory, logFiles, observers),
-                    threads.maintenance,
-                    settings.budget());
+                    threads.maintenance, new NodeFiles.StoreLimits(settings.quotaBytes(), settings.budget()));
             node = new Node(settings, files, threads, network, observers);
             node.startBackgroundTasks();
             eventLoops.forEach(node.watchShards::open);
@@ -225,14 +225,7 @@ public final class Node implements AutoCloseable {
         registries = new Registries(store, files.leases(), observers.logins());
         Lessor lessor = registries.lessor();
         MemberRegistry members = registries.members();
-        maintenance = new StoreMaintenance(
-                store,
-                threads.maintenance,
-                settings.compaction(),
-                stopped::complete,
-                files.reserve()::lend,
-                System::nanoTime,
-                observer);
+        maintenance = newMaintenance();
         events = new NodeEvents(
                 self, lessor, maintenance, start -> files.peerIdentities().onTermStarted(start), stopped);
         watches = newWatchableStore(observers.watch());
@@ -293,16 +286,20 @@ public final class Node implements AutoCloseable {
                 budget().bytes(Share.WAITING_READS));
     }
 
-    private StoreQuota newQuota() {
+    private StoreMaintenance newMaintenance() {
+long self = files.identity().memberId().value();
+return new StoreMaintenance(store(), () -> QuotaUsage.of(store(), quotaBytes(), registries.members().isReplica(self)), threads.maintenance, settings.compaction(), stopped::complete, files.reserve()::lend, System::nanoTime, observer);
+}
+
+private StoreQuota newQuota() {
         return new StoreQuota(
-                files,
+                files, maintenance::isMerging,
                 registries,
                 readBarrier,
                 this::submit,
                 watchdog::isClusterOutOfSpace,
                 threads.tasks,
-                quotaBytes(),
-                budget());
+                new NodeFiles.StoreLimits(quotaBytes(), budget()));
     }
 
     private void startBackgroundTasks() {
@@ -451,10 +448,8 @@ public final class Node implements AutoCloseable {
         proposer.submitAsLeader(term, List.of(PendingWrite.of(type, body, threads.ticker, callback)));
     }
 
-    /** See {@link StoreQuota#rejectIfNoSpace}. */
-    public boolean rejectIfNoSpace(long costBytes, Executor eventLoop, Consumer<ApiError> onRejected) {
-        return quota.rejectIfNoSpace(costBytes, eventLoop, onRejected);
-    }
+    /** See {@link StoreQuota#requestSpace}. */
+public StoreQuota.@Nullable SpaceRequest requestSpace(long costBytes) { return quota.requestSpace(costBytes); }
 
     /** Calls back with null once all previously acknowledged writes are readable here, or with an error. */
     public void afterReadBarrier(Executor eventLoop, Consumer<@Nullable ApiError> callback) {

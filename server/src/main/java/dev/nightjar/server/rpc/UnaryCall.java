@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.rpc;
 
+import dev.nightjar.server.node.maintenance.StoreQuota;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
 import com.google.protobuf.MessageLite;
@@ -226,7 +227,24 @@ public final class UnaryCall implements RawCall.Listener {
         });
     }
 
-    /** Like {@link CallTasks#tryOffload}, but fails the call if the work is rejected or throws. */
+    /**
+     * Runs a step once the store has space for a write, which is normally at once. A waiting request counts against the
+     * request budget, so the step must not retain more than the message.
+     */
+public void afterQuotaCheck(Node node, long costBytes, Consumer<ApiError> onRejected, Runnable step) {
+StoreQuota.SpaceRequest request = node.requestSpace(costBytes);
+if (request == null) { step.run(); } else {
+awaitSpace(request, error -> runStep(error == null ? step : () -> onRejected.accept(error)));
+}
+}
+
+private void awaitSpace(StoreQuota.SpaceRequest request, Consumer<@Nullable ApiError> callback) {
+if (!closed && !request.tryComplete(call.eventLoop(), callback)) {
+CallTasks.retryLater(call, () -> runStep(() -> awaitSpace(request, callback)));
+}
+}
+
+/** Like {@link CallTasks#tryOffload}, but fails the call if the work is rejected or throws. */
     public void offload(Executor executor, Supplier<Runnable> work) {
         boolean accepted = CallTasks.tryOffload(call, executor, () -> {
             try {

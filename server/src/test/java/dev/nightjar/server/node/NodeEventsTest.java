@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.node;
 
+import dev.nightjar.server.node.maintenance.QuotaUsage;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.consensus.ConsensusStatus;
@@ -38,7 +39,7 @@ final class NodeEventsTest {
     void open() throws IOException {
         store = TestStore.open(directory);
         StoreMaintenance maintenance = new StoreMaintenance(
-                store,
+                store, () -> QuotaUsage.of(store, Long.MAX_VALUE, false),
                 new ManualScheduler(),
                 TestNodes.DEFAULT_COMPACTION,
                 failure -> {},

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.node;
 
+import java.util.Objects;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -245,9 +246,9 @@ final class NodeTest {
     @Test
     void exceeded_quota_rejects_the_write_and_raises_the_alarm() throws Exception {
         try (Node node = start(1)) {
-            CompletableFuture<ApiError> error = new CompletableFuture<>();
-            assertThat(node.rejectIfNoSpace(0, Runnable::run, error::complete)).isFalse();
-            assertThat(node.rejectIfNoSpace(1, Runnable::run, error::complete)).isTrue();
+            CompletableFuture<@Nullable ApiError> error = new CompletableFuture<>();
+assertThat(node.requestSpace(0)).isNull();
+assertThat(Objects.requireNonNull(node.requestSpace(1)).tryComplete(Runnable::run, error::complete)).isTrue();
             assertThat(error.get()).isEqualTo(ApiError.NO_SPACE);
             assertThat(node.alarms().all().iterator().next().getMemberID()).isEqualTo(SELF.value());
         }

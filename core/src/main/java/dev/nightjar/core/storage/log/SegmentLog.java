@@ -45,6 +45,9 @@ public final class SegmentLog implements RecordStore {
     /** Large enough to keep the file count low, small enough for garbage to be reclaimed soon. */
     public static final long SEGMENT_BYTES = 64L << 20;
 
+private static final long MIN_SEGMENT_BYTES = 64 << 10;
+private static final int SEGMENTS_PER_QUOTA = 32;
+
     private static final Logger LOG = LoggerFactory.getLogger(SegmentLog.class);
 
     private final Options options;
@@ -209,7 +212,12 @@ public final class SegmentLog implements RecordStore {
         }
     }
 
-    /** Returns whether a log creates an entry of this name in {@link Options#directory}. */
+    /** Returns the segment size for a quota, so that the active segment, which cannot be merged, is a small part of it. */
+public static long segmentBytesFor(long quotaBytes) {
+return Math.clamp(quotaBytes / SEGMENTS_PER_QUOTA, MIN_SEGMENT_BYTES, SEGMENT_BYTES);
+}
+
+/** Returns whether a log creates an entry of this name in {@link Options#directory}. */
     public static boolean isOwnName(String name) {
         return StoreDirectory.isOwnName(name);
     }

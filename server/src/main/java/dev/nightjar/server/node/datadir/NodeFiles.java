@@ -55,12 +55,15 @@ public final class NodeFiles implements AutoCloseable {
     private final MvccStore store;
     private @Nullable PeerIdentities peerIdentities;
 
-    private NodeFiles(
+    /** The disk space and the memory that the store may use. */
+public record StoreLimits(long quotaBytes, ResourceBudget budget) {}
+
+private NodeFiles(
             DataDirectory directory,
             MemberDisk disk,
             Function<FileSystem, ConsensusConfig> consensusConfig,
             Executor syncExecutor,
-            ResourceBudget budget)
+            StoreLimits limits)
             throws IOException {
         this.directory = directory;
         this.disk = disk;
@@ -72,7 +75,7 @@ public final class NodeFiles implements AutoCloseable {
         this.log = LogLoader.start(consensusConfig.apply(disk.log(reserve::reclaimSpace)));
         boolean opened = false;
         try {
-            this.store = openStore(syncExecutor, budget);
+            this.store = openStore(syncExecutor, limits);
             opened = true;
         } finally {
             if (!opened) {
@@ -92,11 +95,11 @@ public final class NodeFiles implements AutoCloseable {
             MemberDisk disk,
             Function<FileSystem, ConsensusConfig> consensusConfig,
             Executor syncExecutor,
-            ResourceBudget budget)
+            StoreLimits limits)
             throws UnusableFilesException {
         NodeFiles files = null;
         try {
-            files = new NodeFiles(directory, disk, consensusConfig, syncExecutor, budget);
+            files = new NodeFiles(directory, disk, consensusConfig, syncExecutor, limits);
             return files;
         } catch (IOException | RuntimeException e) {
             throw new UnusableFilesException(
@@ -108,17 +111,17 @@ public final class NodeFiles implements AutoCloseable {
         }
     }
 
-    private MvccStore openStore(Executor syncExecutor, ResourceBudget budget) throws IOException {
+    private MvccStore openStore(Executor syncExecutor, StoreLimits limits) throws IOException {
         long startNanos = System.nanoTime();
         SegmentLog segments = SegmentLog.open(new SegmentLog.Options(
                 disk.store(reserve::reclaimSpace),
                 directory.store(),
-                Long.getLong(SEGMENT_BYTES_PROPERTY, SegmentLog.SEGMENT_BYTES),
+                Long.getLong(SEGMENT_BYTES_PROPERTY, SegmentLog.segmentBytesFor(limits.quotaBytes())),
                 ThreadLocalRandom.current().nextLong(),
                 syncExecutor,
-                budget.nativeFrameBytes()));
+                limits.budget().nativeFrameBytes()));
         long checkedNanos = System.nanoTime();
-        MvccStore opened = MvccStore.open(segments, syncExecutor, budget.historyBytes(), leases);
+        MvccStore opened = MvccStore.open(segments, syncExecutor, limits.budget().historyBytes(), leases);
         LOG.atInfo()
                 .addKeyValue("path", directory.store().toString())
                 .addKeyValue("keys", opened.keyCount())

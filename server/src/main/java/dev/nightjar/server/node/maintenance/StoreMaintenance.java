@@ -4,6 +4,8 @@
  */
 package dev.nightjar.server.node.maintenance;
 
+import java.util.concurrent.CountDownLatch;
+import java.util.function.Supplier;
 import dev.nightjar.common.Throttle;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.mvcc.KvHash;
@@ -32,8 +34,8 @@ import org.slf4j.LoggerFactory;
  * compacted space, and index snapshots.
  *
  * <p>Slices of a compaction or merge are at least {@code --compaction-sleep-interval} apart, and a {@link Throttle}
- * extends that delay while clients write. State is confined to the maintenance thread; unless noted, methods may be
- * called from any thread.
+ * extends that delay while clients write. Near the quota there are no delays; see {@link QuotaUsage}. State is confined
+ * to the maintenance thread; unless noted, methods may be called from any thread.
  */
 public final class StoreMaintenance {
     private static final Logger LOG = LoggerFactory.getLogger(StoreMaintenance.class);
@@ -58,10 +60,23 @@ public final class StoreMaintenance {
     private static final long INDEX_SNAPSHOT_RETRY_NANOS = TimeUnit.SECONDS.toNanos(10);
     private static final long INDEX_SNAPSHOT_SLICE_GAP_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
 
-    static final int MAX_COMPACTION_WAITERS = 1000;
+    /** Small segments would otherwise make an index snapshot due many times per second. */
+private static final long MIN_INDEX_SNAPSHOT_GAP_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
+
+/** Index steps per slice near the quota, which together take about as long as one step of a merge. */
+private static final int URGENT_STEPS = 32;
+
+/** Between compactions, a store that is short of space looks for a merge after growing by this fraction (1/n). */
+private static final int MERGE_CHECK_DIVISOR = 128;
+
+/** The longest wait of the apply thread per batch, which is short enough for reads and lease renewals. */
+private static final long MAX_WRITE_STALL_MILLIS = 100;
+
+static final int MAX_COMPACTION_WAITERS = 1000;
     static final int MAX_MERGE_WAITERS = 100;
 
     private final MvccStore store;
+private final Supplier<QuotaUsage> usage;
     private final ScheduledExecutorService executor;
     private final CompactionSettings settings;
     private final Consumer<Throwable> onFatalError;
@@ -78,17 +93,24 @@ public final class StoreMaintenance {
     /** Confined to the apply thread. */
     private long scheduledRevision;
 
+/** The store's size at the last check for a shortage of space. Confined to the apply thread. */
+private long checkedSizeBytes;
+
+/** Set by the maintenance thread while merges are far behind; released when they have caught up or ended. */
+private volatile @Nullable CountDownLatch writeStall;
+
     private final List<CompactionWaiter> compactionWaiters = new ArrayList<>();
     private final List<Consumer<@Nullable Exception>> mergeWaiters = new ArrayList<>();
 
     private CompactionState compactionState = CompactionState.IDLE;
     private long compactionStartNanos;
     private long reportedRevision;
-    private boolean merging;
+    private volatile boolean merging;
     private long busySinceNanos;
     private boolean savingIndex;
     private long indexSnapshotStartNanos;
     private long nextIndexSnapshotNanos;
+private long indexSnapshotRevision = -1;
     private boolean rejectingWaiters;
     private boolean closed;
 
@@ -104,14 +126,14 @@ public final class StoreMaintenance {
      * @param borrowSpace receives the failure of a merge and returns whether it has freed disk space for a retry
      */
     public StoreMaintenance(
-            MvccStore store,
-            ScheduledExecutorService executor,
+            MvccStore store, Supplier<QuotaUsage> usage, ScheduledExecutorService executor,
             CompactionSettings settings,
             Consumer<Throwable> onFatalError,
             Predicate<Exception> borrowSpace,
             LongSupplier nanoTime,
             MaintenanceObserver observer) {
         this.store = store;
+this.usage = usage;
         this.executor = executor;
         this.settings = settings;
         this.onFatalError = onFatalError;
@@ -133,7 +155,7 @@ public final class StoreMaintenance {
         scheduleCompaction();
     }
 
-    /** Seals the active segment and schedules a compaction, if either was requested. Apply thread only. */
+    /** Seals the active segment, starts a compaction or merge, and waits for merges, as needed. Apply thread only. */
     public void onApplied() {
         CompletableFuture<Void> request = sealRequests.poll();
         if (request != null) {
@@ -147,6 +169,25 @@ public final class StoreMaintenance {
             scheduledRevision = store.compactedRevision();
             scheduleCompaction();
         }
+long sizeBytes = store.sizeBytes();
+if (Math.abs(sizeBytes - checkedSizeBytes) > sizeBytes / MERGE_CHECK_DIVISOR) {
+checkedSizeBytes = sizeBytes;
+if (!merging && usage.get().isShortOfSpace()) { tryExecute(this::mergeBetweenCompactions); }
+}
+awaitWriteStall();
+}
+
+/** Bounds the garbage from writes that other members have admitted, which this member cannot reject. */
+private void awaitWriteStall() {
+CountDownLatch stall = writeStall;
+if (stall != null) {
+try { var _ = stall.await(MAX_WRITE_STALL_MILLIS, TimeUnit.MILLISECONDS); } catch (InterruptedException e) { Thread.currentThread().interrupt(); }
+}
+}
+
+private void setWriteStall(boolean stalled) {
+CountDownLatch stall = writeStall;
+if (stalled && stall == null) { writeStall = new CountDownLatch(1); } else if (!stalled && stall != null) { writeStall = null; stall.countDown(); }
     }
 
     /** Completes on the apply thread once the active segment is sealed. The caller must propose an entry. */
@@ -198,7 +239,7 @@ public final class StoreMaintenance {
         }
     }
 
-    /** Returns whether segments are being merged. Maintenance thread only. */
+    /** Returns whether segments are being merged. */
     public boolean isMerging() {
         return merging;
     }
@@ -212,6 +253,7 @@ public final class StoreMaintenance {
     public void close() {
         tryExecute(() -> {
             closed = true;
+setWriteStall(false);
             rejectWaiters();
             completeMergeWaiters(new RejectedExecutionException());
         });
@@ -238,7 +280,7 @@ public final class StoreMaintenance {
         }
         try {
             long startNanos = nanoTime.getAsLong();
-            boolean hasMore = store.compaction().compactIndexStep(settings.batchLimit());
+            boolean hasMore = compactIndex();
             long endNanos = nanoTime.getAsLong();
             boolean finishedOne = finishedRevision() > reportedRevision;
             if (hasMore || finishedOne) {
@@ -247,6 +289,10 @@ public final class StoreMaintenance {
             if (finishedOne) {
                 onCompactionFinished(endNanos);
             }
+if (finishedOne && finishedRevision() < store.compactedRevision()) {
+compactionState = CompactionState.RUNNING;
+startMerging(); // frequent compactions may never become idle
+}
             if (hasMore) {
                 compactionState = CompactionState.RUNNING;
                 schedule(this::compactSlice, delayNanos(startNanos, endNanos, false));
@@ -265,7 +311,15 @@ public final class StoreMaintenance {
         }
     }
 
-    private void onCompactionFinished(long nowNanos) {
+    private boolean compactIndex() {
+int steps = 1;
+if (usage.get().isUrgent()) { store.compaction().skipHashes(); steps = URGENT_STEPS; }
+boolean hasMore = true;
+for (int i = 0; i < steps && hasMore; i++) { hasMore = store.compaction().compactIndexStep(settings.batchLimit()); }
+return hasMore;
+}
+
+private void onCompactionFinished(long nowNanos) {
         reportedRevision = finishedRevision();
         observer.onCompactionFinished(nowNanos - compactionStartNanos);
         compactionStartNanos = nowNanos; // another compaction may follow directly
@@ -295,7 +349,12 @@ public final class StoreMaintenance {
         compactionWaiters.clear();
     }
 
-    private void startMerging() {
+    private void mergeBetweenCompactions() {
+if (!merging && compactionState == CompactionState.IDLE) { busySinceNanos = nanoTime.getAsLong(); }
+startMerging();
+}
+
+private void startMerging() {
         if (!merging) {
             merging = true;
             mergeSlice();
@@ -310,7 +369,12 @@ public final class StoreMaintenance {
             saveIndexIfDue();
             boolean defragmenting = !mergeWaiters.isEmpty();
             long startNanos = nanoTime.getAsLong();
-            if (store.compaction().mergeStep(defragmenting)) {
+            QuotaUsage current = usage.get();
+// A compaction in progress makes merges cheaper, so they wait for it if they can.
+store.compaction().setShortOfSpace(current.isShortOfSpace() && (compactionState != CompactionState.RUNNING || current.isUrgent()));
+boolean hasMore = store.compaction().mergeStep(defragmenting) || unblockTombstones(current);
+setWriteStall(hasMore && current.isOverrun());
+if (hasMore) {
                 long endNanos = nanoTime.getAsLong();
                 observer.onMergeSlice(endNanos - startNanos);
                 schedule(this::mergeSlice, delayNanos(startNanos, endNanos, defragmenting));
@@ -326,7 +390,8 @@ public final class StoreMaintenance {
             }
             completeMergeWaiters(new IllegalStateException(e));
         } catch (IOException e) {
-            if (borrowSpace.test(e)) {
+            setWriteStall(false);
+if (borrowSpace.test(e)) {
                 schedule(this::mergeSlice, RETRY_NANOS);
                 return;
             }
@@ -337,7 +402,20 @@ public final class StoreMaintenance {
         }
     }
 
-    private void completeMergeWaiters(@Nullable Exception failure) {
+    /**
+     * Starts an index snapshot if garbage that no merge can reclaim fills the quota: tombstones are kept until an index
+     * snapshot has been written after their compaction. Returns whether one has started.
+     */
+private boolean unblockTombstones(QuotaUsage current) {
+if (!savingIndex && current.isUrgent() && !current.isFilledBy(current.inUseBytes()) && current.isShortOfSpace() && indexSnapshotRevision < finishedRevision()) {
+indexSnapshotStartNanos = nanoTime.getAsLong();
+indexSnapshotRevision = finishedRevision();
+saveIndexSlice();
+}
+return savingIndex;
+}
+
+private void completeMergeWaiters(@Nullable Exception failure) {
         List<Consumer<@Nullable Exception>> waiters = List.copyOf(mergeWaiters);
         mergeWaiters.clear();
         waiters.forEach(waiter -> waiter.accept(failure));
@@ -365,11 +443,12 @@ public final class StoreMaintenance {
             boolean started = savingIndex;
             savingIndex = store.compaction().indexSnapshotStep();
             if (savingIndex) {
-                schedule(this::saveIndexSlice, INDEX_SNAPSHOT_SLICE_GAP_NANOS);
+                schedule(this::saveIndexSlice, usage.get().isUrgent() ? 0 : INDEX_SNAPSHOT_SLICE_GAP_NANOS);
             } else if (started) { // otherwise a merge in progress prevented the start
                 long nowNanos = nanoTime.getAsLong();
                 long tookNanos = nowNanos - indexSnapshotStartNanos;
-                nextIndexSnapshotNanos = nowNanos + INDEX_SNAPSHOT_BACKOFF_FACTOR * tookNanos;
+                nextIndexSnapshotNanos = nowNanos + Math.max(MIN_INDEX_SNAPSHOT_GAP_NANOS, INDEX_SNAPSHOT_BACKOFF_FACTOR * tookNanos);
+indexSnapshotRevision = finishedRevision();
                 LOG.atInfo().addKeyValue("took", Duration.ofNanos(tookNanos)).log("saved index snapshot");
             }
         } catch (IOException e) {
@@ -385,7 +464,8 @@ public final class StoreMaintenance {
     /** Records a slice of a compaction or merge and returns the delay before the next one. */
     private long delayNanos(long startNanos, long endNanos, boolean bypassThrottle) {
         throttle.record(endNanos - startNanos, store.publishedRevision(), endNanos);
-        if (bypassThrottle || isFallingBehind(store.sizeBytes(), store.sizeInUseBytes(), endNanos - busySinceNanos)) {
+        if (usage.get().isUrgent()) { return 0; }
+if (bypassThrottle || isFallingBehind(store.sizeBytes(), store.sizeInUseBytes(), endNanos - busySinceNanos)) {
             throttle.reset();
         }
         return Math.max(settings.sleepInterval().toNanos(), throttle.remainingNanos(endNanos));

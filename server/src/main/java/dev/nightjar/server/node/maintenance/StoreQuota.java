@@ -4,6 +4,8 @@
  */
 package dev.nightjar.server.node.maintenance;
 
+import java.util.function.BooleanSupplier;
+import java.util.concurrent.TimeUnit;
 import dev.nightjar.api.etcdserverpb.AlarmRequest;
 import dev.nightjar.api.etcdserverpb.AlarmType;
 import dev.nightjar.api.etcdserverpb.Member;
@@ -15,6 +17,7 @@ import dev.nightjar.core.apply.Result;
 import dev.nightjar.server.budget.ResourceBudget;
 import dev.nightjar.server.budget.ResourceBudget.Share;
 import dev.nightjar.server.node.datadir.NodeFiles;
+import dev.nightjar.server.node.datadir.NodeFiles.StoreLimits;
 import dev.nightjar.server.node.proposal.PendingWrite;
 import dev.nightjar.server.node.proposal.Proposer;
 import dev.nightjar.server.node.proposal.ReadBarrier;
@@ -32,6 +35,8 @@ import org.slf4j.LoggerFactory;
  * and for memory. A full disk rejects nothing while a majority of the voters has free space; this member then falls
  * behind and the others continue.
  *
+ * <p>Garbage does not raise the alarm: a write that only garbage keeps out waits for it; see {@link SpaceRequest}.
+ *
  * <p>A read replica's own limits never raise the alarm. It ignores its quota, and the voters apply theirs to its writes
  * after the fact. If it runs out of memory, it only fails its health checks.
  *
@@ -46,7 +51,20 @@ public final class StoreQuota implements Proposer.SpaceGuard {
     /** A defragmentation is worthwhile if at least this fraction (1/n) of the store is garbage. */
     private static final int GARBAGE_DIVISOR = 16;
 
-    private final NodeFiles files;
+    /**
+     * The system property that limits the off-heap key index, in bytes. The start script derives it from the memory
+     * limit.
+     */
+    private static final String MAX_INDEX_BYTES_PROPERTY = "nightjar.maxIndexBytes";
+
+    /** After this long, a write that the live data allows may exceed the quota instead of waiting for merges. */
+private static final long MAX_MERGE_WAIT_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+/** A write that has waited this long for space fails with a retryable error. */
+private static final long MAX_WAIT_NANOS = TimeUnit.SECONDS.toNanos(30);
+
+private final NodeFiles files;
+private final BooleanSupplier isMerging;
     private final Registries registries;
     private final ReadBarrier readBarrier;
     private final Consumer<PendingWrite> proposer;
@@ -58,6 +76,10 @@ public final class StoreQuota implements Proposer.SpaceGuard {
     private long lastHeapBytes;
     private long lastIndexBytes;
     private long lastAdditions;
+
+/** The unfinished check of the writes that read replicas have added. */
+private @Nullable SpaceRequest replicaWrites;
+
     private volatile boolean replicaOutOfMemory;
 
     /**
@@ -80,50 +102,34 @@ public final class StoreQuota implements Proposer.SpaceGuard {
      * @param tasks runs checks that may block
      */
     public StoreQuota(
-            NodeFiles files,
-            Registries registries,
+            NodeFiles files, BooleanSupplier isMerging, Registries registries,
             ReadBarrier readBarrier,
             Consumer<PendingWrite> proposer,
             Supplier<CompletableFuture<Boolean>> isClusterOutOfSpace,
             Executor tasks,
-            long quotaBytes,
-            ResourceBudget budget) {
+            StoreLimits limits) {
         this.files = files;
+this.isMerging = isMerging;
         this.registries = registries;
         this.readBarrier = readBarrier;
         this.proposer = proposer;
         this.isClusterOutOfSpace = isClusterOutOfSpace;
         this.tasks = tasks;
-        this.quotaBytes = quotaBytes;
-        this.heapQuotaBytes = budget.bytes(Share.STATE);
-        this.indexQuotaBytes = budget.indexBytes();
+        this.quotaBytes = limits.quotaBytes();
+        this.heapQuotaBytes = limits.budget().bytes(Share.STATE);
+        this.indexQuotaBytes = limits.budget().indexBytes();
         this.lastHeapBytes = heapBytes();
         this.lastIndexBytes = files.store().indexBytes();
     }
 
-    /**
-     * Rejects a write of the given size if the store or the disks are full. Must be called on the event loop.
-     *
-     * @param callback receives the error there, which is {@link ApiError#NO_SPACE} only once the alarm is committed
-     * @return whether the write is rejected
-     */
-    public boolean rejectIfNoSpace(long costBytes, Executor eventLoop, Consumer<ApiError> callback) {
-        if (costBytes == 0) {
-            return false;
-        }
-        if (exceedsQuota(costBytes) && !isReplica()) {
-            rejectedBytes = Math.min(costBytes, quotaBytes / 2);
-            ensureAlarm(quotaShortage(costBytes), eventLoop, callback);
-            return true;
-        }
-        if (files.reserve().isInUse() && isClusterPossiblyOutOfSpace()) {
-            onRejected(eventLoop, callback);
-            return true;
-        }
-        return false;
-    }
+    /** Returns null if a write of the given size can proceed at once; otherwise the request that decides on it. */
+public @Nullable SpaceRequest requestSpace(long costBytes) {
+return costBytes > 0 && ((exceedsQuota(costBytes) && !isReplica()) || isDiskFull()) ? new SpaceRequest(costBytes) : null;
+}
 
-    @Override
+private boolean isDiskFull() { return files.reserve().isInUse() && isClusterPossiblyOutOfSpace(); }
+
+@Override
     public long maxBytesInFlight() {
         return files.reserve().maxBytesInFlight();
     }
@@ -163,11 +169,12 @@ public final class StoreQuota implements Proposer.SpaceGuard {
         if (additions != lastAdditions) {
             if (isClusterOutOfSpace.get().getNow(false)) {
                 ensureAlarm(diskShortage(), ticker, _ -> {});
-            } else if (exceedsQuota(0) && registries.members().hasReplicas() && isVoter()) {
-                ensureAlarm(quotaShortage(0), ticker, _ -> {});
-            }
-        }
-        lastAdditions = additions;
+            } else if (replicaWrites == null && exceedsQuota(0) && registries.members().hasReplicas() && isVoter()) {
+replicaWrites = new SpaceRequest(0);
+}
+}
+lastAdditions = additions;
+if (replicaWrites != null && (replicaWrites.isAllowedByLiveData() || replicaWrites.tryComplete(ticker, _ -> {}))) { replicaWrites = null; }
     }
 
     /**
@@ -259,12 +266,14 @@ public final class StoreQuota implements Proposer.SpaceGuard {
         return files.store().sizeBytes() + costBytes >= quotaBytes;
     }
 
-    private boolean exceedsMemory() {
+    private QuotaUsage usage() { return QuotaUsage.of(files.store(), quotaBytes, isReplica()); }
+
+private boolean exceedsMemory() {
         return heapBytes() > heapQuotaBytes || files.store().indexBytes() > indexQuotaBytes;
     }
 
     private Shortage quotaShortage(long costBytes) {
-        return new Shortage("exceeded backend quota", () -> exceedsQuota(costBytes));
+        return new Shortage("exceeded backend quota", () -> usage().isFilledBy(files.store().sizeInUseBytes() + costBytes));
     }
 
     private Shortage diskShortage() {
@@ -323,4 +332,54 @@ public final class StoreQuota implements Proposer.SpaceGuard {
                 result -> callback.accept(result instanceof Result.Failed failed ? failed.error() : ApiError.NO_SPACE);
         proposer.accept(PendingWrite.of(CommandType.ALARM, request.toByteArray(), eventLoop, onResult));
     }
+
+    /**
+     * A write that did not fit when it arrived. It is judged by the data of that moment, less what the compactions
+     * requested until then drop, so later writes and compactions cannot postpone the decision. Not thread-safe.
+     */
+public final class SpaceRequest {
+private final long costBytes;
+private final long startNanos = System.nanoTime();
+private final long droppedBytes = files.store().compaction().droppedBytes();
+private final long inUseBytes = files.store().sizeInUseBytes();
+private final long compactedRevision = files.store().compactedRevision();
+
+private SpaceRequest(long costBytes) { this.costBytes = costBytes; }
+
+        /**
+         * Admits or rejects the write, unless it has to wait for a compaction or merge. Call on the event loop.
+         *
+         * @param callback receives null or the error there, which is {@link ApiError#NO_SPACE} only once the alarm is
+         *     committed
+         * @return false if the caller must try again later
+         */
+public boolean tryComplete(Executor eventLoop, Consumer<@Nullable ApiError> callback) {
+boolean compacted = files.store().compaction().indexCompactedRevision() >= compactedRevision;
+boolean allowed = isAllowedByLiveData();
+long waitedNanos = System.nanoTime() - startNanos;
+if (isDiskFull()) {
+onRejected(eventLoop, callback::accept);
+} else if (!exceedsQuota(costBytes) || isReplica() || (allowed && mayExceedQuota(waitedNanos))) {
+callback.accept(null);
+} else if (!allowed && compacted) {
+if (costBytes > 0) { rejectedBytes = Math.min(costBytes, quotaBytes / 2); }
+ensureAlarm(quotaShortage(costBytes), eventLoop, callback::accept);
+} else if (waitedNanos > MAX_WAIT_NANOS) {
+callback.accept(ApiError.TOO_MANY_REQUESTS);
+} else {
+return false;
+}
+return true;
+}
+
+private boolean isAllowedByLiveData() {
+long droppedSinceBytes = files.store().compaction().droppedBytes() - droppedBytes;
+return !usage().isFilledBy(inUseBytes - droppedSinceBytes + costBytes);
+}
+
+/** Some garbage can be merged only after further writes: the active segment and obsolete rows. */
+private boolean mayExceedQuota(long waitedNanos) {
+return !isMerging.getAsBoolean() || (waitedNanos > MAX_MERGE_WAIT_NANOS && !usage().isOverrun());
+}
+}
 }

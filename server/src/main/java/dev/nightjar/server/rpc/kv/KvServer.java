@@ -155,18 +155,8 @@ public final class KvServer implements ServiceRegistry.Service {
             return;
         }
         long cost = RequestChecks.putCost(put.key().length, put.value().remaining());
-        if (node.rejectIfNoSpace(cost, call.eventLoop(), call::fail)) {
-            return;
-        }
-        if (invalid != null) {
-            call.fail(invalid);
-        } else {
-            write(
-                    call,
-                    CommandType.PUT,
-                    body,
-                    put.prevKv() ? newEstimator().estimatePrevKv(put.key()) : Estimate.SMALL);
-        }
+        Estimate estimate = invalid == null && put.prevKv() ? newEstimator().estimatePrevKv(put.key()) : Estimate.SMALL;
+call.afterQuotaCheck(node, cost, call::fail, invalid != null ? () -> call.fail(invalid) : () -> write(call, CommandType.PUT, body, estimate));
     }
 
     private void deleteRange(UnaryCall call, ByteBuf message) {
@@ -217,17 +207,13 @@ public final class KvServer implements ServiceRegistry.Service {
 
     private void writeTxn(
             UnaryCall call, TxnRequest request, byte[] body, @Nullable ApiError invalid, Authorization.Check check) {
-        if (!authorizeWrite(call, invalid, check)
-                || node.rejectIfNoSpace(RequestChecks.cost(request), call.eventLoop(), call::fail)) {
-            return;
-        }
-        if (invalid != null) {
-            call.fail(invalid);
-        } else if (txnLimits.isExceededBy(request)) {
-            call.fail(ApiError.TOO_MANY_OPS);
-        } else {
-            write(call, CommandType.TXN, body, newEstimator().estimate(request));
-        }
+        if (!authorizeWrite(call, invalid, check)) { return; }
+Runnable step;
+if (invalid != null) { step = () -> call.fail(invalid); } else if (txnLimits.isExceededBy(request)) { step = () -> call.fail(ApiError.TOO_MANY_OPS); } else {
+Estimate estimate = newEstimator().estimate(request);
+step = () -> write(call, CommandType.TXN, body, estimate);
+}
+call.afterQuotaCheck(node, RequestChecks.cost(request), call::fail, step);
     }
 
     private void compact(UnaryCall call, ByteBuf message) {

@@ -90,9 +90,10 @@ public final class LeaseServer implements ServiceRegistry.Service {
     }
 
     private void leaseGrant(UnaryCall call, LeaseGrantRequest request) {
-        if (node.rejectIfNoSpace(QUOTA_COST_BYTES, call.eventLoop(), call::fail)) {
-            return;
-        }
+        call.afterQuotaCheck(node, QUOTA_COST_BYTES, call::fail, () -> grantAndRespond(call, request));
+}
+
+private void grantAndRespond(UnaryCall call, LeaseGrantRequest request) {
         if (request.getTTL() > MAX_TTL_SECONDS) {
             call.fail(ApiError.LEASE_TTL_TOO_LARGE);
             return;

@@ -162,9 +162,7 @@ final class LockQueue {
             return;
         }
         long id = leases.newLeaseId();
-        if (admit(call, write.apply(id))) {
-            leases.grant(call, id, DEFAULT_TTL_SECONDS, error -> fail(call, error.text()), _ -> next.accept(id));
-        }
+        admit(call, write.apply(id), () -> leases.grant(call, id, DEFAULT_TTL_SECONDS, error -> fail(call, error.text()), _ -> next.accept(id)));
     }
 
     /** Creates the entry, or reuses the lease's existing one and updates its value. Retries if that is deleted. */
@@ -238,9 +236,7 @@ final class LockQueue {
 
     /** Proposes a transaction if it is valid and permitted. */
     void write(UnaryCall call, TxnRequest request, Consumer<Result.Txn> onSuccess) {
-        if (admit(call, request)) {
-            propose(call, CommandType.TXN, request, result -> onSuccess.accept((Result.Txn) result));
-        }
+        admit(call, request, () -> propose(call, CommandType.TXN, request, result -> onSuccess.accept((Result.Txn) result)));
     }
 
     /** Deletes a key; succeeds even if it does not exist. */
@@ -253,12 +249,11 @@ final class LockQueue {
     }
 
     /** The quota is checked last, because exceeding it raises an alarm. */
-    private boolean admit(UnaryCall call, TxnRequest request) {
-        return validate(call, request, RequestChecks.check(request, MAX_TXN_OPS))
-                && call.authorizeWrite(permissions -> permissions.check(request))
-                && !node.rejectIfNoSpace(
-                        RequestChecks.cost(request), call.eventLoop(), error -> fail(call, error.text()));
-    }
+    private void admit(UnaryCall call, TxnRequest request, Runnable step) {
+if (validate(call, request, RequestChecks.check(request, MAX_TXN_OPS)) && call.authorizeWrite(permissions -> permissions.check(request))) {
+call.afterQuotaCheck(node, RequestChecks.cost(request), error -> fail(call, error.text()), step);
+}
+}
 
     /** Fails the call if the request is invalid or too large; such requests must not enter the log. */
     private boolean validate(UnaryCall call, MessageLite request, @Nullable ApiError invalid) {
