@@ -16,6 +16,7 @@ import dev.nightjar.core.mvcc.RangeQuery;
 import dev.nightjar.core.mvcc.ReadView;
 import dev.nightjar.core.mvcc.ReadView.ChangedKeys;
 import dev.nightjar.core.mvcc.ResponseBudget;
+import dev.nightjar.core.mvcc.Retention;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -276,6 +277,12 @@ public final class DeferredResponse implements AutoCloseable {
         public boolean blocksCompaction() {
             RangeCursor open = cursor;
             return view.blocksCompaction() || (open != null && open.blocksCompaction());
+        }
+
+        @Override
+        public Retention retention() {
+            RangeCursor open = cursor;
+            return view.retention().max(open == null ? Retention.NONE : open.retention());
         }
 
         @Override

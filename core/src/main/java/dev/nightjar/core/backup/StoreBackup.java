@@ -19,6 +19,7 @@ import dev.nightjar.core.mvcc.EtcdRecord;
 import dev.nightjar.core.mvcc.EtcdRecord.RevisionKey;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.PinnedHistory;
+import dev.nightjar.core.mvcc.Retention;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -189,6 +190,11 @@ public final class StoreBackup implements AutoCloseable {
     /** Returns whether this backup delays a compaction or the release of disk space. Thread-safe. */
     public boolean blocksCompaction() {
         return history.blocksCompaction();
+    }
+
+    /** Returns what this backup keeps from being reclaimed. Thread-safe. */
+    public Retention retention() {
+        return history.retention();
     }
 
     @Override

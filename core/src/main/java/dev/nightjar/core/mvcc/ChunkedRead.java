@@ -8,7 +8,7 @@ import java.nio.ByteBuffer;
 
 /**
  * A part of a response whose length is known in advance and which is copied out in chunks. Not thread-safe, except for
- * {@link #blocksCompaction}.
+ * {@link #blocksCompaction} and {@link #retention}.
  */
 public interface ChunkedRead extends AutoCloseable {
 
@@ -27,6 +27,9 @@ public interface ChunkedRead extends AutoCloseable {
 
     /** Returns whether this read delays a compaction or keeps deleted files on disk. Thread-safe. */
     boolean blocksCompaction();
+
+    /** Returns what this read keeps from being reclaimed. Thread-safe. */
+    Retention retention();
 
     /** Releases all resources. Idempotent. */
     @Override

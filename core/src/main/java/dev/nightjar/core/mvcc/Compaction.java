@@ -54,14 +54,14 @@ public final class Compaction implements RecordStore.MergeIndex {
     private boolean snapshotPending;
 
     private boolean defragmenting;
-private boolean shortOfSpace;
+    private boolean shortOfSpace;
 
     /** Whether an installed Raft snapshot has replaced this state. */
     private boolean replaced;
 
     private volatile long indexCompactedRevision = -1;
     private final AtomicLong droppedRecords = new AtomicLong();
-private final AtomicLong droppedBytes = new AtomicLong();
+    private final AtomicLong droppedBytes = new AtomicLong();
 
     Compaction(
             RecordStore records,
@@ -84,15 +84,21 @@ private final AtomicLong droppedBytes = new AtomicLong();
     }
 
     /** Returns the size of the changes dropped since startup. Thread-safe. */
-public long droppedBytes() { return droppedBytes.get(); }
+    public long droppedBytes() {
+        return droppedBytes.get();
+    }
 
-/** Gives up the hashes of unfinished compactions, each of which reads the whole store before it frees anything. */
-public synchronized void skipHashes() { hashes.skipPending(); }
+    /** Gives up the hashes of unfinished compactions, each of which reads the whole store before it frees anything. */
+    public synchronized void skipHashes() {
+        hashes.skipPending();
+    }
 
-/** Sets whether merges also rewrite segments that are less than half garbage, those with the most first. */
-public synchronized void setShortOfSpace(boolean shortOfSpace) { this.shortOfSpace = shortOfSpace; }
+    /** Sets whether merges also rewrite segments that are less than half garbage, those with the most first. */
+    public synchronized void setShortOfSpace(boolean shortOfSpace) {
+        this.shortOfSpace = shortOfSpace;
+    }
 
-/** Returns the hash of a recent compaction, or null if there is none. Thread-safe. */
+    /** Returns the hash of a recent compaction, or null if there is none. Thread-safe. */
     public @Nullable KvHash hash(long revision) {
         return hashes.find(revision);
     }
@@ -200,8 +206,8 @@ public synchronized void setShortOfSpace(boolean shortOfSpace) { this.shortOfSpa
 
     private void release(long address) {
         long bytes = records.release(address);
-bytesInUse.addAndGet(-bytes);
-droppedBytes.addAndGet(bytes);
+        bytesInUse.addAndGet(-bytes);
+        droppedBytes.addAndGet(bytes);
     }
 
     /**
@@ -304,7 +310,7 @@ droppedBytes.addAndGet(bytes);
         replaced = true;
         hashes.endHash();
         successor.droppedRecords.addAndGet(droppedRecords.get()); // the counters are monotonic
-successor.droppedBytes.addAndGet(droppedBytes.get());
+        successor.droppedBytes.addAndGet(droppedBytes.get());
     }
 
     // ---- segment merge callbacks
@@ -320,7 +326,10 @@ successor.droppedBytes.addAndGet(droppedBytes.get());
         return defragmenting;
     }
 
-@Override public boolean isShortOfSpace() { return shortOfSpace; }
+    @Override
+    public boolean isShortOfSpace() {
+        return shortOfSpace;
+    }
 
     @Override
     public boolean isReachable(long address, StoredRecord change) {

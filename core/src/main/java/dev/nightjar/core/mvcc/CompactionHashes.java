@@ -117,9 +117,14 @@ final class CompactionHashes {
     }
 
     /** Like {@link #endHash}, and also forgets the queued compactions. */
-void skipPending() { endHash(); synchronized (this) { pending.clear(); } }
+    void skipPending() {
+        endHash();
+        synchronized (this) {
+            pending.clear();
+        }
+    }
 
-/** Dequeues the published compaction that directly follows the given revision; returns null if there is none. */
+    /** Dequeues the published compaction that directly follows the given revision; returns null if there is none. */
     private synchronized @Nullable Pending poll(long indexCompactedRevision) {
         long compacted = published.compactedRevision();
         for (Iterator<Pending> iterator = pending.iterator(); iterator.hasNext(); ) {

@@ -322,6 +322,13 @@ public final class MvccStore implements AutoCloseable {
         return changes;
     }
 
+    /** Returns what a read retains if it has pinned the revision and holds no deleted files. */
+    public Retention retentionAt(long revision) {
+        try (ReadScope scope = openScope()) {
+            return scope.retention(revision, revision);
+        }
+    }
+
     /** Returns the number of distinct revisions that reads currently protect from compaction. */
     public int pinnedRevisions() {
         return state.published.pinnedRevisions();

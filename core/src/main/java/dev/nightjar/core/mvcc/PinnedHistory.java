@@ -81,6 +81,11 @@ public final class PinnedHistory implements AutoCloseable {
         return open.get() && (scope.published().isObsolete(frame.compactedRevision()) || scope.holdsDeletedFiles());
     }
 
+    /** Returns what this history keeps from being reclaimed. Thread-safe. */
+    public Retention retention() {
+        return scope.retention(frame.compactedRevision(), frame.revision());
+    }
+
     /** Releases the pinned revision. Idempotent. */
     @Override
     public void close() {

@@ -131,6 +131,10 @@ final class PublishedState {
         replaced = true;
     }
 
+    boolean isReplaced() {
+        return replaced;
+    }
+
     /** Returns whether a read at the revision retains data that no new read can request. */
     boolean isObsolete(long revision) {
         return replaced || compactedRevision() > revision;

@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Streams the key-values of a range of any size from the mapped segments, without materializing them on the heap. Must
- * be closed. Not thread-safe, except for {@link #blocksCompaction}.
+ * be closed. Not thread-safe, except for {@link #blocksCompaction} and {@link #retention}.
  *
  * <p>A gRPC message starts with its length, so a cursor works in two passes. Opening it scans the index to count,
  * filter, sort and limit the keys and to compute the response size. {@link #copy} then produces the bytes, in one of
@@ -180,6 +180,12 @@ public final class RangeCursor implements ChunkedRead {
     @Override
     public boolean blocksCompaction() {
         return open && (reader.isObsolete() || (scope != null && scope.holdsDeletedFiles()));
+    }
+
+    @Override
+    public Retention retention() {
+        long pinned = reader.pinnedRevision();
+        return scope == null ? Retention.NONE : scope.retention(pinned, pinned);
     }
 
     @Override

@@ -69,7 +69,7 @@ final class RangeReader {
     private long revision;
     private long count = UNKNOWN_COUNT;
     private boolean exceededMaxKeys;
-    private boolean pinned;
+    private volatile boolean pinned;
 
     /** Set while the count is still to be derived from the log. */
     private @Nullable NewestCount newestCount;
@@ -133,6 +133,11 @@ final class RangeReader {
     /** Returns whether the revision has been compacted or replaced since it was resolved. Thread-safe. */
     boolean isObsolete() {
         return published.isObsolete(revision);
+    }
+
+    /** Returns the pinned revision, or {@link ReadScope#NO_PIN}. Thread-safe. */
+    long pinnedRevision() {
+        return pinned ? revision : ReadScope.NO_PIN;
     }
 
     /** Executes a single-key query with a point lookup. */

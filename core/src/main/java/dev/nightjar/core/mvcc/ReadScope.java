@@ -20,6 +20,9 @@ import org.jspecify.annotations.Nullable;
  */
 final class ReadScope implements RangeReader.Source, AutoCloseable {
 
+    /** The pinned revision of a read that holds only files. */
+    static final long NO_PIN = Long.MAX_VALUE;
+
     private final Factory factory;
 
     /** Usually one; more if the set of segments has changed during the read. Guarded by this. */
@@ -123,7 +126,31 @@ final class ReadScope implements RangeReader.Source, AutoCloseable {
 
     /** Returns whether the scope keeps the disk space of a merged segment in use. */
     synchronized boolean holdsDeletedFiles() {
-        return snapshots.stream().anyMatch(RecordStore.Snapshot::holdsDeletedFiles);
+        return snapshots.stream().anyMatch(snapshot -> snapshot.deletedBytes() > 0);
+    }
+
+    /**
+     * Returns what the read retains.
+     *
+     * @param pinnedRevision the revision that the read has pinned, or {@link #NO_PIN}
+     * @param readRevision the revision that it reads; only later history makes the store grow
+     */
+    synchronized Retention retention(long pinnedRevision, long readRevision) {
+        if (closed) {
+            return Retention.NONE;
+        }
+        // Snapshots share files, so their sum is an upper bound.
+        long deletedBytes = Math.min(
+                factory.records.deletedBytes(),
+                snapshots.stream().mapToLong(RecordStore.Snapshot::deletedBytes).sum());
+        if (factory.published.isReplaced()) {
+            return new Retention(0, deletedBytes + factory.records.sizeBytes());
+        }
+        long compacted = factory.published.compactedRevision();
+        long historyBytes = compacted > pinnedRevision
+                ? Math.max(1, factory.records.bytesBetween(readRevision + 1, compacted + 1))
+                : 0;
+        return new Retention(historyBytes, deletedBytes);
     }
 
     synchronized boolean isClosed() {

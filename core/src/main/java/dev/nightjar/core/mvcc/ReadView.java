@@ -98,6 +98,11 @@ public final class ReadView implements AutoCloseable {
         return open.get() && scope.published().isObsolete(revision);
     }
 
+    /** Returns what this view keeps from being reclaimed. Thread-safe. */
+    public Retention retention() {
+        return scope.retention(revision, revision);
+    }
+
     /** Releases the pinned revision. Idempotent. */
     @Override
     public void close() {

@@ -21,6 +21,9 @@ public interface RevisionChanges extends AutoCloseable {
     /** Like {@link ChangeSource#previous}, for the change last returned by {@link #next}. */
     byte @Nullable [] previous(Change change);
 
+    /** Returns what this iterator keeps from being reclaimed. Thread-safe. */
+    Retention retention();
+
     /** Releases the files. Idempotent. */
     @Override
     void close();

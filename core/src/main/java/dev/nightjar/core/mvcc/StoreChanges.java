@@ -245,6 +245,11 @@ final class StoreChanges implements ChangeSource {
         }
 
         @Override
+        public Retention retention() {
+            return scope.retention(ReadScope.NO_PIN, toRevision);
+        }
+
+        @Override
         public void restart() {
             cursor = snapshot.cursor(fromRevision, toRevision);
         }

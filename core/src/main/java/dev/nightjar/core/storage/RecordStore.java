@@ -27,6 +27,9 @@ public interface RecordStore extends AutoCloseable {
     /** Returns the size of all records, including frame and segment headers. */
     long sizeBytes();
 
+    /** Returns the approximate size of the log between two revisions, without reading it. */
+    long bytesBetween(long fromRevision, long toRevision);
+
     /** Returns the size of deleted files that still occupy disk space because readers have them mapped. */
     long deletedBytes();
 
@@ -205,8 +208,8 @@ public interface RecordStore extends AutoCloseable {
         /** Adds a reference; the caller must already hold one. */
         void retain();
 
-        /** Returns whether the snapshot keeps the disk space of a merged segment in use. */
-        boolean holdsDeletedFiles();
+        /** Returns the size of the merged segments whose disk space the snapshot keeps in use. */
+        long deletedBytes();
 
         /** Releases one reference. */
         @Override
@@ -257,8 +260,8 @@ public interface RecordStore extends AutoCloseable {
         /** Returns whether to merge segments even for a small gain. */
         boolean isDefragmenting();
 
-/** Returns whether to merge the segments with the most garbage even if none is half garbage. */
-boolean isShortOfSpace();
+        /** Returns whether to merge the segments with the most garbage even if none is half garbage. */
+        boolean isShortOfSpace();
 
         /** Returns whether a reader can still reach a change. */
         boolean isReachable(long address, StoredRecord change);

@@ -5,6 +5,7 @@
 package dev.nightjar.core.watch;
 
 import dev.nightjar.common.fs.ReadLimiter;
+import dev.nightjar.core.mvcc.Retention;
 import dev.nightjar.core.watch.catchup.ChunkedResponse;
 import dev.nightjar.core.watch.history.WatchHistory;
 import dev.nightjar.core.watch.model.EventBatch;
@@ -36,11 +37,17 @@ final class ChunkedSender {
         @Nullable
         Watcher watcher;
 
-        private @Nullable ChunkedResponse response;
+        private volatile @Nullable ChunkedResponse response;
         private @Nullable ChunkedResponse beingRead;
 
         /** Whether the stall timer is running. It is not restarted when a response is aborted and retried. */
         private boolean stalled;
+
+        /** Thread-safe. */
+        Retention retention() {
+            ChunkedResponse current = response;
+            return current == null ? Retention.NONE : current.retention();
+        }
 
         void clear() {
             waiting.clear();

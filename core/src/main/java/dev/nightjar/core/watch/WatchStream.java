@@ -4,6 +4,7 @@
  */
 package dev.nightjar.core.watch;
 
+import dev.nightjar.core.mvcc.Retention;
 import dev.nightjar.core.watch.history.WatchHistory;
 import dev.nightjar.core.watch.model.WatchCreate;
 import dev.nightjar.core.watch.model.WatcherState;
@@ -114,6 +115,11 @@ public final class WatchStream {
         }
         boolean atCursor = watcher.state() == WatcherState.SYNCED && stream.pending.isEmpty();
         return Math.max(watcher.nextRevision() - 1, atCursor ? notifier.cursor() : 0);
+    }
+
+    /** Returns what this stream keeps from being reclaimed. Thread-safe. */
+    public Retention retention() {
+        return stream.chunked.retention();
     }
 
     /** Returns whether all watchers of the stream are synced. */

@@ -36,8 +36,8 @@ public final class MemoryRecordStore implements RecordStore {
             public void retain() {}
 
             @Override
-            public boolean holdsDeletedFiles() {
-                return false;
+            public long deletedBytes() {
+                return 0;
             }
 
             @Override
@@ -62,6 +62,11 @@ public final class MemoryRecordStore implements RecordStore {
                 return () -> each.hasNext() ? each.next() : null;
             }
         };
+    }
+
+    @Override
+    public long bytesBetween(long fromRevision, long toRevision) {
+        return 0;
     }
 
     @Override

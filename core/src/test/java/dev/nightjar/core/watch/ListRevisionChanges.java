@@ -7,6 +7,7 @@ package dev.nightjar.core.watch;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.core.mvcc.Change;
+import dev.nightjar.core.mvcc.Retention;
 import dev.nightjar.core.mvcc.RevisionChanges;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -35,6 +36,11 @@ final class ListRevisionChanges implements RevisionChanges {
     public @Nullable Change next() {
         assertThat(closed).as("read after close").isFalse();
         return at == changes.size() ? null : changes.get(at++);
+    }
+
+    @Override
+    public Retention retention() {
+        return Retention.NONE;
     }
 
     @Override

@@ -4,7 +4,6 @@
  */
 package dev.nightjar.server.node;
 
-import dev.nightjar.server.node.maintenance.QuotaUsage;
 import static dev.nightjar.server.node.NodeThreads.repeat;
 
 import dev.nightjar.api.etcdserverpb.Member;
@@ -50,6 +49,8 @@ import dev.nightjar.server.node.maintenance.AutoCompaction;
 import dev.nightjar.server.node.maintenance.AutoDisarm;
 import dev.nightjar.server.node.maintenance.Defragmenter;
 import dev.nightjar.server.node.maintenance.MaintenanceObserver;
+import dev.nightjar.server.node.maintenance.QuotaUsage;
+import dev.nightjar.server.node.maintenance.RetentionLimiter;
 import dev.nightjar.server.node.maintenance.SnapshotTrigger;
 import dev.nightjar.server.node.maintenance.SpaceReclaimer;
 import dev.nightjar.server.node.maintenance.StoreMaintenance;
@@ -131,6 +132,7 @@ public final class Node implements AutoCloseable {
     private final CommitMonitor commits;
     private final ReadBarrier readBarrier;
     private final StoreQuota quota;
+    private final RetentionLimiter retentionLimiter = new RetentionLimiter();
     private final Proposer proposer;
     private final LeaseExpirer leaseExpirer;
     private final RenewalRouter renewals;
@@ -175,7 +177,8 @@ public final class Node implements AutoCloseable {
                     directory,
                     disk,
                     logFiles -> consensusConfig(settings, directory, logFiles, observers),
-                    threads.maintenance, new NodeFiles.StoreLimits(settings.quotaBytes(), settings.budget()));
+                    threads.maintenance,
+                    new NodeFiles.StoreLimits(settings.quotaBytes(), settings.budget()));
             node = new Node(settings, files, threads, network, observers);
             node.startBackgroundTasks();
             eventLoops.forEach(node.watchShards::open);
@@ -287,13 +290,22 @@ public final class Node implements AutoCloseable {
     }
 
     private StoreMaintenance newMaintenance() {
-long self = files.identity().memberId().value();
-return new StoreMaintenance(store(), () -> QuotaUsage.of(store(), quotaBytes(), registries.members().isReplica(self)), threads.maintenance, settings.compaction(), stopped::complete, files.reserve()::lend, System::nanoTime, observer);
-}
+        long self = files.identity().memberId().value();
+        return new StoreMaintenance(
+                store(),
+                () -> QuotaUsage.of(store(), quotaBytes(), registries.members().isReplica(self)),
+                threads.maintenance,
+                settings.compaction(),
+                stopped::complete,
+                files.reserve()::lend,
+                System::nanoTime,
+                observer);
+    }
 
-private StoreQuota newQuota() {
+    private StoreQuota newQuota() {
         return new StoreQuota(
-                files, maintenance::isMerging,
+                files,
+                maintenance::isMerging,
                 registries,
                 readBarrier,
                 this::submit,
@@ -344,6 +356,7 @@ private StoreQuota newQuota() {
                 watchdogMillis,
                 () -> quota.checkAdditions(counts.puts.sum() + counts.leasesGranted.sum(), ticker));
         repeat(ticker, TICK_MILLIS, () -> quota.checkMemory(ticker));
+        repeat(ticker, TICK_MILLIS, () -> quota.checkReaders(retentionLimiter));
         repeat(ticker, TIMEOUT_CHECK_MILLIS, proposer::expirePending);
         repeat(ticker, TICK_MILLIS, proposer::retryPending);
         repeat(ticker, TICK_MILLIS, leaseExpirer::tick);
@@ -448,8 +461,14 @@ private StoreQuota newQuota() {
         proposer.submitAsLeader(term, List.of(PendingWrite.of(type, body, threads.ticker, callback)));
     }
 
+    public RetentionLimiter retentionLimiter() {
+        return retentionLimiter;
+    }
+
     /** See {@link StoreQuota#requestSpace}. */
-public StoreQuota.@Nullable SpaceRequest requestSpace(long costBytes) { return quota.requestSpace(costBytes); }
+    public StoreQuota.@Nullable SpaceRequest requestSpace(long costBytes) {
+        return quota.requestSpace(costBytes);
+    }
 
     /** Calls back with null once all previously acknowledged writes are readable here, or with an error. */
     public void afterReadBarrier(Executor eventLoop, Consumer<@Nullable ApiError> callback) {

@@ -11,6 +11,7 @@ import dev.nightjar.core.auth.Caller;
 import dev.nightjar.core.auth.RequestPermissions;
 import dev.nightjar.server.budget.ResourceBudget.Share;
 import dev.nightjar.server.node.Node;
+import dev.nightjar.server.node.maintenance.RetentionLimiter;
 import dev.nightjar.server.security.tls.CertificateNames;
 import dev.nightjar.server.security.token.AuthHeaders;
 import dev.nightjar.server.security.token.TokenProvider;
@@ -33,6 +34,7 @@ public final class Authenticator {
     private static final String GATEWAY_HEADER = "grpcgateway-accept";
 
     private final Registries registries;
+    private final RetentionLimiter retentionLimiter;
     private final LongSupplier appliedIndex;
     private final AuthBarrier barrier;
     private final TokenProvider tokens;
@@ -42,9 +44,14 @@ public final class Authenticator {
     public Authenticator(Node node, TokenProvider tokens, boolean certificateAuth) {
         this.registries = node.registries();
         this.appliedIndex = () -> node.status().appliedIndex();
+        this.retentionLimiter = node.retentionLimiter();
         this.barrier = AuthBarrier.of(node);
         this.tokens = tokens;
         this.certificateAuth = certificateAuth;
+    }
+
+    RetentionLimiter retentionLimiter() {
+        return retentionLimiter;
     }
 
     CallCredentials credentials(RawCall call, Http2Headers headers, AccessPolicy policy) {

@@ -7,8 +7,11 @@ package dev.nightjar.server.rpc;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.auth.Caller;
 import dev.nightjar.core.auth.RequestPermissions;
+import dev.nightjar.core.mvcc.Retention;
+import dev.nightjar.server.node.maintenance.RetentionLimiter.Registration;
 import dev.nightjar.wire.RawCall;
 import io.grpc.Status;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** Lets a handler check the caller of its call. Confined to the call's event loop. */
@@ -36,6 +39,9 @@ public interface Authorization {
 
     /** Returns the caller as of the last {@link #check}. */
     Caller caller();
+
+    /** Holds the caller to account for what a read retains, until the result is closed; see {@code RetentionLimiter}. */
+    Registration limitRetention(Supplier<Retention> retention, Runnable onEvicted);
 
     /**
      * Requests redelivery of the current message after a read barrier, because this member may not have applied a

@@ -8,6 +8,9 @@ import dev.nightjar.common.Supervisor;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.auth.AuthView;
 import dev.nightjar.core.auth.Caller;
+import dev.nightjar.core.mvcc.Retention;
+import dev.nightjar.server.node.maintenance.RetentionLimiter;
+import dev.nightjar.server.node.maintenance.RetentionLimiter.Registration;
 import dev.nightjar.server.rpc.AccessPolicy.Freshness;
 import dev.nightjar.server.rpc.Authenticator.AuthBarrier.Wait;
 import dev.nightjar.server.rpc.Authenticator.CallCredentials;
@@ -20,6 +23,9 @@ import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
 import io.netty.handler.codec.http2.Http2Headers;
+import io.netty.util.NetUtil;
+import java.net.InetSocketAddress;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -44,6 +50,7 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
     private static final Logger LOG = LoggerFactory.getLogger(AuthorizedCall.class);
 
     private final RawCall transport;
+    private final String method;
     private final Authenticator authenticator;
     private final CallCredentials credentials;
     private final AccessPolicy policy;
@@ -77,12 +84,14 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
     private AuthorizedCall(
             RawCall call,
             Http2Headers headers,
+            String method,
             Authenticator authenticator,
             AccessPolicy policy,
             boolean bidirectional,
             Handler handler) {
         super(call);
         this.transport = call;
+        this.method = method;
         this.authenticator = authenticator;
         this.credentials = authenticator.credentials(call, headers, policy);
         this.policy = policy;
@@ -91,19 +100,20 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
     }
 
     /** Wraps the handler of a method with one request message. The handler starts once the request is authorized. */
-    static RawHandler singleRequest(Authenticator authenticator, AccessPolicy policy, Handler handler) {
+    static RawHandler singleRequest(String method, Authenticator authenticator, AccessPolicy policy, Handler handler) {
         return (call, headers) -> {
-            AuthorizedCall authorized = new AuthorizedCall(call, headers, authenticator, policy, false, handler);
+            AuthorizedCall authorized =
+                    new AuthorizedCall(call, headers, method, authenticator, policy, false, handler);
             authorized.checkHeaders();
             return authorized;
         };
     }
 
     /** Wraps the handler of a bidirectional stream. The handler starts at once and must {@link #check} each message. */
-    static RawHandler bidirectional(Authenticator authenticator, Handler handler) {
+    static RawHandler bidirectional(String method, Authenticator authenticator, Handler handler) {
         return (call, headers) -> {
             AuthorizedCall authorized =
-                    new AuthorizedCall(call, headers, authenticator, AccessPolicy.USER, true, handler);
+                    new AuthorizedCall(call, headers, method, authenticator, AccessPolicy.USER, true, handler);
             if (!call.isAuthenticated()) {
                 AuthView view = authenticator.view();
                 authorized.markConnection(view, authorized.credentials.caller(view));
@@ -144,6 +154,18 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
     }
 
     /** Gives the connection its full share of the request budget if the caller is a valid user or auth is disabled. */
+    @Override
+    public Registration limitRetention(Supplier<Retention> retention, Runnable onEvicted) {
+        return authenticator.retentionLimiter().register(eventLoop(), this::client, retention, onEvicted);
+    }
+
+    private RetentionLimiter.Client client() {
+        String address = remoteAddress() instanceof InetSocketAddress inet
+                ? NetUtil.toSocketAddressString(inet)
+                : remoteAddress().toString();
+        return new RetentionLimiter.Client(address, caller.user(), method);
+    }
+
     private void markConnection(AuthView view, @Nullable Caller current) {
         if (current != null && view.checkUser(current) == null && view.checkNotRevoked(current) == null) {
             markAuthenticated();

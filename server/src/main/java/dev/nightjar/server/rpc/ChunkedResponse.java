@@ -6,6 +6,7 @@ package dev.nightjar.server.rpc;
 
 import dev.nightjar.core.mvcc.ChunkedRead;
 import dev.nightjar.core.mvcc.RangeCursor;
+import dev.nightjar.server.node.maintenance.RetentionLimiter.Registration;
 import dev.nightjar.wire.RawCall;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
@@ -17,7 +18,7 @@ import java.util.function.LongSupplier;
  * One large response message, which a {@link ChunkSender} sends in parts.
  *
  * <p>The message length is sent first, so after an error the client has a partial message and a status. That happens
- * if the store fails or is closed, or if the client is below the {@link MinReadRate}.
+ * if the store fails or is closed, or if the client retains too much or is below the {@link MinReadRate}.
  */
 public final class ChunkedResponse implements ChunkSender.Source {
 
@@ -107,7 +108,8 @@ public final class ChunkedResponse implements ChunkSender.Source {
     }
 
     void start() {
-        minReadRate.monitor(raw, () -> sentBytes, call::isClosed, this::onTooSlow);
+        Registration registration = call.limitRetention(body::retention);
+        minReadRate.monitor(raw, () -> sentBytes, call::isClosed, () -> onTooSlow(registration));
         advance();
     }
 
@@ -160,9 +162,9 @@ public final class ChunkedResponse implements ChunkSender.Source {
         body.close();
     }
 
-    private void onTooSlow() {
+    private void onTooSlow(Registration registration) {
         if (body.blocksCompaction()) {
-            call.finish(TOO_SLOW);
+            registration.evict();
         }
     }
 }

@@ -64,17 +64,17 @@ public final class ServiceRegistry {
     public void rawUnary(MethodDescriptor<?, ?> method, AccessPolicy policy, UnaryCall.Handler handler) {
         CallLog log = CallLog.of(method.getFullMethodName(), slowThreshold);
         Authorization.Handler start = (call, authorization) -> new UnaryCall(call, authorization, log, handler);
-        put(method, false, AuthorizedCall.singleRequest(authenticator, policy, start));
+        put(method, false, AuthorizedCall.singleRequest(method.getFullMethodName(), authenticator, policy, start));
     }
 
     /** Registers a method with one request and a stream of responses. */
     public void serverStream(MethodDescriptor<?, ?> method, AccessPolicy policy, Authorization.Handler handler) {
-        put(method, true, AuthorizedCall.singleRequest(authenticator, policy, handler));
+        put(method, true, AuthorizedCall.singleRequest(method.getFullMethodName(), authenticator, policy, handler));
     }
 
     /** Registers a bidirectional stream. Its handler must {@linkplain Authorization#check check} each message. */
     public void bidirectional(MethodDescriptor<?, ?> method, Authorization.Handler handler) {
-        put(method, true, AuthorizedCall.bidirectional(authenticator, handler));
+        put(method, true, AuthorizedCall.bidirectional(method.getFullMethodName(), authenticator, handler));
     }
 
     private void put(MethodDescriptor<?, ?> method, boolean stream, RawHandler handler) {

@@ -4,7 +4,6 @@
  */
 package dev.nightjar.server.rpc;
 
-import dev.nightjar.server.node.maintenance.StoreQuota;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
 import com.google.protobuf.MessageLite;
@@ -15,7 +14,10 @@ import dev.nightjar.core.ProtoParser;
 import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.auth.Caller;
+import dev.nightjar.core.mvcc.Retention;
 import dev.nightjar.server.node.Node;
+import dev.nightjar.server.node.maintenance.RetentionLimiter.Registration;
+import dev.nightjar.server.node.maintenance.StoreQuota;
 import dev.nightjar.server.node.proposal.PendingWrite;
 import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.ResponsePool;
@@ -62,6 +64,7 @@ public final class UnaryCall implements RawCall.Listener {
     private Authorization.@Nullable Check responseCheck;
     private @Nullable ChunkedResponse chunkedResponse;
     private @Nullable Runnable memoryWaiter;
+    private @Nullable Registration registration;
     private @Nullable Runnable abortHandler;
     private @Nullable Runnable releaseActions;
 
@@ -178,6 +181,12 @@ public final class UnaryCall implements RawCall.Listener {
         return responseCheck == null || reauthorize(responseCheck);
     }
 
+    /** Fails the call if its read retains too much before the call is closed. Call at most once, on an open call. */
+    public Registration limitRetention(Supplier<Retention> retention) {
+        registration = authorization.limitRetention(retention, () -> finish(ChunkedResponse.TOO_SLOW));
+        return registration;
+    }
+
     // Asynchronous steps
 
     /** Runs a step outside {@link #onMessage}, and fails the call if it throws. */
@@ -231,20 +240,22 @@ public final class UnaryCall implements RawCall.Listener {
      * Runs a step once the store has space for a write, which is normally at once. A waiting request counts against the
      * request budget, so the step must not retain more than the message.
      */
-public void afterQuotaCheck(Node node, long costBytes, Consumer<ApiError> onRejected, Runnable step) {
-StoreQuota.SpaceRequest request = node.requestSpace(costBytes);
-if (request == null) { step.run(); } else {
-awaitSpace(request, error -> runStep(error == null ? step : () -> onRejected.accept(error)));
-}
-}
+    public void afterQuotaCheck(Node node, long costBytes, Consumer<ApiError> onRejected, Runnable step) {
+        StoreQuota.SpaceRequest request = node.requestSpace(costBytes);
+        if (request == null) {
+            step.run();
+        } else {
+            awaitSpace(request, error -> runStep(error == null ? step : () -> onRejected.accept(error)));
+        }
+    }
 
-private void awaitSpace(StoreQuota.SpaceRequest request, Consumer<@Nullable ApiError> callback) {
-if (!closed && !request.tryComplete(call.eventLoop(), callback)) {
-CallTasks.retryLater(call, () -> runStep(() -> awaitSpace(request, callback)));
-}
-}
+    private void awaitSpace(StoreQuota.SpaceRequest request, Consumer<@Nullable ApiError> callback) {
+        if (!closed && !request.tryComplete(call.eventLoop(), callback)) {
+            CallTasks.retryLater(call, () -> runStep(() -> awaitSpace(request, callback)));
+        }
+    }
 
-/** Like {@link CallTasks#tryOffload}, but fails the call if the work is rejected or throws. */
+    /** Like {@link CallTasks#tryOffload}, but fails the call if the work is rejected or throws. */
     public void offload(Executor executor, Supplier<Runnable> work) {
         boolean accepted = CallTasks.tryOffload(call, executor, () -> {
             try {
@@ -358,6 +369,9 @@ CallTasks.retryLater(call, () -> runStep(() -> awaitSpace(request, callback)));
 
     private void close() {
         closed = true;
+        if (registration != null) {
+            registration.close();
+        }
         call.memory().release();
         ChunkedResponse response = chunkedResponse;
         if (response != null) {

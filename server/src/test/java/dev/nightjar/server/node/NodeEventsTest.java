@@ -4,7 +4,6 @@
  */
 package dev.nightjar.server.node;
 
-import dev.nightjar.server.node.maintenance.QuotaUsage;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.consensus.ConsensusStatus;
@@ -14,6 +13,7 @@ import dev.nightjar.core.lease.Lessor;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.server.TestStore;
 import dev.nightjar.server.node.maintenance.MaintenanceObserver;
+import dev.nightjar.server.node.maintenance.QuotaUsage;
 import dev.nightjar.server.node.maintenance.StoreMaintenance;
 import dev.nightjar.server.node.proposal.ManualScheduler;
 import java.io.IOException;
@@ -39,7 +39,8 @@ final class NodeEventsTest {
     void open() throws IOException {
         store = TestStore.open(directory);
         StoreMaintenance maintenance = new StoreMaintenance(
-                store, () -> QuotaUsage.of(store, Long.MAX_VALUE, false),
+                store,
+                () -> QuotaUsage.of(store, Long.MAX_VALUE, false),
                 new ManualScheduler(),
                 TestNodes.DEFAULT_COMPACTION,
                 failure -> {},

@@ -4,7 +4,6 @@
  */
 package dev.nightjar.server.node;
 
-import java.util.Objects;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -29,6 +28,7 @@ import java.util.AbstractList;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.regex.Pattern;
@@ -247,8 +247,9 @@ final class NodeTest {
     void exceeded_quota_rejects_the_write_and_raises_the_alarm() throws Exception {
         try (Node node = start(1)) {
             CompletableFuture<@Nullable ApiError> error = new CompletableFuture<>();
-assertThat(node.requestSpace(0)).isNull();
-assertThat(Objects.requireNonNull(node.requestSpace(1)).tryComplete(Runnable::run, error::complete)).isTrue();
+            assertThat(node.requestSpace(0)).isNull();
+            assertThat(Objects.requireNonNull(node.requestSpace(1)).tryComplete(Runnable::run, error::complete))
+                    .isTrue();
             assertThat(error.get()).isEqualTo(ApiError.NO_SPACE);
             assertThat(node.alarms().all().iterator().next().getMemberID()).isEqualTo(SELF.value());
         }

@@ -6,7 +6,11 @@ package dev.nightjar.server.rpc;
 
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.auth.Caller;
+import dev.nightjar.core.mvcc.Retention;
+import dev.nightjar.server.node.maintenance.RetentionLimiter;
+import dev.nightjar.server.node.maintenance.RetentionLimiter.Registration;
 import io.grpc.Status;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** The authorization of a call while authentication is disabled. */
@@ -26,6 +30,12 @@ public enum NoAuth implements Authorization {
     @Override
     public boolean retryAfterBarrier(boolean needsQuorum) {
         return false;
+    }
+
+    @Override
+    public Registration limitRetention(Supplier<Retention> retention, Runnable onEvicted) {
+        return new RetentionLimiter()
+                .register(Runnable::run, () -> new RetentionLimiter.Client("test", "", "test"), retention, onEvicted);
     }
 
     @Override

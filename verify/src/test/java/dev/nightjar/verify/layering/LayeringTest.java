@@ -142,7 +142,7 @@ class LayeringTest {
         "server, server.dns, ''",
         "server, server.security, server.config server.dns server.logging",
         "server, server.peer, server.config server.logging",
-        "server, server.node, server.budget server.peer",
+        "server, server.node, server.budget server.logging server.peer",
         "server, server.integrity, server.node server.peer",
         "server, server.bootstrap, server.config server.dns server.http server.node server.security",
         "server, server.rpc, server.budget server.node server.config server.security",

@@ -45,8 +45,8 @@ public final class SegmentLog implements RecordStore {
     /** Large enough to keep the file count low, small enough for garbage to be reclaimed soon. */
     public static final long SEGMENT_BYTES = 64L << 20;
 
-private static final long MIN_SEGMENT_BYTES = 64 << 10;
-private static final int SEGMENTS_PER_QUOTA = 32;
+    private static final long MIN_SEGMENT_BYTES = 64 << 10;
+    private static final int SEGMENTS_PER_QUOTA = 32;
 
     private static final Logger LOG = LoggerFactory.getLogger(SegmentLog.class);
 
@@ -213,11 +213,11 @@ private static final int SEGMENTS_PER_QUOTA = 32;
     }
 
     /** Returns the segment size for a quota, so that the active segment, which cannot be merged, is a small part of it. */
-public static long segmentBytesFor(long quotaBytes) {
-return Math.clamp(quotaBytes / SEGMENTS_PER_QUOTA, MIN_SEGMENT_BYTES, SEGMENT_BYTES);
-}
+    public static long segmentBytesFor(long quotaBytes) {
+        return Math.clamp(quotaBytes / SEGMENTS_PER_QUOTA, MIN_SEGMENT_BYTES, SEGMENT_BYTES);
+    }
 
-/** Returns whether a log creates an entry of this name in {@link Options#directory}. */
+    /** Returns whether a log creates an entry of this name in {@link Options#directory}. */
     public static boolean isOwnName(String name) {
         return StoreDirectory.isOwnName(name);
     }
@@ -247,6 +247,12 @@ return Math.clamp(quotaBytes / SEGMENTS_PER_QUOTA, MIN_SEGMENT_BYTES, SEGMENT_BY
     @Override
     public long sizeBytes() {
         return segments.table().sizeBytes();
+    }
+
+    @Override
+    public long bytesBetween(long fromRevision, long toRevision) {
+        SegmentTable table = segments.table();
+        return table.bytesBefore(toRevision) - table.bytesBefore(fromRevision);
     }
 
     @Override

@@ -4,7 +4,6 @@
  */
 package dev.nightjar.core.storage.log;
 
-import java.util.Comparator;
 import dev.nightjar.core.storage.Frame;
 import dev.nightjar.core.storage.FrameFormat;
 import dev.nightjar.core.storage.FrameInfo;
@@ -20,6 +19,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.atomic.AtomicLong;
@@ -61,12 +61,12 @@ final class SegmentMerger {
     private static final int DEFRAGMENT_DIVISOR = 16;
 
     /** A store that is short of space merges segments that are at least this fraction (1/n) garbage. */
-private static final int SHORTAGE_DIVISOR = 32;
+    private static final int SHORTAGE_DIVISOR = 32;
 
-/** A neighbor joins a greedy merge if its share of garbage is this close to the largest. */
-private static final double NEIGHBOR_FACTOR = 0.75;
+    /** A neighbor joins a greedy merge if its share of garbage is this close to the largest. */
+    private static final double NEIGHBOR_FACTOR = 0.75;
 
-private static final int FRAME_BYTES = 256 << 10;
+    private static final int FRAME_BYTES = 256 << 10;
     /** Limits unsynced output, because flushing a whole file at once would stall other fsyncs. */
     private static final int UNSYNCED_BYTES = 256 << 10;
     /** A sweep starts when blocked tombstones exceed both one segment and this fraction (1/n) of the log. */
@@ -81,14 +81,14 @@ private static final int FRAME_BYTES = 256 << 10;
     }
 
     /** A sealed segment and the number of bytes that a merge would keep. */
-private record Candidate(Segment segment, long liveBytes) {
-double garbageShare() {
-long gain = segment.end() - SegmentHeader.BYTES - liveBytes;
-return gain < MIN_GAIN_BYTES ? 0 : (double) gain / segment.end();
-}
-}
+    private record Candidate(Segment segment, long liveBytes) {
+        double garbageShare() {
+            long gain = segment.end() - SegmentHeader.BYTES - liveBytes;
+            return gain < MIN_GAIN_BYTES ? 0 : (double) gain / segment.end();
+        }
+    }
 
-/** Replaces the source segments with the complete merged segment. */
+    /** Replaces the source segments with the complete merged segment. */
     @FunctionalInterface
     interface Installer {
         void install(Segment merged, List<Segment> sources) throws IOException;
@@ -194,7 +194,9 @@ return gain < MIN_GAIN_BYTES ? 0 : (double) gain / segment.end();
         indexCompactedRevision = index.indexCompactedRevision();
         defragmenting = index.isDefragmenting();
         sources = chooseSources(table);
-if (sources.isEmpty() && index.isShortOfSpace()) { sources = chooseGreedily(table); }
+        if (sources.isEmpty() && index.isShortOfSpace()) {
+            sources = chooseGreedily(table);
+        }
         if (sources.isEmpty()) {
             return false;
         }
@@ -246,53 +248,59 @@ if (sources.isEmpty() && index.isShortOfSpace()) { sources = chooseGreedily(tabl
             blockedTombstoneBytes += segment.usage().releasedTombstones();
         }
         long sweepThresholdBytes = defragmenting ? MIN_GAIN_BYTES : Math.max(segmentBytes, bytes / SWEEP_DIVISOR);
-        if (sweepRevision == NO_SWEEP && blockedTombstoneBytes > sweepThresholdBytes && indexSnapshots.cleanRevision() >= indexCompactedRevision) {
-sweepRevision = indexCompactedRevision;
-}
-return sweep(table);
-}
+        if (sweepRevision == NO_SWEEP
+                && blockedTombstoneBytes > sweepThresholdBytes
+                && indexSnapshots.cleanRevision() >= indexCompactedRevision) {
+            sweepRevision = indexCompactedRevision;
+        }
+        return sweep(table);
+    }
 
-/** Returns the run with the largest share of garbage, unless so many tombstones are blocked that a sweep is due. */
-private List<Segment> chooseGreedily(SegmentTable table) {
-int liveRowsSequence = liveRowsSequence(table);
-long cleanAfterSweep = Math.min(indexCompactedRevision, indexSnapshots.cleanRevision());
-long cleanBefore = cleanAfterSweep;
-long sweepGainBytes = 0;
-List<Candidate> candidates = new ArrayList<>();
-for (int i = 0; i < table.count() - 1 && table.get(i).isSealed(); i++) {
-Segment segment = table.get(i);
-boolean obsoleteRows = segment.header().firstSequence() < liveRowsSequence;
-long liveBytes = segment.liveBytes(obsoleteRows, cleanBefore);
-candidates.add(new Candidate(segment, liveBytes));
-sweepGainBytes += liveBytes - segment.liveBytes(obsoleteRows, cleanAfterSweep);
-cleanBefore = Math.min(cleanBefore, segment.cleanRevision());
-}
-if (sweepGainBytes > table.sizeBytes() / SHORTAGE_DIVISOR) {
-sweepRevision = cleanAfterSweep;
-return sweep(table);
-}
-return candidates.stream().max(Comparator.comparingDouble(Candidate::garbageShare))
-.filter(best -> best.garbageShare() * SHORTAGE_DIVISOR >= 1)
-.map(best -> withNeighbors(best, candidates)).orElse(List.of());
-}
+    /** Returns the run with the largest share of garbage, unless so many tombstones are blocked that a sweep is due. */
+    private List<Segment> chooseGreedily(SegmentTable table) {
+        int liveRowsSequence = liveRowsSequence(table);
+        long cleanAfterSweep = Math.min(indexCompactedRevision, indexSnapshots.cleanRevision());
+        long cleanBefore = cleanAfterSweep;
+        long sweepGainBytes = 0;
+        List<Candidate> candidates = new ArrayList<>();
+        for (int i = 0; i < table.count() - 1 && table.get(i).isSealed(); i++) {
+            Segment segment = table.get(i);
+            boolean obsoleteRows = segment.header().firstSequence() < liveRowsSequence;
+            long liveBytes = segment.liveBytes(obsoleteRows, cleanBefore);
+            candidates.add(new Candidate(segment, liveBytes));
+            sweepGainBytes += liveBytes - segment.liveBytes(obsoleteRows, cleanAfterSweep);
+            cleanBefore = Math.min(cleanBefore, segment.cleanRevision());
+        }
+        if (sweepGainBytes > table.sizeBytes() / SHORTAGE_DIVISOR) {
+            sweepRevision = cleanAfterSweep;
+            return sweep(table);
+        }
+        return candidates.stream()
+                .max(Comparator.comparingDouble(Candidate::garbageShare))
+                .filter(best -> best.garbageShare() * SHORTAGE_DIVISOR >= 1)
+                .map(best -> withNeighbors(best, candidates))
+                .orElse(List.of());
+    }
 
-/** Adds neighbors that are cheap to merge, because a segment that is always merged alone keeps shrinking. */
-private List<Segment> withNeighbors(Candidate best, List<Candidate> candidates) {
-int from = candidates.indexOf(best);
-int to = from + 1;
-long freeBytes = segmentBytes - best.liveBytes;
-for (; from > 0 && joins(candidates.get(from - 1), best, freeBytes); from--) {
-freeBytes -= candidates.get(from - 1).liveBytes;
-}
-for (; to < candidates.size() && joins(candidates.get(to), best, freeBytes); to++) {
-freeBytes -= candidates.get(to).liveBytes;
-}
-return candidates.subList(from, to).stream().map(Candidate::segment).toList();
-}
+    /** Adds neighbors that are cheap to merge, because a segment that is always merged alone keeps shrinking. */
+    private List<Segment> withNeighbors(Candidate best, List<Candidate> candidates) {
+        int from = candidates.indexOf(best);
+        int to = from + 1;
+        long freeBytes = segmentBytes - best.liveBytes;
+        for (; from > 0 && joins(candidates.get(from - 1), best, freeBytes); from--) {
+            freeBytes -= candidates.get(from - 1).liveBytes;
+        }
+        for (; to < candidates.size() && joins(candidates.get(to), best, freeBytes); to++) {
+            freeBytes -= candidates.get(to).liveBytes;
+        }
+        return candidates.subList(from, to).stream().map(Candidate::segment).toList();
+    }
 
-private boolean joins(Candidate neighbor, Candidate best, long freeBytes) {
-return neighbor.liveBytes <= freeBytes && (neighbor.liveBytes < segmentBytes / SMALL_DIVISOR || neighbor.garbageShare() >= best.garbageShare() * NEIGHBOR_FACTOR);
-}
+    private boolean joins(Candidate neighbor, Candidate best, long freeBytes) {
+        return neighbor.liveBytes <= freeBytes
+                && (neighbor.liveBytes < segmentBytes / SMALL_DIVISOR
+                        || neighbor.garbageShare() >= best.garbageShare() * NEIGHBOR_FACTOR);
+    }
 
     /**
      * Returns the segments starting at {@code from} that are half garbage (less when defragmenting), or an empty list

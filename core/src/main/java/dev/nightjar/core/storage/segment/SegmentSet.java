@@ -142,7 +142,7 @@ public final class SegmentSet {
         for (Segment segment : before.segments()) {
             if (!after.contains(segment)) {
                 List<SegmentTable> tables = earlierWith(segment);
-                tables.forEach(SegmentTable::markFileDeleted);
+                tables.forEach(each -> each.markFileDeleted(segment));
                 unmapper.add(segment.mapping(), tables, segment.end());
             }
         }

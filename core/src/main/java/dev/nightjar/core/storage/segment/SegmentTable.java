@@ -13,6 +13,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Predicate;
 import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
@@ -34,7 +35,7 @@ public final class SegmentTable implements RecordStore.Snapshot {
     private final List<Segment> retired;
     private final RefCount references = new RefCount();
     private final Runnable onRelease;
-    private volatile boolean hasDeletedFiles;
+    private final AtomicLong deletedBytes = new AtomicLong();
 
     /** Creates a table whose segments the caller unmaps. */
     public SegmentTable(List<Segment> order) {
@@ -100,8 +101,8 @@ public final class SegmentTable implements RecordStore.Snapshot {
         return references.isReleased();
     }
 
-    void markFileDeleted() {
-        hasDeletedFiles = true;
+    void markFileDeleted(Segment segment) {
+        deletedBytes.addAndGet(segment.end());
     }
 
     @Override
@@ -110,8 +111,8 @@ public final class SegmentTable implements RecordStore.Snapshot {
     }
 
     @Override
-    public boolean holdsDeletedFiles() {
-        return hasDeletedFiles;
+    public long deletedBytes() {
+        return deletedBytes.get();
     }
 
     @Override
@@ -138,6 +139,16 @@ public final class SegmentTable implements RecordStore.Snapshot {
         long bytes = 0;
         for (Segment segment : order) {
             bytes += segment.end();
+        }
+        return bytes;
+    }
+
+    /** Returns the approximate size of the log before a revision. Reads no mapped bytes. */
+    public long bytesBefore(long revision) {
+        int containing = floorIndex(SegmentHeader::firstRevision, revision);
+        long bytes = order[containing].seek(revision);
+        for (int i = 0; i < containing; i++) {
+            bytes += order[i].end();
         }
         return bytes;
     }

@@ -5,6 +5,7 @@
 package dev.nightjar.core.watch.catchup;
 
 import dev.nightjar.core.mvcc.Change;
+import dev.nightjar.core.mvcc.Retention;
 import dev.nightjar.core.mvcc.RevisionChanges;
 import dev.nightjar.core.watch.history.WatchHistory;
 import dev.nightjar.core.watch.model.EventBatch;
@@ -51,7 +52,7 @@ public final class ChunkedResponse {
     private final List<byte @Nullable []> prevKvs = new ArrayList<>();
 
     private Phase phase = Phase.MEASURING;
-    private @Nullable RevisionChanges reader;
+    private volatile @Nullable RevisionChanges reader;
     private long lastRevision;
     private long measuredBytes;
     private long producedBytes;
@@ -123,6 +124,12 @@ public final class ChunkedResponse {
         chunk = null;
         started = true;
         return taken;
+    }
+
+    /** Returns what this response keeps from being reclaimed. Thread-safe. */
+    public Retention retention() {
+        RevisionChanges open = reader;
+        return open == null ? Retention.NONE : open.retention();
     }
 
     /** Releases the snapshot. Must not run concurrently with {@link #read}. */

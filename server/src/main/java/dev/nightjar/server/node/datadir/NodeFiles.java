@@ -56,9 +56,9 @@ public final class NodeFiles implements AutoCloseable {
     private @Nullable PeerIdentities peerIdentities;
 
     /** The disk space and the memory that the store may use. */
-public record StoreLimits(long quotaBytes, ResourceBudget budget) {}
+    public record StoreLimits(long quotaBytes, ResourceBudget budget) {}
 
-private NodeFiles(
+    private NodeFiles(
             DataDirectory directory,
             MemberDisk disk,
             Function<FileSystem, ConsensusConfig> consensusConfig,
@@ -121,7 +121,8 @@ private NodeFiles(
                 syncExecutor,
                 limits.budget().nativeFrameBytes()));
         long checkedNanos = System.nanoTime();
-        MvccStore opened = MvccStore.open(segments, syncExecutor, limits.budget().historyBytes(), leases);
+        MvccStore opened =
+                MvccStore.open(segments, syncExecutor, limits.budget().historyBytes(), leases);
         LOG.atInfo()
                 .addKeyValue("path", directory.store().toString())
                 .addKeyValue("keys", opened.keyCount())

@@ -5,6 +5,7 @@
 package dev.nightjar.server.node.maintenance;
 
 import dev.nightjar.core.mvcc.MvccStore;
+import dev.nightjar.core.mvcc.Retention;
 
 /**
  * The size of the store relative to its quota, and the thresholds at which reclaiming garbage gets more important.
@@ -25,15 +26,33 @@ public record QuotaUsage(long sizeBytes, long inUseBytes, long quotaBytes) {
     /** Allows for a few large writes, and for obsolete rows, under a very small quota. */
     private static final long MIN_OVERRUN_BYTES = 4 << 20;
 
+    /** Readers may retain this fraction (1/n) of the quota. */
+    private static final int RETENTION_DIVISOR = 4;
+
+    /** Stands in for a larger or disabled quota when limiting readers, unless the store exceeds it. */
+    private static final long MAX_RETENTION_BASE_BYTES = 8L << 30;
+
     /** @param replica whether the member is a read replica, whose data may exceed its own quota */
     public static QuotaUsage of(MvccStore store, long quotaBytes, boolean replica) {
         long inUseBytes = store.sizeInUseBytes();
-        return new QuotaUsage(store.sizeBytes(), inUseBytes, replica ? Math.max(quotaBytes, inUseBytes + inUseBytes / REPLICA_SLACK_DIVISOR) : quotaBytes);
+        return new QuotaUsage(
+                store.sizeBytes(),
+                inUseBytes,
+                replica ? Math.max(quotaBytes, inUseBytes + inUseBytes / REPLICA_SLACK_DIVISOR) : quotaBytes);
     }
 
     /** Returns whether this much data is so close to the quota that writes do not wait for merges. */
     boolean isFilledBy(long bytes) {
         return bytes >= quotaBytes - quotaBytes / MARGIN_DIVISOR;
+    }
+
+    /**
+     * Returns what readers may retain. History counts as data, and may take half of the space that is free without it.
+     * Deleted files may be as large as the store, so that a backup survives merges of all segments.
+     */
+    Retention retentionLimit() {
+        long shareBytes = Math.min(quotaBytes, Math.max(sizeBytes, MAX_RETENTION_BASE_BYTES)) / RETENTION_DIVISOR;
+        return new Retention(Math.clamp(quotaBytes - inUseBytes, 0, shareBytes), Math.max(shareBytes, sizeBytes));
     }
 
     /** Returns whether garbage takes more than half of the space that the data leaves. */

@@ -4,8 +4,6 @@
  */
 package dev.nightjar.server.node.maintenance;
 
-import java.util.concurrent.CountDownLatch;
-import java.util.function.Supplier;
 import dev.nightjar.common.Throttle;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.mvcc.KvHash;
@@ -17,6 +15,7 @@ import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
@@ -25,6 +24,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -43,7 +43,10 @@ public final class StoreMaintenance {
     /** Bounds how much of the Raft log is replayed after a power loss. */
     private static final long SYNC_INTERVAL_SECONDS = 5;
 
-    /** The retry delay for a compaction blocked by a long read, and for a merge that found the disk full. */
+    /** The retry delay for a compaction blocked by a long read. Writes may be waiting for it. */
+    private static final long BLOCKED_RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+
+    /** The retry delay for a merge that found the disk full. */
     private static final long RETRY_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     private static final int THROTTLE_DELAY_FACTOR = 12;
@@ -61,22 +64,22 @@ public final class StoreMaintenance {
     private static final long INDEX_SNAPSHOT_SLICE_GAP_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
 
     /** Small segments would otherwise make an index snapshot due many times per second. */
-private static final long MIN_INDEX_SNAPSHOT_GAP_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
+    private static final long MIN_INDEX_SNAPSHOT_GAP_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
 
-/** Index steps per slice near the quota, which together take about as long as one step of a merge. */
-private static final int URGENT_STEPS = 32;
+    /** Index steps per slice near the quota, which together take about as long as one step of a merge. */
+    private static final int URGENT_STEPS = 32;
 
-/** Between compactions, a store that is short of space looks for a merge after growing by this fraction (1/n). */
-private static final int MERGE_CHECK_DIVISOR = 128;
+    /** Between compactions, a store that is short of space looks for a merge after growing by this fraction (1/n). */
+    private static final int MERGE_CHECK_DIVISOR = 128;
 
-/** The longest wait of the apply thread per batch, which is short enough for reads and lease renewals. */
-private static final long MAX_WRITE_STALL_MILLIS = 100;
+    /** The longest wait of the apply thread per batch, which is short enough for reads and lease renewals. */
+    private static final long MAX_WRITE_STALL_MILLIS = 100;
 
-static final int MAX_COMPACTION_WAITERS = 1000;
+    static final int MAX_COMPACTION_WAITERS = 1000;
     static final int MAX_MERGE_WAITERS = 100;
 
     private final MvccStore store;
-private final Supplier<QuotaUsage> usage;
+    private final Supplier<QuotaUsage> usage;
     private final ScheduledExecutorService executor;
     private final CompactionSettings settings;
     private final Consumer<Throwable> onFatalError;
@@ -93,11 +96,11 @@ private final Supplier<QuotaUsage> usage;
     /** Confined to the apply thread. */
     private long scheduledRevision;
 
-/** The store's size at the last check for a shortage of space. Confined to the apply thread. */
-private long checkedSizeBytes;
+    /** The store's size at the last check for a shortage of space. Confined to the apply thread. */
+    private long checkedSizeBytes;
 
-/** Set by the maintenance thread while merges are far behind; released when they have caught up or ended. */
-private volatile @Nullable CountDownLatch writeStall;
+    /** Set by the maintenance thread while merges are far behind; released when they have caught up or ended. */
+    private volatile @Nullable CountDownLatch writeStall;
 
     private final List<CompactionWaiter> compactionWaiters = new ArrayList<>();
     private final List<Consumer<@Nullable Exception>> mergeWaiters = new ArrayList<>();
@@ -110,7 +113,7 @@ private volatile @Nullable CountDownLatch writeStall;
     private boolean savingIndex;
     private long indexSnapshotStartNanos;
     private long nextIndexSnapshotNanos;
-private long indexSnapshotRevision = -1;
+    private long indexSnapshotRevision = -1;
     private boolean rejectingWaiters;
     private boolean closed;
 
@@ -126,14 +129,16 @@ private long indexSnapshotRevision = -1;
      * @param borrowSpace receives the failure of a merge and returns whether it has freed disk space for a retry
      */
     public StoreMaintenance(
-            MvccStore store, Supplier<QuotaUsage> usage, ScheduledExecutorService executor,
+            MvccStore store,
+            Supplier<QuotaUsage> usage,
+            ScheduledExecutorService executor,
             CompactionSettings settings,
             Consumer<Throwable> onFatalError,
             Predicate<Exception> borrowSpace,
             LongSupplier nanoTime,
             MaintenanceObserver observer) {
         this.store = store;
-this.usage = usage;
+        this.usage = usage;
         this.executor = executor;
         this.settings = settings;
         this.onFatalError = onFatalError;
@@ -169,25 +174,36 @@ this.usage = usage;
             scheduledRevision = store.compactedRevision();
             scheduleCompaction();
         }
-long sizeBytes = store.sizeBytes();
-if (Math.abs(sizeBytes - checkedSizeBytes) > sizeBytes / MERGE_CHECK_DIVISOR) {
-checkedSizeBytes = sizeBytes;
-if (!merging && usage.get().isShortOfSpace()) { tryExecute(this::mergeBetweenCompactions); }
-}
-awaitWriteStall();
-}
+        long sizeBytes = store.sizeBytes();
+        if (Math.abs(sizeBytes - checkedSizeBytes) > sizeBytes / MERGE_CHECK_DIVISOR) {
+            checkedSizeBytes = sizeBytes;
+            if (!merging && usage.get().isShortOfSpace()) {
+                tryExecute(this::mergeBetweenCompactions);
+            }
+        }
+        awaitWriteStall();
+    }
 
-/** Bounds the garbage from writes that other members have admitted, which this member cannot reject. */
-private void awaitWriteStall() {
-CountDownLatch stall = writeStall;
-if (stall != null) {
-try { var _ = stall.await(MAX_WRITE_STALL_MILLIS, TimeUnit.MILLISECONDS); } catch (InterruptedException e) { Thread.currentThread().interrupt(); }
-}
-}
+    /** Bounds the garbage from writes that other members have admitted, which this member cannot reject. */
+    private void awaitWriteStall() {
+        CountDownLatch stall = writeStall;
+        if (stall != null) {
+            try {
+                var _ = stall.await(MAX_WRITE_STALL_MILLIS, TimeUnit.MILLISECONDS);
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
+            }
+        }
+    }
 
-private void setWriteStall(boolean stalled) {
-CountDownLatch stall = writeStall;
-if (stalled && stall == null) { writeStall = new CountDownLatch(1); } else if (!stalled && stall != null) { writeStall = null; stall.countDown(); }
+    private void setWriteStall(boolean stalled) {
+        CountDownLatch stall = writeStall;
+        if (stalled && stall == null) {
+            writeStall = new CountDownLatch(1);
+        } else if (!stalled && stall != null) {
+            writeStall = null;
+            stall.countDown();
+        }
     }
 
     /** Completes on the apply thread once the active segment is sealed. The caller must propose an entry. */
@@ -253,7 +269,7 @@ if (stalled && stall == null) { writeStall = new CountDownLatch(1); } else if (!
     public void close() {
         tryExecute(() -> {
             closed = true;
-setWriteStall(false);
+            setWriteStall(false);
             rejectWaiters();
             completeMergeWaiters(new RejectedExecutionException());
         });
@@ -289,16 +305,16 @@ setWriteStall(false);
             if (finishedOne) {
                 onCompactionFinished(endNanos);
             }
-if (finishedOne && finishedRevision() < store.compactedRevision()) {
-compactionState = CompactionState.RUNNING;
-startMerging(); // frequent compactions may never become idle
-}
+            if (finishedOne && finishedRevision() < store.compactedRevision()) {
+                compactionState = CompactionState.RUNNING;
+                startMerging(); // frequent compactions may never become idle
+            }
             if (hasMore) {
                 compactionState = CompactionState.RUNNING;
                 schedule(this::compactSlice, delayNanos(startNanos, endNanos, false));
             } else if (finishedRevision() < store.compactedRevision()) {
                 compactionState = CompactionState.BLOCKED;
-                schedule(this::compactSlice, RETRY_NANOS);
+                schedule(this::compactSlice, BLOCKED_RETRY_NANOS);
                 if (!mergeWaiters.isEmpty()) {
                     startMerging();
                 }
@@ -312,14 +328,19 @@ startMerging(); // frequent compactions may never become idle
     }
 
     private boolean compactIndex() {
-int steps = 1;
-if (usage.get().isUrgent()) { store.compaction().skipHashes(); steps = URGENT_STEPS; }
-boolean hasMore = true;
-for (int i = 0; i < steps && hasMore; i++) { hasMore = store.compaction().compactIndexStep(settings.batchLimit()); }
-return hasMore;
-}
+        int steps = 1;
+        if (usage.get().isUrgent()) {
+            store.compaction().skipHashes();
+            steps = URGENT_STEPS;
+        }
+        boolean hasMore = true;
+        for (int i = 0; i < steps && hasMore; i++) {
+            hasMore = store.compaction().compactIndexStep(settings.batchLimit());
+        }
+        return hasMore;
+    }
 
-private void onCompactionFinished(long nowNanos) {
+    private void onCompactionFinished(long nowNanos) {
         reportedRevision = finishedRevision();
         observer.onCompactionFinished(nowNanos - compactionStartNanos);
         compactionStartNanos = nowNanos; // another compaction may follow directly
@@ -350,11 +371,13 @@ private void onCompactionFinished(long nowNanos) {
     }
 
     private void mergeBetweenCompactions() {
-if (!merging && compactionState == CompactionState.IDLE) { busySinceNanos = nanoTime.getAsLong(); }
-startMerging();
-}
+        if (!merging && compactionState == CompactionState.IDLE) {
+            busySinceNanos = nanoTime.getAsLong();
+        }
+        startMerging();
+    }
 
-private void startMerging() {
+    private void startMerging() {
         if (!merging) {
             merging = true;
             mergeSlice();
@@ -370,11 +393,13 @@ private void startMerging() {
             boolean defragmenting = !mergeWaiters.isEmpty();
             long startNanos = nanoTime.getAsLong();
             QuotaUsage current = usage.get();
-// A compaction in progress makes merges cheaper, so they wait for it if they can.
-store.compaction().setShortOfSpace(current.isShortOfSpace() && (compactionState != CompactionState.RUNNING || current.isUrgent()));
-boolean hasMore = store.compaction().mergeStep(defragmenting) || unblockTombstones(current);
-setWriteStall(hasMore && current.isOverrun());
-if (hasMore) {
+            // A compaction in progress makes merges cheaper, so they wait for it if they can.
+            store.compaction()
+                    .setShortOfSpace(current.isShortOfSpace()
+                            && (compactionState != CompactionState.RUNNING || current.isUrgent()));
+            boolean hasMore = store.compaction().mergeStep(defragmenting) || unblockTombstones(current);
+            setWriteStall(hasMore && current.isOverrun());
+            if (hasMore) {
                 long endNanos = nanoTime.getAsLong();
                 observer.onMergeSlice(endNanos - startNanos);
                 schedule(this::mergeSlice, delayNanos(startNanos, endNanos, defragmenting));
@@ -391,7 +416,7 @@ if (hasMore) {
             completeMergeWaiters(new IllegalStateException(e));
         } catch (IOException e) {
             setWriteStall(false);
-if (borrowSpace.test(e)) {
+            if (borrowSpace.test(e)) {
                 schedule(this::mergeSlice, RETRY_NANOS);
                 return;
             }
@@ -406,16 +431,20 @@ if (borrowSpace.test(e)) {
      * Starts an index snapshot if garbage that no merge can reclaim fills the quota: tombstones are kept until an index
      * snapshot has been written after their compaction. Returns whether one has started.
      */
-private boolean unblockTombstones(QuotaUsage current) {
-if (!savingIndex && current.isUrgent() && !current.isFilledBy(current.inUseBytes()) && current.isShortOfSpace() && indexSnapshotRevision < finishedRevision()) {
-indexSnapshotStartNanos = nanoTime.getAsLong();
-indexSnapshotRevision = finishedRevision();
-saveIndexSlice();
-}
-return savingIndex;
-}
+    private boolean unblockTombstones(QuotaUsage current) {
+        if (!savingIndex
+                && current.isUrgent()
+                && !current.isFilledBy(current.inUseBytes())
+                && current.isShortOfSpace()
+                && indexSnapshotRevision < finishedRevision()) {
+            indexSnapshotStartNanos = nanoTime.getAsLong();
+            indexSnapshotRevision = finishedRevision();
+            saveIndexSlice();
+        }
+        return savingIndex;
+    }
 
-private void completeMergeWaiters(@Nullable Exception failure) {
+    private void completeMergeWaiters(@Nullable Exception failure) {
         List<Consumer<@Nullable Exception>> waiters = List.copyOf(mergeWaiters);
         mergeWaiters.clear();
         waiters.forEach(waiter -> waiter.accept(failure));
@@ -447,8 +476,9 @@ private void completeMergeWaiters(@Nullable Exception failure) {
             } else if (started) { // otherwise a merge in progress prevented the start
                 long nowNanos = nanoTime.getAsLong();
                 long tookNanos = nowNanos - indexSnapshotStartNanos;
-                nextIndexSnapshotNanos = nowNanos + Math.max(MIN_INDEX_SNAPSHOT_GAP_NANOS, INDEX_SNAPSHOT_BACKOFF_FACTOR * tookNanos);
-indexSnapshotRevision = finishedRevision();
+                nextIndexSnapshotNanos =
+                        nowNanos + Math.max(MIN_INDEX_SNAPSHOT_GAP_NANOS, INDEX_SNAPSHOT_BACKOFF_FACTOR * tookNanos);
+                indexSnapshotRevision = finishedRevision();
                 LOG.atInfo().addKeyValue("took", Duration.ofNanos(tookNanos)).log("saved index snapshot");
             }
         } catch (IOException e) {
@@ -464,8 +494,10 @@ indexSnapshotRevision = finishedRevision();
     /** Records a slice of a compaction or merge and returns the delay before the next one. */
     private long delayNanos(long startNanos, long endNanos, boolean bypassThrottle) {
         throttle.record(endNanos - startNanos, store.publishedRevision(), endNanos);
-        if (usage.get().isUrgent()) { return 0; }
-if (bypassThrottle || isFallingBehind(store.sizeBytes(), store.sizeInUseBytes(), endNanos - busySinceNanos)) {
+        if (usage.get().isUrgent()) {
+            return 0;
+        }
+        if (bypassThrottle || isFallingBehind(store.sizeBytes(), store.sizeInUseBytes(), endNanos - busySinceNanos)) {
             throttle.reset();
         }
         return Math.max(settings.sleepInterval().toNanos(), throttle.remainingNanos(endNanos));

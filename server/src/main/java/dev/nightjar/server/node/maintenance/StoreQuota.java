@@ -4,8 +4,6 @@
  */
 package dev.nightjar.server.node.maintenance;
 
-import java.util.function.BooleanSupplier;
-import java.util.concurrent.TimeUnit;
 import dev.nightjar.api.etcdserverpb.AlarmRequest;
 import dev.nightjar.api.etcdserverpb.AlarmType;
 import dev.nightjar.api.etcdserverpb.Member;
@@ -14,7 +12,8 @@ import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.Registries;
 import dev.nightjar.core.apply.Result;
-import dev.nightjar.server.budget.ResourceBudget;
+import dev.nightjar.core.mvcc.MvccStore;
+import dev.nightjar.core.mvcc.Retention;
 import dev.nightjar.server.budget.ResourceBudget.Share;
 import dev.nightjar.server.node.datadir.NodeFiles;
 import dev.nightjar.server.node.datadir.NodeFiles.StoreLimits;
@@ -23,7 +22,10 @@ import dev.nightjar.server.node.proposal.Proposer;
 import dev.nightjar.server.node.proposal.ReadBarrier;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BiConsumer;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -51,20 +53,17 @@ public final class StoreQuota implements Proposer.SpaceGuard {
     /** A defragmentation is worthwhile if at least this fraction (1/n) of the store is garbage. */
     private static final int GARBAGE_DIVISOR = 16;
 
-    /**
-     * The system property that limits the off-heap key index, in bytes. The start script derives it from the memory
-     * limit.
-     */
-    private static final String MAX_INDEX_BYTES_PROPERTY = "nightjar.maxIndexBytes";
-
     /** After this long, a write that the live data allows may exceed the quota instead of waiting for merges. */
-private static final long MAX_MERGE_WAIT_NANOS = TimeUnit.SECONDS.toNanos(1);
+    private static final long MAX_MERGE_WAIT_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-/** A write that has waited this long for space fails with a retryable error. */
-private static final long MAX_WAIT_NANOS = TimeUnit.SECONDS.toNanos(30);
+    /** A write that has waited this long for space fails with a retryable error. */
+    private static final long MAX_WAIT_NANOS = TimeUnit.SECONDS.toNanos(30);
 
-private final NodeFiles files;
-private final BooleanSupplier isMerging;
+    /** What readers may retain of a resource that is running out. */
+    private static final long SCARCE_RETENTION_BYTES = 1 << 20;
+
+    private final NodeFiles files;
+    private final BooleanSupplier isMerging;
     private final Registries registries;
     private final ReadBarrier readBarrier;
     private final Consumer<PendingWrite> proposer;
@@ -77,10 +76,13 @@ private final BooleanSupplier isMerging;
     private long lastIndexBytes;
     private long lastAdditions;
 
-/** The unfinished check of the writes that read replicas have added. */
-private @Nullable SpaceRequest replicaWrites;
+    /** The unfinished check of the writes that read replicas have added. */
+    private @Nullable SpaceRequest replicaWrites;
 
     private volatile boolean replicaOutOfMemory;
+
+    /** Whether a write has waited for a compaction since the last {@link #checkReaders}. */
+    private final AtomicBoolean compactionAwaited = new AtomicBoolean();
 
     /**
      * The size of the latest write that exceeded the quota, capped so that an oversized one cannot deny headroom
@@ -102,14 +104,16 @@ private @Nullable SpaceRequest replicaWrites;
      * @param tasks runs checks that may block
      */
     public StoreQuota(
-            NodeFiles files, BooleanSupplier isMerging, Registries registries,
+            NodeFiles files,
+            BooleanSupplier isMerging,
+            Registries registries,
             ReadBarrier readBarrier,
             Consumer<PendingWrite> proposer,
             Supplier<CompletableFuture<Boolean>> isClusterOutOfSpace,
             Executor tasks,
             StoreLimits limits) {
         this.files = files;
-this.isMerging = isMerging;
+        this.isMerging = isMerging;
         this.registries = registries;
         this.readBarrier = readBarrier;
         this.proposer = proposer;
@@ -123,13 +127,17 @@ this.isMerging = isMerging;
     }
 
     /** Returns null if a write of the given size can proceed at once; otherwise the request that decides on it. */
-public @Nullable SpaceRequest requestSpace(long costBytes) {
-return costBytes > 0 && ((exceedsQuota(costBytes) && !isReplica()) || isDiskFull()) ? new SpaceRequest(costBytes) : null;
-}
+    public @Nullable SpaceRequest requestSpace(long costBytes) {
+        return costBytes > 0 && ((exceedsQuota(costBytes) && !isReplica()) || isDiskFull())
+                ? new SpaceRequest(costBytes)
+                : null;
+    }
 
-private boolean isDiskFull() { return files.reserve().isInUse() && isClusterPossiblyOutOfSpace(); }
+    private boolean isDiskFull() {
+        return files.reserve().isInUse() && isClusterPossiblyOutOfSpace();
+    }
 
-@Override
+    @Override
     public long maxBytesInFlight() {
         return files.reserve().maxBytesInFlight();
     }
@@ -169,12 +177,18 @@ private boolean isDiskFull() { return files.reserve().isInUse() && isClusterPoss
         if (additions != lastAdditions) {
             if (isClusterOutOfSpace.get().getNow(false)) {
                 ensureAlarm(diskShortage(), ticker, _ -> {});
-            } else if (replicaWrites == null && exceedsQuota(0) && registries.members().hasReplicas() && isVoter()) {
-replicaWrites = new SpaceRequest(0);
-}
-}
-lastAdditions = additions;
-if (replicaWrites != null && (replicaWrites.isAllowedByLiveData() || replicaWrites.tryComplete(ticker, _ -> {}))) { replicaWrites = null; }
+            } else if (replicaWrites == null
+                    && exceedsQuota(0)
+                    && registries.members().hasReplicas()
+                    && isVoter()) {
+                replicaWrites = new SpaceRequest(0);
+            }
+        }
+        lastAdditions = additions;
+        if (replicaWrites != null
+                && (replicaWrites.isAllowedByLiveData() || replicaWrites.tryComplete(ticker, _ -> {}))) {
+            replicaWrites = null;
+        }
     }
 
     /**
@@ -195,6 +209,26 @@ if (replicaWrites != null && (replicaWrites.isAllowedByLiveData() || replicaWrit
         }
         lastHeapBytes = heapBytes;
         lastIndexBytes = indexBytes;
+    }
+
+    /** Evicts the readers that retain more than the quota, the disk and the memory for the index can spare. */
+    public void checkReaders(RetentionLimiter readers) {
+        MvccStore store = files.store();
+        Retention limit = usage().retentionLimit();
+        boolean diskFull = files.reserve().isInUse();
+        long historyBytes = limit.historyBytes();
+        if (compactionAwaited.getAndSet(false) || isAlarmRaised()) {
+            historyBytes = 0;
+        } else if (diskFull
+                || !isWellBelow(store.indexBytes(), indexQuotaBytes)
+                || !isWellBelow(heapBytes(), heapQuotaBytes)) {
+            historyBytes = Math.min(historyBytes, SCARCE_RETENTION_BYTES);
+        }
+        long maxDeletedBytes = diskFull ? SCARCE_RETENTION_BYTES : limit.deletedBytes();
+        long deletedBytes = store.deletedBytes();
+        if (deletedBytes > maxDeletedBytes || store.compaction().indexCompactedRevision() < store.compactedRevision()) {
+            readers.enforce(new Retention(historyBytes, maxDeletedBytes), deletedBytes);
+        }
     }
 
     private void onMemoryExceeded(String reason, Executor ticker) {
@@ -266,14 +300,17 @@ if (replicaWrites != null && (replicaWrites.isAllowedByLiveData() || replicaWrit
         return files.store().sizeBytes() + costBytes >= quotaBytes;
     }
 
-    private QuotaUsage usage() { return QuotaUsage.of(files.store(), quotaBytes, isReplica()); }
+    private QuotaUsage usage() {
+        return QuotaUsage.of(files.store(), quotaBytes, isReplica());
+    }
 
-private boolean exceedsMemory() {
+    private boolean exceedsMemory() {
         return heapBytes() > heapQuotaBytes || files.store().indexBytes() > indexQuotaBytes;
     }
 
     private Shortage quotaShortage(long costBytes) {
-        return new Shortage("exceeded backend quota", () -> usage().isFilledBy(files.store().sizeInUseBytes() + costBytes));
+        return new Shortage(
+                "exceeded backend quota", () -> usage().isFilledBy(files.store().sizeInUseBytes() + costBytes));
     }
 
     private Shortage diskShortage() {
@@ -337,14 +374,16 @@ private boolean exceedsMemory() {
      * A write that did not fit when it arrived. It is judged by the data of that moment, less what the compactions
      * requested until then drop, so later writes and compactions cannot postpone the decision. Not thread-safe.
      */
-public final class SpaceRequest {
-private final long costBytes;
-private final long startNanos = System.nanoTime();
-private final long droppedBytes = files.store().compaction().droppedBytes();
-private final long inUseBytes = files.store().sizeInUseBytes();
-private final long compactedRevision = files.store().compactedRevision();
+    public final class SpaceRequest {
+        private final long costBytes;
+        private final long startNanos = System.nanoTime();
+        private final long droppedBytes = files.store().compaction().droppedBytes();
+        private final long inUseBytes = files.store().sizeInUseBytes();
+        private final long compactedRevision = files.store().compactedRevision();
 
-private SpaceRequest(long costBytes) { this.costBytes = costBytes; }
+        private SpaceRequest(long costBytes) {
+            this.costBytes = costBytes;
+        }
 
         /**
          * Admits or rejects the write, unless it has to wait for a compaction or merge. Call on the event loop.
@@ -353,33 +392,38 @@ private SpaceRequest(long costBytes) { this.costBytes = costBytes; }
          *     committed
          * @return false if the caller must try again later
          */
-public boolean tryComplete(Executor eventLoop, Consumer<@Nullable ApiError> callback) {
-boolean compacted = files.store().compaction().indexCompactedRevision() >= compactedRevision;
-boolean allowed = isAllowedByLiveData();
-long waitedNanos = System.nanoTime() - startNanos;
-if (isDiskFull()) {
-onRejected(eventLoop, callback::accept);
-} else if (!exceedsQuota(costBytes) || isReplica() || (allowed && mayExceedQuota(waitedNanos))) {
-callback.accept(null);
-} else if (!allowed && compacted) {
-if (costBytes > 0) { rejectedBytes = Math.min(costBytes, quotaBytes / 2); }
-ensureAlarm(quotaShortage(costBytes), eventLoop, callback::accept);
-} else if (waitedNanos > MAX_WAIT_NANOS) {
-callback.accept(ApiError.TOO_MANY_REQUESTS);
-} else {
-return false;
-}
-return true;
-}
+        public boolean tryComplete(Executor eventLoop, Consumer<@Nullable ApiError> callback) {
+            boolean compacted = files.store().compaction().indexCompactedRevision() >= compactedRevision;
+            boolean allowed = isAllowedByLiveData();
+            long waitedNanos = System.nanoTime() - startNanos;
+            if (isDiskFull()) {
+                onRejected(eventLoop, error -> callback.accept(error));
+            } else if (!exceedsQuota(costBytes) || isReplica() || (allowed && mayExceedQuota(waitedNanos))) {
+                callback.accept(null);
+            } else if (!allowed && compacted) {
+                if (costBytes > 0) {
+                    rejectedBytes = Math.min(costBytes, quotaBytes / 2);
+                }
+                ensureAlarm(quotaShortage(costBytes), eventLoop, error -> callback.accept(error));
+            } else if (waitedNanos > MAX_WAIT_NANOS) {
+                callback.accept(ApiError.TOO_MANY_REQUESTS);
+            } else {
+                if (!allowed) {
+                    compactionAwaited.set(true);
+                }
+                return false;
+            }
+            return true;
+        }
 
-private boolean isAllowedByLiveData() {
-long droppedSinceBytes = files.store().compaction().droppedBytes() - droppedBytes;
-return !usage().isFilledBy(inUseBytes - droppedSinceBytes + costBytes);
-}
+        private boolean isAllowedByLiveData() {
+            long droppedSinceBytes = files.store().compaction().droppedBytes() - droppedBytes;
+            return !usage().isFilledBy(inUseBytes - droppedSinceBytes + costBytes);
+        }
 
-/** Some garbage can be merged only after further writes: the active segment and obsolete rows. */
-private boolean mayExceedQuota(long waitedNanos) {
-return !isMerging.getAsBoolean() || (waitedNanos > MAX_MERGE_WAIT_NANOS && !usage().isOverrun());
-}
-}
+        /** Some garbage can be merged only after further writes: the active segment and obsolete rows. */
+        private boolean mayExceedQuota(long waitedNanos) {
+            return !isMerging.getAsBoolean() || (waitedNanos > MAX_MERGE_WAIT_NANOS && !usage().isOverrun());
+        }
+    }
 }

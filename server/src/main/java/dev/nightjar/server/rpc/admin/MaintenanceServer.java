@@ -187,6 +187,10 @@ public final class MaintenanceServer implements ServiceRegistry.Service {
         call.reauthorizeBeforeResponse(Authorization.Check.NONE);
         AtomicBoolean aborted = new AtomicBoolean();
         call.onAbort(() -> aborted.set(true));
+        if (!call.isClosed()) {
+            long revision = node.store().publishedRevision();
+            var _ = call.limitRetention(() -> node.store().retentionAt(revision));
+        }
         BooleanSupplier canceled = () -> aborted.get() || node.isClosing();
         Supplier<Runnable> work = () -> {
             try {

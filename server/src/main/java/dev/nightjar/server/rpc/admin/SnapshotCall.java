@@ -10,6 +10,8 @@ import dev.nightjar.api.etcdserverpb.SnapshotResponse;
 import dev.nightjar.common.Throttle;
 import dev.nightjar.core.backup.SnapshotFile;
 import dev.nightjar.core.backup.StoreBackup;
+import dev.nightjar.core.mvcc.Retention;
+import dev.nightjar.server.node.maintenance.RetentionLimiter.Registration;
 import dev.nightjar.server.rpc.Authorization;
 import dev.nightjar.server.rpc.ChunkSender;
 import dev.nightjar.server.rpc.ChunkedResponse;
@@ -67,6 +69,7 @@ final class SnapshotCall extends ServerStreamCall<SnapshotRequest> implements Ch
     }
 
     private final ChunkSender sender;
+    private final Registration registration;
     private final Supplier<StoreBackup> source;
     private final Permit permit;
     private final Throttle throttle;
@@ -100,6 +103,7 @@ final class SnapshotCall extends ServerStreamCall<SnapshotRequest> implements Ch
             LongSupplier revision) {
         super(call, authorization, SnapshotRequest.parser(), "a snapshot");
         this.sender = new ChunkSender(call, readers, this);
+        this.registration = authorization.limitRetention(this::retention, () -> finish(ChunkedResponse.TOO_SLOW));
         this.source = source;
         this.permit = permit;
         this.throttle = new Throttle(THROTTLE_DELAY_FACTOR, maxThrottleDelay);
@@ -122,6 +126,7 @@ final class SnapshotCall extends ServerStreamCall<SnapshotRequest> implements Ch
 
     @Override
     protected void onClose(boolean ok) {
+        registration.close();
         sender.close();
         permit.release(ok, System.nanoTime() - startNanos);
     }
@@ -228,12 +233,17 @@ final class SnapshotCall extends ServerStreamCall<SnapshotRequest> implements Ch
         }
     }
 
+    private Retention retention() {
+        StoreBackup open = backup;
+        return open == null ? Retention.NONE : open.retention();
+    }
+
     private void onTooSlow() {
         if (sender.isBusy()) {
             return; // the server is the bottleneck, not the client
         }
         if (backup != null && backup.blocksCompaction()) {
-            finish(ChunkedResponse.TOO_SLOW);
+            registration.evict();
         } else if (permit.isContended()) {
             finish(BLOCKS_OTHERS);
         }

@@ -7,6 +7,7 @@ package dev.nightjar.server.rpc.kv;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.RangeCursor;
 import dev.nightjar.core.mvcc.RangeQuery;
+import dev.nightjar.core.mvcc.Retention;
 import dev.nightjar.wire.RawCall;
 import java.util.Arrays;
 
@@ -82,6 +83,11 @@ final class KeyOrderChunker implements RangeChunker {
             return keys;
         }
         return bytes < targetBytes / 2 ? Math.min(MAX_CHUNK_KEYS, maxKeys * 2) : maxKeys;
+    }
+
+    @Override
+    public Retention retention() {
+        return Retention.NONE;
     }
 
     @Override

@@ -156,7 +156,11 @@ public final class KvServer implements ServiceRegistry.Service {
         }
         long cost = RequestChecks.putCost(put.key().length, put.value().remaining());
         Estimate estimate = invalid == null && put.prevKv() ? newEstimator().estimatePrevKv(put.key()) : Estimate.SMALL;
-call.afterQuotaCheck(node, cost, call::fail, invalid != null ? () -> call.fail(invalid) : () -> write(call, CommandType.PUT, body, estimate));
+        call.afterQuotaCheck(
+                node,
+                cost,
+                call::fail,
+                invalid != null ? () -> call.fail(invalid) : () -> write(call, CommandType.PUT, body, estimate));
     }
 
     private void deleteRange(UnaryCall call, ByteBuf message) {
@@ -207,13 +211,19 @@ call.afterQuotaCheck(node, cost, call::fail, invalid != null ? () -> call.fail(i
 
     private void writeTxn(
             UnaryCall call, TxnRequest request, byte[] body, @Nullable ApiError invalid, Authorization.Check check) {
-        if (!authorizeWrite(call, invalid, check)) { return; }
-Runnable step;
-if (invalid != null) { step = () -> call.fail(invalid); } else if (txnLimits.isExceededBy(request)) { step = () -> call.fail(ApiError.TOO_MANY_OPS); } else {
-Estimate estimate = newEstimator().estimate(request);
-step = () -> write(call, CommandType.TXN, body, estimate);
-}
-call.afterQuotaCheck(node, RequestChecks.cost(request), call::fail, step);
+        if (!authorizeWrite(call, invalid, check)) {
+            return;
+        }
+        Runnable step;
+        if (invalid != null) {
+            step = () -> call.fail(invalid);
+        } else if (txnLimits.isExceededBy(request)) {
+            step = () -> call.fail(ApiError.TOO_MANY_OPS);
+        } else {
+            Estimate estimate = newEstimator().estimate(request);
+            step = () -> write(call, CommandType.TXN, body, estimate);
+        }
+        call.afterQuotaCheck(node, RequestChecks.cost(request), call::fail, step);
     }
 
     private void compact(UnaryCall call, ByteBuf message) {

@@ -6,6 +6,7 @@ package dev.nightjar.server.rpc.kv;
 
 import dev.nightjar.core.mvcc.FutureRevisionException;
 import dev.nightjar.core.mvcc.RangeCursor.ReadTooLargeException;
+import dev.nightjar.core.mvcc.Retention;
 import dev.nightjar.core.mvcc.RevisionCompactedException;
 import dev.nightjar.wire.RawCall;
 import io.netty.buffer.ByteBuf;
@@ -45,6 +46,9 @@ interface RangeChunker extends AutoCloseable {
 
     /** Returns whether the unread chunks delay a compaction or keep deleted files on disk. Thread-safe. */
     boolean blocksCompaction();
+
+    /** Returns what this chunker keeps from being reclaimed. Thread-safe. */
+    Retention retention();
 
     @Override
     void close();

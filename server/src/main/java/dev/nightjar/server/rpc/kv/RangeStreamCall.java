@@ -12,8 +12,10 @@ import dev.nightjar.core.mvcc.FutureRevisionException;
 import dev.nightjar.core.mvcc.RangeCursor.ReadTooLargeException;
 import dev.nightjar.core.mvcc.RangeQuery;
 import dev.nightjar.core.mvcc.ReadEstimate;
+import dev.nightjar.core.mvcc.Retention;
 import dev.nightjar.core.mvcc.RevisionCompactedException;
 import dev.nightjar.server.node.Node;
+import dev.nightjar.server.node.maintenance.RetentionLimiter.Registration;
 import dev.nightjar.server.rpc.Authorization;
 import dev.nightjar.server.rpc.ChunkSender;
 import dev.nightjar.server.rpc.ChunkedResponse;
@@ -37,10 +39,11 @@ final class RangeStreamCall extends ServerStreamCall<RangeRequest> implements Ch
     private final KvEncoder encoder;
     private final ResponseAdmission admission;
     private final ChunkSender sender;
+    private final Registration registration;
     private final int targetBytes;
 
     private Authorization.Check permission = Authorization.Check.NONE;
-    private @Nullable RangeChunker chunker;
+    private volatile @Nullable RangeChunker chunker;
     private boolean complete;
     private long neededBytes;
 
@@ -63,6 +66,7 @@ final class RangeStreamCall extends ServerStreamCall<RangeRequest> implements Ch
         this.admission = admission;
         this.targetBytes = targetBytes;
         sender = new ChunkSender(call, readers, this);
+        this.registration = authorization.limitRetention(this::retention, () -> finish(ChunkedResponse.TOO_SLOW));
     }
 
     @Override
@@ -111,6 +115,7 @@ final class RangeStreamCall extends ServerStreamCall<RangeRequest> implements Ch
 
     @Override
     protected void onClose(boolean ok) {
+        registration.close();
         sender.close();
     }
 
@@ -169,9 +174,14 @@ final class RangeStreamCall extends ServerStreamCall<RangeRequest> implements Ch
         }
     }
 
+    private Retention retention() {
+        RangeChunker open = chunker;
+        return open == null ? Retention.NONE : open.retention();
+    }
+
     private void onTooSlow() {
         if (chunker != null && chunker.blocksCompaction()) {
-            finish(ChunkedResponse.TOO_SLOW);
+            registration.evict();
         }
     }
 }

@@ -8,6 +8,7 @@ import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.RangeCursor;
 import dev.nightjar.core.mvcc.RangeQuery;
 import dev.nightjar.core.mvcc.ResponseBudget;
+import dev.nightjar.core.mvcc.Retention;
 import dev.nightjar.wire.RawCall;
 import org.jspecify.annotations.Nullable;
 
@@ -50,6 +51,12 @@ final class SortedChunker implements RangeChunker {
         return remainingBytes == 0
                 ? new Chunk(encoder.lastStreamChunk(call, headerRevision, sorted, bytes, sorted.count()), true)
                 : new Chunk(encoder.streamChunk(call, sorted, bytes), false);
+    }
+
+    @Override
+    public Retention retention() {
+        RangeCursor sorted = cursor;
+        return sorted == null ? Retention.NONE : sorted.retention();
     }
 
     @Override

@@ -91,9 +91,9 @@ public final class LeaseServer implements ServiceRegistry.Service {
 
     private void leaseGrant(UnaryCall call, LeaseGrantRequest request) {
         call.afterQuotaCheck(node, QUOTA_COST_BYTES, call::fail, () -> grantAndRespond(call, request));
-}
+    }
 
-private void grantAndRespond(UnaryCall call, LeaseGrantRequest request) {
+    private void grantAndRespond(UnaryCall call, LeaseGrantRequest request) {
         if (request.getTTL() > MAX_TTL_SECONDS) {
             call.fail(ApiError.LEASE_TTL_TOO_LARGE);
             return;

@@ -162,7 +162,11 @@ final class LockQueue {
             return;
         }
         long id = leases.newLeaseId();
-        admit(call, write.apply(id), () -> leases.grant(call, id, DEFAULT_TTL_SECONDS, error -> fail(call, error.text()), _ -> next.accept(id)));
+        admit(
+                call,
+                write.apply(id),
+                () -> leases.grant(
+                        call, id, DEFAULT_TTL_SECONDS, error -> fail(call, error.text()), _ -> next.accept(id)));
     }
 
     /** Creates the entry, or reuses the lease's existing one and updates its value. Retries if that is deleted. */
@@ -236,7 +240,10 @@ final class LockQueue {
 
     /** Proposes a transaction if it is valid and permitted. */
     void write(UnaryCall call, TxnRequest request, Consumer<Result.Txn> onSuccess) {
-        admit(call, request, () -> propose(call, CommandType.TXN, request, result -> onSuccess.accept((Result.Txn) result)));
+        admit(
+                call,
+                request,
+                () -> propose(call, CommandType.TXN, request, result -> onSuccess.accept((Result.Txn) result)));
     }
 
     /** Deletes a key; succeeds even if it does not exist. */
@@ -250,10 +257,11 @@ final class LockQueue {
 
     /** The quota is checked last, because exceeding it raises an alarm. */
     private void admit(UnaryCall call, TxnRequest request, Runnable step) {
-if (validate(call, request, RequestChecks.check(request, MAX_TXN_OPS)) && call.authorizeWrite(permissions -> permissions.check(request))) {
-call.afterQuotaCheck(node, RequestChecks.cost(request), error -> fail(call, error.text()), step);
-}
-}
+        if (validate(call, request, RequestChecks.check(request, MAX_TXN_OPS))
+                && call.authorizeWrite(permissions -> permissions.check(request))) {
+            call.afterQuotaCheck(node, RequestChecks.cost(request), error -> fail(call, error.text()), step);
+        }
+    }
 
     /** Fails the call if the request is invalid or too large; such requests must not enter the log. */
     private boolean validate(UnaryCall call, MessageLite request, @Nullable ApiError invalid) {

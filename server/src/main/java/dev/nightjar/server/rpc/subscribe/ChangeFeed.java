@@ -7,6 +7,7 @@ package dev.nightjar.server.rpc.subscribe;
 import dev.nightjar.core.mvcc.Change;
 import dev.nightjar.core.mvcc.ChangeHistory;
 import dev.nightjar.core.mvcc.MvccStore;
+import dev.nightjar.core.mvcc.Retention;
 import dev.nightjar.core.watch.WatchShard;
 import dev.nightjar.core.watch.WatchSink;
 import dev.nightjar.core.watch.WatchSink.StalledClientException;
@@ -102,6 +103,11 @@ final class ChangeFeed implements WatchSink {
             shard.removePinnedHistory(catchUp.history());
             catchUp = null;
         }
+    }
+
+    /** Thread-safe. */
+    Retention retention() {
+        return stream.retention();
     }
 
     boolean isSynced() {

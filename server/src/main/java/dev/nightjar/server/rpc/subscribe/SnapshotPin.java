@@ -5,6 +5,8 @@
 package dev.nightjar.server.rpc.subscribe;
 
 import dev.nightjar.core.mvcc.ReadView;
+import dev.nightjar.server.node.maintenance.RetentionLimiter.Registration;
+import dev.nightjar.server.rpc.Authorization;
 import dev.nightjar.server.rpc.ChunkedResponse.MinReadRate;
 import dev.nightjar.wire.RawCall;
 import java.util.concurrent.Future;
@@ -15,12 +17,13 @@ import org.jspecify.annotations.Nullable;
  * Protects a snapshot's revision and all later ones from compaction until the subscriber has caught up. Without it, a
  * snapshot that takes longer than the compaction interval would be reset for ever. Confined to the call's event loop.
  *
- * <p>A pin that delays a compaction is given up if the client reads less than the {@link MinReadRate}, or if its lag
- * does not shrink after the snapshot.
+ * <p>A pin that delays a compaction is given up if it retains too much, if the client reads less than the
+ * {@link MinReadRate}, or if its lag does not shrink after the snapshot.
  */
 final class SnapshotPin {
     private final ReadView view;
     private final RawCall call;
+    private final Registration registration;
     private final ResponseSender responses;
     private final ChangeFeed feed;
     private final MinReadRate minReadRate;
@@ -36,6 +39,7 @@ final class SnapshotPin {
     SnapshotPin(
             ReadView view,
             RawCall call,
+            Authorization authorization,
             ResponseSender responses,
             ChangeFeed feed,
             MinReadRate minReadRate,
@@ -46,6 +50,7 @@ final class SnapshotPin {
         this.feed = feed;
         this.minReadRate = minReadRate;
         this.control = control;
+        registration = authorization.limitRetention(view::retention, () -> control.run(this::onEvicted));
         lastReadBytes = responses.readBytes();
         scheduleCheck();
     }
@@ -61,6 +66,7 @@ final class SnapshotPin {
         if (timer != null) {
             timer.cancel(false);
             timer = null;
+            registration.close();
             feed.endCatchUp();
             view.close();
         }
@@ -80,12 +86,20 @@ final class SnapshotPin {
         boolean expired = view.blocksCompaction() && (slow || (catchingUp && lag >= lastLag));
         lastReadBytes = readBytes;
         lastLag = lag;
-        if (catchingUp && (expired || feed.isSynced())) {
+        if (catchingUp && feed.isSynced()) {
             close();
         } else if (expired) {
-            control.restart(true);
+            registration.evict();
         } else {
             scheduleCheck();
+        }
+    }
+
+    private void onEvicted() {
+        if (catchingUp) {
+            close();
+        } else {
+            control.restart(true);
         }
     }
 }

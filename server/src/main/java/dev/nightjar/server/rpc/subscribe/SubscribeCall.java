@@ -62,7 +62,7 @@ final class SubscribeCall extends ServerStreamCall<SubscribeRequest> {
         } else if (tryReserveWatcher(options.ranges())) {
             ReadPermission permission =
                     new ReadPermission(options, authorization.caller().user(), view);
-            subscriber = new Subscriber(call, options, permission, context, this::finish);
+            subscriber = new Subscriber(call, authorization, options, permission, context, this::finish);
             subscriber.open();
         }
     }

@@ -9,6 +9,8 @@ import dev.nightjar.core.ApiError;
 import dev.nightjar.core.cluster.Timeline;
 import dev.nightjar.core.mvcc.ReadView;
 import dev.nightjar.server.node.Node;
+import dev.nightjar.server.node.maintenance.RetentionLimiter.Registration;
+import dev.nightjar.server.rpc.Authorization;
 import dev.nightjar.server.rpc.ChunkSender;
 import dev.nightjar.server.rpc.Errors;
 import dev.nightjar.wire.RawCall;
@@ -39,6 +41,7 @@ final class Subscriber implements SubscriptionControl {
     private static final Logger LOG = LoggerFactory.getLogger(Subscriber.class);
 
     private final RawCall call;
+    private final Authorization authorization;
     private final SubscribeOptions options;
     private final ReadPermission permission;
     private final SubscribeContext context;
@@ -52,6 +55,7 @@ final class Subscriber implements SubscriptionControl {
     private Reset.@Nullable Reason resetReason;
 
     private @Nullable ChangeFeed feed;
+    private @Nullable Registration feedRegistration;
     private @Nullable ChunkSender snapshot;
     private @Nullable SnapshotPin pin;
     private @Nullable Future<?> bookmarkTimer;
@@ -61,11 +65,13 @@ final class Subscriber implements SubscriptionControl {
     /** @param finish ends the call, which must {@link #close} this subscriber */
     Subscriber(
             RawCall call,
+            Authorization authorization,
             SubscribeOptions options,
             ReadPermission permission,
             SubscribeContext context,
             Consumer<Status> finish) {
         this.call = call;
+        this.authorization = authorization;
         this.options = options;
         this.permission = permission;
         this.context = context;
@@ -142,6 +148,7 @@ final class Subscriber implements SubscriptionControl {
     private void start() {
         ChangeFeed changes = new ChangeFeed(call, permission.user(), responses, options, node, this);
         feed = changes;
+        feedRegistration = authorization.limitRetention(changes::retention, () -> run(() -> restart(false)));
         if (resetReason != null || !isResumable()) {
             Reset.Reason reason = Objects.requireNonNullElse(resetReason, Reset.Reason.COMPACTED);
             if (options.changesOnly()) {
@@ -171,7 +178,7 @@ final class Subscriber implements SubscriptionControl {
 
     private void startSnapshot(ChangeFeed changes, Reset.Reason reason) {
         ReadView view = node.store().view(0);
-        pin = new SnapshotPin(view, call, responses, changes, context.minReadRate(), this);
+        pin = new SnapshotPin(view, call, authorization, responses, changes, context.minReadRate(), this);
         if (tryWatch(changes, view.revision())) {
             resetReason = null;
             snapshot = new ChunkSender(
@@ -260,6 +267,10 @@ final class Subscriber implements SubscriptionControl {
     }
 
     private void release() {
+        if (feedRegistration != null) {
+            feedRegistration.close();
+            feedRegistration = null;
+        }
         closeSnapshot();
         if (pin != null) {
             pin.close();

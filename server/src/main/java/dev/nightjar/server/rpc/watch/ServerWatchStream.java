@@ -19,6 +19,7 @@ import dev.nightjar.core.watch.model.EventBatch;
 import dev.nightjar.core.watch.model.WatchCreate;
 import dev.nightjar.core.watch.model.WatchOptions;
 import dev.nightjar.core.watch.stats.ClientInfo;
+import dev.nightjar.server.node.maintenance.RetentionLimiter.Registration;
 import dev.nightjar.server.rpc.Authorization;
 import dev.nightjar.server.rpc.Errors;
 import dev.nightjar.server.rpc.ProtoEncoding;
@@ -62,6 +63,7 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink {
     private final RawCall call;
     private final WatchEncoder encoder;
     private final WatchStream stream;
+    private final Registration registration;
     private final RequestObserver observer;
     private final Authorization authorization;
     private final ResponseBuffer.Pool buffers;
@@ -105,6 +107,10 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink {
         this.observer = observer;
         this.authorization = authorization;
         this.stream = shard.openStream(this, quota);
+        // Unavailable makes clients reconnect.
+        this.registration = authorization.limitRetention(
+                stream::retention,
+                () -> finish(Status.UNAVAILABLE.withDescription("etcdserver: a long response was read too slowly")));
     }
 
     // Receive path (etcd's recvLoop)
@@ -174,6 +180,7 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink {
     }
 
     private void close() {
+        registration.close();
         stream.close();
         chunked = null;
         deferredResponses.forEach(responses -> responses.bytes().release());

@@ -56,7 +56,14 @@ final class StoreMaintenanceTest {
 
     private StoreMaintenance maintenance(CompactionSettings settings, LongSupplier clock) {
         return new StoreMaintenance(
-                store, () -> QuotaUsage.of(store, Long.MAX_VALUE, false), scheduler, settings, failures::add, e -> false, clock, MaintenanceObserver.NONE);
+                store,
+                () -> QuotaUsage.of(store, Long.MAX_VALUE, false),
+                scheduler,
+                settings,
+                failures::add,
+                e -> false,
+                clock,
+                MaintenanceObserver.NONE);
     }
 
     private static CompactionSettings settings(Duration sleepInterval, Duration maxThrottleDelay) {

@@ -10,10 +10,14 @@ import static dev.nightjar.server.rpc.subscribe.TestSubscription.entries;
 import static dev.nightjar.server.rpc.subscribe.TestSubscription.events;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.api.etcdserverpb.WatchGrpc;
+import dev.nightjar.api.etcdserverpb.WatchRequest;
 import dev.nightjar.api.v1.Event;
 import dev.nightjar.api.v1.SubscribeResponse;
+import dev.nightjar.server.Polling;
 import dev.nightjar.server.rpc.ChunkedResponse.MinReadRate;
 import dev.nightjar.wire.ResponsePool;
+import dev.nightjar.wire.inprocess.InProcessResponses;
 import io.grpc.Status;
 import java.nio.file.Path;
 import java.util.List;
@@ -111,6 +115,67 @@ final class SlowSubscriberTest {
             member.compact(revision, true);
 
             assertThat(member.node.store().pinnedRevisions()).isZero();
+        }
+    }
+
+    @Test
+    void a_reader_whose_pin_would_fill_the_quota_is_reset_and_writes_continue() throws Exception {
+        try (TestMember member = new TestMember(directory, PATIENT, TestMember.MAX_WATCHERS, 8 << 20)) {
+            member.fill("a", 2000, 1000);
+            TestSubscription subscription = member.subscribe(prefixes("a"));
+            subscription.next();
+
+            for (int i = 0; i < 30; i++) {
+                member.compact(member.fill("b", 1, 500_000), false);
+            }
+
+            assertThat(describe(subscription
+                            .readUntil(response -> !response.hasSnapshot())
+                            .getLast()))
+                    .isEqualTo("reset COMPACTED");
+        }
+    }
+
+    @Test
+    void a_reader_that_pins_deleted_keys_gives_way_to_a_write() throws Exception {
+        try (TestMember member = new TestMember(directory, PATIENT, TestMember.MAX_WATCHERS, 8 << 20)) {
+            member.fill("a", 70, 100_000);
+            TestSubscription subscription = member.subscribe(prefixes("a"));
+            subscription.next();
+            member.compact(member.deletePrefix("a"), false);
+
+            member.fill("b", 70, 100_000);
+
+            assertThat(describe(subscription
+                            .readUntil(response -> !response.hasSnapshot())
+                            .getLast()))
+                    .isEqualTo("reset COMPACTED");
+        }
+    }
+
+    @Test
+    void a_watcher_that_holds_deleted_files_is_told_to_reconnect() throws Exception {
+        try (TestMember member = new TestMember(directory, PATIENT, TestMember.MAX_WATCHERS, 32 << 20)) {
+            member.fill("a", 200, 100_000);
+            WatchRequest.Builder request = WatchRequest.newBuilder();
+            request.getCreateRequestBuilder()
+                    .setKey(TestMember.bytes("a"))
+                    .setRangeEnd(TestMember.prefixEnd("a"))
+                    .setPrevKv(true)
+                    .setFragment(true)
+                    .setStartRevision(member.deletePrefix("a"));
+            InProcessResponses watch = member.start(WatchGrpc.getWatchMethod(), request);
+            assertThat(watch.take(TestSubscription.TIMEOUT_NANOS)).as("created").isNotNull();
+            assertThat(watch.take(TestSubscription.TIMEOUT_NANOS))
+                    .as("the first fragment")
+                    .isNotNull();
+
+            member.compact(member.put("b", "1"), true);
+            member.defragment();
+
+            Polling.await().until(() -> member.node.store().deletedBytes() == 0);
+            Polling.await().until(() -> watch.poll() == null && watch.status() != null);
+            assertThat(String.valueOf(watch.status())).contains("UNAVAILABLE", "read too slowly");
         }
     }
 

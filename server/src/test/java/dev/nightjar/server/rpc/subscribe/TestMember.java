@@ -93,6 +93,10 @@ final class TestMember implements AutoCloseable {
     }
 
     TestMember(Path directory, MinReadRate minReadRate, int maxWatchers) throws Exception {
+        this(directory, minReadRate, maxWatchers, 1 << 30);
+    }
+
+    TestMember(Path directory, MinReadRate minReadRate, int maxWatchers, long quotaBytes) throws Exception {
         TokenProvider tokens = TokenProvider.create(
                 new ServerConfig.Auth("simple", Duration.ofMinutes(5), 4),
                 SecureRandom::new,
@@ -101,7 +105,11 @@ final class TestMember implements AutoCloseable {
         Node.Observers observers = new Node.Observers(
                 LogObserver.NONE, WatchObserver.NONE, MaintenanceObserver.NONE, ApplyObserver.NONE, tokens);
         node = Node.start(
-                settings(directory, maxWatchers), loops.all(), TestNodes.noNetwork(), MemberDisk.REAL, observers);
+                settings(directory, maxWatchers, quotaBytes),
+                loops.all(),
+                TestNodes.noNetwork(),
+                MemberDisk.REAL,
+                observers);
         node.publish(List.of()).join();
         HeaderWriter headers = new HeaderWriter(CLUSTER_ID, SELF.value(), node::term);
         RequestObserver observer = new NoopRequestObserver();
@@ -126,7 +134,7 @@ final class TestMember implements AutoCloseable {
                 256 << 20);
     }
 
-    private static NodeSettings settings(Path directory, int maxWatchers) {
+    private static NodeSettings settings(Path directory, int maxWatchers, long quotaBytes) {
         WatchLimits defaults = WatchLimits.DEFAULT;
         WatchLimits.Stream stream = defaults.stream();
         WatchLimits limits = new WatchLimits(
@@ -149,7 +157,7 @@ final class TestMember implements AutoCloseable {
                 Member.getDefaultInstance(),
                 List.of(SELF),
                 new ConsensusConfig.Timing(Duration.ofMillis(1000), Duration.ofMillis(100)),
-                1 << 30,
+                quotaBytes,
                 false,
                 100_000,
                 limits,

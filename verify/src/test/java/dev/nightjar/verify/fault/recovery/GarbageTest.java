@@ -4,24 +4,25 @@
  */
 package dev.nightjar.verify.fault.recovery;
 
-import dev.nightjar.verify.driver.ApiClient;
-import com.google.protobuf.ByteString;
-import dev.nightjar.api.etcdserverpb.CompactionRequest;
-import org.junit.jupiter.params.provider.CsvSource;
-import dev.nightjar.verify.driver.FreshServer;
-import java.io.IOException;
-import java.util.List;
-import org.junit.jupiter.params.ParameterizedTest;
-import java.nio.file.Path;
-import java.util.Random;
-import dev.nightjar.verify.driver.ServerKind;
-import dev.nightjar.verify.driver.ServerUnderTest;
-import dev.nightjar.api.etcdserverpb.StatusRequest;
-import dev.nightjar.api.etcdserverpb.StatusResponse;
-import java.util.concurrent.TimeUnit;
-import org.junit.jupiter.api.Timeout;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.google.protobuf.ByteString;
+import dev.nightjar.api.etcdserverpb.CompactionRequest;
+import dev.nightjar.api.etcdserverpb.StatusRequest;
+import dev.nightjar.api.etcdserverpb.StatusResponse;
+import dev.nightjar.verify.driver.ApiClient;
+import dev.nightjar.verify.driver.FreshServer;
+import dev.nightjar.verify.driver.ServerKind;
+import dev.nightjar.verify.driver.ServerUnderTest;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Random;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** A store that is compacted regularly stays writable at 85% of its quota, without defragmentation. */
 @Timeout(value = 10, unit = TimeUnit.MINUTES)
@@ -52,7 +53,10 @@ class GarbageTest {
         Random random = new Random(1);
         for (int round = 0; round < ROUNDS; round++) {
             api.putConcurrently(keys / 25, _ -> ApiClient.putRequest("k" + random.nextInt(keys), value));
-            var _ = api.kv().compact(CompactionRequest.newBuilder().setRevision(api.revision()).build());
+            var _ = api.kv()
+                    .compact(CompactionRequest.newBuilder()
+                            .setRevision(api.revision())
+                            .build());
             assertThat(status(api).getDbSize()).isLessThan(QUOTA_BYTES * 3 / 2);
         }
         assertThat(status(api).getErrorsList()).isEmpty();
@@ -62,7 +66,10 @@ class GarbageTest {
         assertThatThrownBy(() -> {
                     for (int i = 0; i < QUOTA_BYTES / 4 / large.size(); i++) {
                         long revision = api.put(ByteString.copyFromUtf8("new" + i), large);
-                        var _ = api.kv().compact(CompactionRequest.newBuilder().setRevision(revision).build());
+                        var _ = api.kv()
+                                .compact(CompactionRequest.newBuilder()
+                                        .setRevision(revision)
+                                        .build());
                     }
                 })
                 .hasMessageContaining("database space exceeded");

@@ -1,0 +1,115 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.node.maintenance;
+
+import dev.nightjar.core.mvcc.Retention;
+import dev.nightjar.server.logging.LogRateLimiter;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
+import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Evicts the readers that keep too much garbage from being reclaimed. Thread-safe.
+ *
+ * <p>The history that a reader retains includes that of all later readers, so a limit for each also limits the total.
+ * Deleted files are limited in total, and their largest holders give way.
+ */
+public final class RetentionLimiter {
+    private static final Logger LOG = LoggerFactory.getLogger(RetentionLimiter.class);
+
+    private final Set<TrackedRead> reads = ConcurrentHashMap.newKeySet();
+    private final LogRateLimiter logLimiter = new LogRateLimiter(System::nanoTime);
+
+    /** Names a reader in the log. */
+    public record Client(String address, String user, String rpc) {}
+
+    /** The registration of an open read. Confined to the read's event loop. */
+    public interface Registration {
+        /** Logs the reader and makes it release what it retains, unless the registration is closed. */
+        void evict();
+
+        /** Ends the registration. Idempotent. */
+        void close();
+    }
+
+    /**
+     * Tracks a read until it is evicted or the registration is closed.
+     *
+     * @param retention must be thread-safe
+     * @param onEvicted ends or restarts the read, on the event loop
+     */
+    public Registration register(
+            Executor eventLoop, Supplier<Client> client, Supplier<Retention> retention, Runnable onEvicted) {
+        TrackedRead read = new TrackedRead(eventLoop, client, retention, onEvicted);
+        reads.add(read);
+        return read;
+    }
+
+    /** @param deletedBytes the size of all deleted files that are still on disk, whoever holds them */
+    void enforce(Retention limit, long deletedBytes) {
+        Map<TrackedRead, Retention> holders = new HashMap<>();
+        long heldBytes = 0;
+        long largestBytes = 0;
+        for (TrackedRead read : reads) {
+            Retention retained = read.retention.get();
+            if (!retained.equals(Retention.NONE)) {
+                holders.put(read, retained);
+                heldBytes += retained.deletedBytes();
+                largestBytes = Math.max(largestBytes, retained.deletedBytes());
+            }
+        }
+        // Holders of similar amounts probably share their files, so evicting only one would free nothing.
+        long maxDeletedBytes =
+                Math.min(heldBytes, deletedBytes) > limit.deletedBytes() ? largestBytes / 2 : Long.MAX_VALUE;
+        holders.forEach((read, retained) -> {
+            if (retained.historyBytes() > limit.historyBytes() || retained.deletedBytes() > maxDeletedBytes) {
+                read.eventLoop.execute(read::evict);
+            }
+        });
+    }
+
+    private final class TrackedRead implements Registration {
+        private final Executor eventLoop;
+        private final Supplier<Client> client;
+        private final Supplier<Retention> retention;
+        private final Runnable onEvicted;
+
+        TrackedRead(Executor eventLoop, Supplier<Client> client, Supplier<Retention> retention, Runnable onEvicted) {
+            this.eventLoop = eventLoop;
+            this.client = client;
+            this.retention = retention;
+            this.onEvicted = onEvicted;
+        }
+
+        @Override
+        public void evict() {
+            if (!reads.remove(this)) {
+                return;
+            }
+            Client reader = client.get();
+            if (logLimiter.tryAcquire(reader.toString())) {
+                Retention retained = retention.get();
+                LOG.atWarn()
+                        .addKeyValue("client", reader.address())
+                        .addKeyValue("user", reader.user())
+                        .addKeyValue("rpc", reader.rpc())
+                        .addKeyValue("history-bytes", retained.historyBytes())
+                        .addKeyValue("deleted-file-bytes", retained.deletedBytes())
+                        .log("evicting a slow reader that retains compacted data");
+            }
+            onEvicted.run();
+        }
+
+        @Override
+        public void close() {
+            reads.remove(this);
+        }
+    }
+}
