@@ -127,7 +127,7 @@ public interface Store {
      *
      * @return a cold publisher that never completes normally. It fails with {@link CompactedException} if history that
      *     the subscriber still needs is gone, {@link AuthException}, {@link InvalidRequestException}, or
-     *     {@link UnavailableException} when the server stops or one batch exceeds a sixth of the maximum heap
+     *     {@link UnavailableException} when the server stops or is short of memory for the watch
      */
     Flow.Publisher<WatchBatch> watch(Watch watch);
 

@@ -11,6 +11,7 @@ import dev.nightjar.core.watch.model.WatchLimits;
 import dev.nightjar.server.bootstrap.Bootstrap;
 import dev.nightjar.server.bootstrap.BootstrapException;
 import dev.nightjar.server.bootstrap.Bootstrapper;
+import dev.nightjar.server.budget.ResourceBudget;
 import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.Discovery;
 import dev.nightjar.server.config.FeatureGates;
@@ -60,7 +61,7 @@ import dev.nightjar.server.trace.Tracing;
 import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.HttpHandler;
 import dev.nightjar.wire.RawHandler;
-import dev.nightjar.wire.RequestBudget;
+import dev.nightjar.wire.server.ConnectionLimit;
 import dev.nightjar.wire.server.WireServer;
 import dev.nightjar.wire.server.WireServer.ListenException;
 import java.security.SecureRandom;
@@ -134,14 +135,18 @@ final class ServerStartup {
                 PeerListener.newConnections(config, bootstrap.identity(), addresses, peerLoop, metrics);
         rollback.push(connections::close);
         Node node = startNode(bootstrap, loops, connections, addresses, tokens);
-        PeerListener peers = servePeers(node, peerLoop, connections);
+        var maxConnections = ResourceBudget.Connections.ofFreeDescriptors();
+        var clientLimit = new ConnectionLimit(maxConnections.clients());
+        var peerLimit = new ConnectionLimit(maxConnections.peers());
+        metrics.connectionEvictions.bind(() -> clientLimit.evictions() + peerLimit.evictions());
+        PeerListener peers = servePeers(node, peerLoop, connections, peerLimit);
 
         // Serve metrics and health checks while waiting for a quorum.
         NodeMetrics.bind(metrics, node, config.features());
         InFlightCalls calls = new InFlightCalls(new GrpcMetrics(
                 metrics, ClientServices.methods(), config.monitoring().extensiveMetrics()));
         MonitoringHandler monitoring = new MonitoringHandler(new NodeHealth(node), metrics, node.metricsExecutor());
-        RequestBudget budget = ClientListener.newBudget(config, metrics);
+        var budget = new ClientListener.Budget(ClientListener.newBudget(config, metrics), clientLimit);
         WireServer metricsListener = ClientListener.openMetrics(
                 config, loops, budget, AccessController.sameOriginOnly(config, new CleanPathHandler(monitoring)));
         rollback.push(metricsListener::stopListening);
@@ -294,7 +299,7 @@ final class ServerStartup {
     }
 
     /** Opens the peer listener and starts the version and corruption checks, which query the other members. */
-    private PeerListener servePeers(Node node, EventLoops loops, PeerConnections connections)
+    private PeerListener servePeers(Node node, EventLoops loops, PeerConnections connections, ConnectionLimit limit)
             throws StartupException, ConfigException, ListenException {
         // Both register their request handlers on construction, which must precede the first peer request.
         VersionMonitor versions = new VersionMonitor(node, Version.ETCD);
@@ -307,7 +312,7 @@ final class ServerStartup {
                 node.registries().version()::withPatch);
         HttpHandler http = new HashKvHandler(clusterId, node.store()::publishedRevision, corruption::hash, members);
         PeerListener listener = PeerListener.open(
-                config, loops, AccessController.sameOriginOnly(config, new CleanPathHandler(http)), connections);
+                config, loops, AccessController.sameOriginOnly(config, new CleanPathHandler(http)), connections, limit);
         rollback.push(listener::close);
 
         ServerConfig.Checks checks = config.cluster().checks();

@@ -91,6 +91,9 @@ public interface RawCall extends CallConnection {
      */
     boolean tryRetain(long bytes);
 
+    /** Lets the request budget evict the retained request at once, because the call now waits indefinitely. */
+    default void markWaiting() {}
+
     /**
      * Pauses (false) or resumes (true) the delivery of request messages. Undelivered messages count against the
      * flow-control window.

@@ -14,6 +14,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.LongSupplier;
@@ -152,7 +153,9 @@ public final class RequestBudget {
         private final ScheduledExecutorService eventLoop;
         private final Object client;
         private final Reservation calls;
-        private Tier tier = unauthenticated;
+        private final AtomicInteger openCalls = new AtomicInteger();
+        private volatile Tier tier = unauthenticated;
+        private volatile long activeNanos = nanoTime.getAsLong();
         private long requestBytes;
         private boolean closed;
 
@@ -162,6 +165,17 @@ public final class RequestBudget {
             calls = new Reservation(this, disconnect);
         }
 
+        /** Thread-safe. */
+        public boolean hasCalls() {
+            return openCalls.get() > 0;
+        }
+
+        /** Returns when the latest call or request message arrived. Thread-safe. */
+        public long activeNanos() {
+            return activeNanos;
+        }
+
+        /** Thread-safe. */
         public boolean isAuthenticated() {
             return tier.equals(authenticated);
         }
@@ -179,10 +193,16 @@ public final class RequestBudget {
 
         /** Charges a new call. Returns false if the call must be rejected. */
         public boolean tryOpenCall(long bytes) {
-            return closed || calls.resize(calls.bytes + bytes, true);
+            if (!closed && !calls.resize(calls.bytes + bytes, true)) {
+                return false;
+            }
+            openCalls.incrementAndGet();
+            activeNanos = nanoTime.getAsLong();
+            return true;
         }
 
         public void closeCall(long bytes) {
+            openCalls.decrementAndGet();
             if (!closed) {
                 calls.set(calls.bytes - bytes);
                 calls.markProgress();
@@ -232,6 +252,12 @@ public final class RequestBudget {
             }
         }
 
+        /** Ends the exemption of a {@linkplain #tryRetain retained} request. */
+        public void markWaiting() {
+            markProgress();
+            currentPool().evictIfOverdrawn();
+        }
+
         /** Frees the reserved memory. The reservation may be used again. */
         public void release() {
             set(0);
@@ -246,8 +272,10 @@ public final class RequestBudget {
             if (!tryResize(requestBytes <= INLINE_REQUEST_BYTES ? 0 : requestBytes)) {
                 return false;
             }
+            long now = nanoTime.getAsLong();
+            account.activeNanos = now;
             if (bytes > 0) {
-                idleSinceNanos = nanoTime.getAsLong() + (account.isAuthenticated() ? PROCESSING_NANOS : 0);
+                idleSinceNanos = now + (account.isAuthenticated() ? PROCESSING_NANOS : 0);
             }
             return true;
         }

@@ -12,7 +12,7 @@ import java.time.Duration;
  * @param maxMessageBytes maximum size of a request message after decompression
  * @param maxHeaderListBytes maximum total size of the request headers
  * @param maxConcurrentStreams maximum number of concurrent calls per connection
- * @param maxConnections maximum number of connections; a further one replaces an idle HTTP/1.1 connection, or is closed
+ * @param maxConnections maximum number of connections; a further one replaces another
  * @param keepaliveMinTime minimum interval between client pings
  * @param keepaliveInterval idle time after which the server sends a ping; zero disables pings
  * @param keepaliveTimeout how long the server waits for the acknowledgement of a ping

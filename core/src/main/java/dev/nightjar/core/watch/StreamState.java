@@ -57,8 +57,10 @@ final class StreamState {
     int registryIndex;
 
     private final long number;
-    private final WatcherQuota quota;
-    private final WatcherMemory memory;
+
+    /** Null if the owner of the stream holds the reservation. */
+    private final @Nullable WatcherReservation reservation;
+
     private final WatchLimits.Stream limits;
 
     /** IDs canceled by compaction, oldest first. Clients cancel them again and expect a response. Allocated lazily. */
@@ -67,15 +69,13 @@ final class StreamState {
     StreamState(
             long number,
             WatchSink sink,
-            WatcherQuota quota,
-            WatcherMemory memory,
+            @Nullable WatcherReservation reservation,
             WatchLimits.Stream limits,
             long hashSeed,
             ProgressNotifier.State progress) {
         this.number = number;
         this.sink = sink;
-        this.quota = quota;
-        this.memory = memory;
+        this.reservation = reservation;
         this.limits = limits;
         this.progress = progress;
         watchers = new WatcherTable(hashSeed);
@@ -85,28 +85,24 @@ final class StreamState {
         return registryIndex < 0;
     }
 
-    /** Returns the error message for the client if another watcher would exceed a limit, or null. */
+    /** Makes space for another watcher and returns null, or returns the error message for the client. */
     @Nullable
-    String checkLimits(KeyRangeSet keys) {
+    String admit(KeyRangeSet keys) {
         if (watchers.size() >= limits.watchersPerStream()) {
             return "etcdserver: too many watchers on the stream";
         }
-        return checkLimits(keys, quota, memory);
+        return reservation == null ? null : reservation.admit(keys);
     }
 
-    /** Checks only the limits that streams share. */
-    static @Nullable String checkLimits(KeyRangeSet keys, WatcherQuota quota, WatcherMemory memory) {
-        if (!quota.hasCapacityFor(keys)) {
-            return "etcdserver: too many watchers on the connection";
-        }
-        return memory.hasCapacityFor(keys) ? null : "etcdserver: the keys of all watchers take too much memory";
+    boolean isEvicted() {
+        return reservation != null && reservation.isEvicted();
     }
 
     void add(Watcher watcher) {
         watchers.add(watcher);
-        KeyRangeSet keys = watcher.range().keys();
-        quota.acquire(keys);
-        memory.acquire(keys);
+        if (reservation != null) {
+            reservation.acquire(watcher.range().keys());
+        }
         broadcastRevision = 0;
         progressWatchers += watcher.options.progressNotify() ? 1 : 0;
     }
@@ -118,9 +114,9 @@ final class StreamState {
     }
 
     void releaseQuota(Watcher watcher) {
-        KeyRangeSet keys = watcher.range().keys();
-        quota.release(keys);
-        memory.release(keys);
+        if (reservation != null) {
+            reservation.release(watcher.range().keys());
+        }
     }
 
     void addCompactedId(long id) {

@@ -6,13 +6,14 @@ package dev.nightjar.core.watch;
 
 import dev.nightjar.core.mvcc.ChangeHistory;
 import dev.nightjar.core.watch.history.WatchHistory;
-import dev.nightjar.core.watch.model.KeyRangeSet;
 import dev.nightjar.core.watch.model.WatchLimits;
+import dev.nightjar.core.watch.stats.ClientInfo;
 import dev.nightjar.core.watch.stats.WatchStats;
 import java.lang.invoke.VarHandle;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,7 +26,7 @@ import org.jspecify.annotations.Nullable;
 public final class WatchShard {
     private final ShardScheduler scheduler;
     private final WatchHistory history;
-    private final WatcherMemory memory;
+    private final WatcherReservation.Context reservations;
     private final WatchLimits limits;
     private final LongSupplier streamNumbers;
     private final long hashSeed;
@@ -57,7 +58,7 @@ public final class WatchShard {
             WatchObserver observer,
             LongSupplier streamNumbers) {
         this.history = history;
-        this.memory = memory;
+        this.reservations = new WatcherReservation.Context(memory, environment.eventLoop(), observer);
         this.limits = limits;
         this.streamNumbers = streamNumbers;
         hashSeed = environment.random().nextLong();
@@ -89,41 +90,29 @@ public final class WatchShard {
      * @throws IllegalStateException if the shard is closed
      */
     public WatchStream openStream(WatchSink sink, WatcherQuota quota) {
-        return openStream(sink, quota, memory);
+        return open(sink, newReservation(quota, sink::client, sink::evicted));
     }
 
     /**
-     * Counts a watcher against the limits until {@link #release}, for an owner that must be able to close it and create
-     * it again.
+     * Returns an empty reservation, for an owner that must be able to close its watcher and create it again.
      *
-     * @return null, or the error message for the client if a limit is exceeded
+     * @param onEvicted must end the call with a retryable error; may also run after the call has ended
      */
-    public @Nullable String tryReserve(KeyRangeSet keys, WatcherQuota quota) {
-        String error = StreamState.checkLimits(keys, quota, memory);
-        if (error == null) {
-            quota.acquire(keys);
-            memory.acquire(keys);
-        }
-        return error;
+    public WatcherReservation newReservation(WatcherQuota quota, Supplier<ClientInfo> client, Runnable onEvicted) {
+        return new WatcherReservation(reservations, quota, client, onEvicted);
     }
 
-    /** Reverts a successful {@link #tryReserve}. */
-    public void release(KeyRangeSet keys, WatcherQuota quota) {
-        quota.release(keys);
-        memory.release(keys);
-    }
-
-    /** Opens a stream for a watcher that has been {@linkplain #tryReserve reserved}, and is not counted again. */
+    /** Opens a stream for a watcher that has been {@linkplain #newReservation reserved}, and is not counted again. */
     public WatchStream openReservedStream(WatchSink sink) {
-        return openStream(sink, new WatcherQuota(KeyRangeSet.MAX_RANGES), new WatcherMemory(Long.MAX_VALUE, 0));
+        return open(sink, null);
     }
 
-    private WatchStream openStream(WatchSink sink, WatcherQuota quota, WatcherMemory memory) {
+    private WatchStream open(WatchSink sink, @Nullable WatcherReservation reservation) {
         if (scheduler.isStopped()) {
             throw new IllegalStateException("shard is closed");
         }
         StreamState stream = new StreamState(
-                streamNumbers.getAsLong(), sink, quota, memory, limits.stream(), hashSeed, progress.newStream());
+                streamNumbers.getAsLong(), sink, reservation, limits.stream(), hashSeed, progress.newStream());
         streams.add(stream);
         return new WatchStream(stream, watchers, streams, notifier, progress, history, this::onWritable);
     }

@@ -50,7 +50,7 @@ public final class WatchStream {
         sink = stream.sink;
     }
 
-    /** Creates a watcher. Sends exactly one {@code created} response, with a reason if the request is rejected. */
+    /** Creates a watcher. Unless the stream is evicted, sends one {@code created} response, which may reject it. */
     public void create(WatchCreate request) {
         if (isClosed()) {
             return;
@@ -64,7 +64,7 @@ public final class WatchStream {
         String error = validate(request);
         if (error == null) {
             accept(request, compacted, published);
-        } else {
+        } else if (!stream.isEvicted()) {
             sink.rejected(error, published);
         }
         watchers.deactivateIfEmpty();
@@ -73,7 +73,7 @@ public final class WatchStream {
 
     /** Sends the response to a create request that the caller has rejected. */
     public void reject(String reason) {
-        if (!isClosed()) {
+        if (!isClosed() && !stream.isEvicted()) {
             sink.rejected(reason, history.publishedRevision());
             sink.flush();
         }
@@ -155,7 +155,7 @@ public final class WatchStream {
         if (request.watchId() != 0 && stream.watchers.get(request.watchId()) != null) {
             return "mvcc: duplicate watch ID provided on the WatchStream";
         }
-        return stream.checkLimits(request.ranges());
+        return stream.admit(request.ranges());
     }
 
     private void accept(WatchCreate request, long compacted, long published) {

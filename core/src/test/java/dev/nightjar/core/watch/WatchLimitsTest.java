@@ -218,15 +218,15 @@ class WatchLimitsTest {
     }
 
     @Test
-    void watchers_are_rejected_while_their_keys_exceed_the_memory_limit() {
+    void largest_stream_cannot_grow_beyond_the_memory_limit() {
         String key = "k".repeat(WatchScript.KEY_BYTES / 2 - 1);
         new WatchScript(WatchLimits.DEFAULT, LARGE).check("""
                 > s create KEY
                 s 0 created @1
                 > s create a to=KEY
                 s 1 created @1
-                > t create ab
-                t -1 created canceled @1 "etcdserver: the keys of all watchers take too much memory"
+                > s create ab
+                s -1 created canceled @1 "etcdserver: the keys of all watchers take too much memory"
                 > s cancel 0
                 s 0 canceled @1
                 > t create a

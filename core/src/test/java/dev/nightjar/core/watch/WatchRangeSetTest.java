@@ -10,6 +10,7 @@ import dev.nightjar.core.watch.model.KeyRangeSet;
 import dev.nightjar.core.watch.model.WatchCreate;
 import dev.nightjar.core.watch.model.WatchLimits;
 import dev.nightjar.core.watch.model.WatchOptions;
+import dev.nightjar.core.watch.stats.ClientInfo;
 import dev.nightjar.core.watch.stats.WatchStats;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
@@ -123,13 +124,14 @@ class WatchRangeSetTest {
 
     @Test
     void each_range_counts_against_the_memory_limit() {
-        WatcherMemory memory = new WatcherMemory(303, 100);
+        WatcherMemory memory = new WatcherMemory(303, 0, 100);
+        var account = memory.open(ClientInfo.INTERNAL, new WatcherQuota(10), () -> {});
         KeyRangeSet two = RangeSets.parse("a,c");
-        memory.acquire(two);
-        assertThat(memory.hasCapacityFor(RangeSets.parse("e"))).isTrue();
-        assertThat(memory.hasCapacityFor(RangeSets.parse("ee"))).isFalse();
-        memory.release(two);
-        assertThat(memory.hasCapacityFor(RangeSets.parse("a,c,e"))).isTrue();
+        memory.acquire(account, two);
+        assertThat(memory.tryAdmit(account, RangeSets.parse("e"))).isTrue();
+        assertThat(memory.tryAdmit(account, RangeSets.parse("ee"))).isFalse();
+        memory.release(account, two);
+        assertThat(memory.tryAdmit(account, RangeSets.parse("a,c,e"))).isTrue();
     }
 
     @Test

@@ -41,7 +41,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class WatchScript {
     /** The memory limit for the keys of all watchers. */
-    static final int KEY_BYTES = 1 << 20;
+    static final int KEY_BYTES = 1 << 19;
 
     private final MemoryStore store = new MemoryStore();
     private final TaskQueue loop = new TaskQueue();
@@ -63,7 +63,7 @@ final class WatchScript {
 
     WatchScript(WatchLimits limits, long historyBytes) {
         history = new InterceptingHistory(historyBytes, EventHistory.TRIMMED_BYTES, store.publishedRevision());
-        watchable = new WatchableStore(store, limits, counters, history, new WatcherMemory(KEY_BYTES, 0));
+        watchable = new WatchableStore(store, limits, counters, history, new WatcherMemory(KEY_BYTES, KEY_BYTES, 0));
         shard = watchable.openShard(new WatchEnvironment(loop, reader, timer, timer::now, new Random(1)));
         quota = new WatcherQuota(limits.stream().watchersPerConnection());
     }

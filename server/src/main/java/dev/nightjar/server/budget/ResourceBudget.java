@@ -7,6 +7,7 @@ package dev.nightjar.server.budget;
 import com.sun.management.UnixOperatingSystemMXBean;
 import dev.nightjar.wire.RequestBudget;
 import dev.nightjar.wire.ResponsePool;
+import dev.nightjar.wire.server.ConnectionLimit;
 import io.netty.util.internal.PlatformDependent;
 import java.lang.management.ManagementFactory;
 
@@ -95,6 +96,31 @@ public record ResourceBudget(long heapBytes, long maxDirectBytes, long indexByte
                 heapBytes,
                 offHeapBytes,
                 Math.min(offHeapBytes, Long.getLong(MAX_INDEX_BYTES_PROPERTY, Long.MAX_VALUE)));
+    }
+
+    /** The limits on inbound connections: for the client, HTTP and metrics ports together, and for the peer port. */
+    public record Connections(int clients, int peers) {
+        /** For files that are opened later, also by the JVM. */
+        private static final int MIN_FILES = 64;
+
+        /** A peer needs six connections in each direction. The range covers 6 to 170 peers. */
+        private static final int MIN_PEERS = 40;
+
+        private static final int MAX_PEERS = 1024;
+
+        /** Keeps a server reachable whose limit is too low for all of the above. */
+        private static final int MIN_CLIENTS = 16;
+
+        /** Divides the descriptors that are free now: an eighth each for files, inbound and outbound peer traffic. */
+        public static Connections ofFreeDescriptors() {
+            int free = descriptorLimit();
+            if (ManagementFactory.getOperatingSystemMXBean() instanceof UnixOperatingSystemMXBean os) {
+                free -= Math.toIntExact(os.getOpenFileDescriptorCount());
+            }
+            int peers = Math.clamp(free / 8, MIN_PEERS, MAX_PEERS);
+            int clients = free - Math.max(MIN_FILES, free / 8) - 2 * peers - 2 * ConnectionLimit.OVERDRAFT;
+            return new Connections(Math.max(MIN_CLIENTS, clients), peers);
+        }
     }
 
     /** Returns the maximum heap size of the JVM. */

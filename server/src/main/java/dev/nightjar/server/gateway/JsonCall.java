@@ -242,6 +242,11 @@ final class JsonCall implements RawCall, HttpCall.Listener, JsonRequestReader.Si
     }
 
     @Override
+    public void markWaiting() {
+        delivered.markWaiting();
+    }
+
+    @Override
     public void setAutoRead(boolean enabled) {
         reader.setAutoRead(enabled);
     }

@@ -6,7 +6,6 @@ package dev.nightjar.server.listener;
 
 import dev.nightjar.common.Supervisor;
 import dev.nightjar.common.ThreadTracker;
-import dev.nightjar.server.budget.ResourceBudget;
 import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerUrl;
@@ -16,6 +15,7 @@ import dev.nightjar.wire.HttpHandler;
 import dev.nightjar.wire.RequestBudget;
 import dev.nightjar.wire.WireLimits;
 import dev.nightjar.wire.inprocess.InProcessChannel;
+import dev.nightjar.wire.server.ConnectionLimit;
 import dev.nightjar.wire.server.WireServer;
 import dev.nightjar.wire.server.WireServer.ListenException;
 import io.netty.handler.ssl.OpenSsl;
@@ -34,9 +34,6 @@ import java.util.concurrent.TimeUnit;
  * gRPC listener also serves HTTP unless {@code --listen-client-http-urls} is set.
  */
 public final class ClientListener {
-
-    /** File descriptors reserved for the server's own files. */
-    private static final int RESERVED_DESCRIPTORS = 150;
 
     /** Long enough for calls that a client sent before it received the GOAWAY to arrive. */
     private static final long DRAIN_IDLE_MILLIS = 200;
@@ -70,6 +67,9 @@ public final class ClientListener {
         }
     }
 
+    /** The limits that the client, HTTP and metrics listeners share. */
+    public record Budget(RequestBudget requests, ConnectionLimit connections) {}
+
     /** Returns the memory budget that the client and metrics listeners share, and exports its metrics. */
     public static RequestBudget newBudget(ServerConfig config, Metrics metrics) {
         RequestBudget budget =
@@ -82,7 +82,7 @@ public final class ClientListener {
 
     /** Binds the client URLs. On failure no socket is left open. */
     public static ClientListener open(
-            ServerConfig config, EventLoops loops, RequestBudget budget, ClientServices services, HttpHandler handler)
+            ServerConfig config, EventLoops loops, Budget budget, ClientServices services, HttpHandler handler)
             throws ListenException, ConfigException {
         List<ServerUrl> httpUrls = config.http().listenUrls();
         WireServer.Builder grpc = builder(config, loops, budget, config.client().listenUrls())
@@ -96,7 +96,7 @@ public final class ClientListener {
                 .http(handler)
                 .start();
         try {
-            InProcessChannel inProcess = services.newInProcessChannel(loops, budget);
+            InProcessChannel inProcess = services.newInProcessChannel(loops, budget.requests);
             return new ClientListener(grpc.start(), http, inProcess, services.calls());
         } catch (ListenException e) {
             http.stopListening();
@@ -105,8 +105,7 @@ public final class ClientListener {
     }
 
     /** Binds {@code --listen-metrics-urls}, if any, with the TLS settings and limits of the client listeners. */
-    public static WireServer openMetrics(
-            ServerConfig config, EventLoops loops, RequestBudget budget, HttpHandler handler)
+    public static WireServer openMetrics(ServerConfig config, EventLoops loops, Budget budget, HttpHandler handler)
             throws ListenException, ConfigException {
         return builder(config, loops, budget, config.http().metricsUrls())
                 .http(handler)
@@ -114,10 +113,11 @@ public final class ClientListener {
     }
 
     private static WireServer.Builder builder(
-            ServerConfig config, EventLoops loops, RequestBudget budget, List<ServerUrl> urls) throws ConfigException {
+            ServerConfig config, EventLoops loops, Budget budget, List<ServerUrl> urls) throws ConfigException {
         WireServer.Builder builder = WireServer.builder(loops)
-                .limits(limits(config))
-                .budget(budget)
+                .connectionLimit(budget.connections)
+                .limits(limits(config, budget.connections.maxConnections()))
+                .budget(budget.requests)
                 .connectionQueueBytes(config.budget().connectionQueueBytes())
                 .reusePort(config.reusePort())
                 .tlsPingPolicy(false);
@@ -128,14 +128,14 @@ public final class ClientListener {
         return builder;
     }
 
-    private static WireLimits limits(ServerConfig config) {
+    private static WireLimits limits(ServerConfig config, int maxConnections) {
         WireLimits defaults = WireLimits.defaults();
         ServerConfig.Grpc grpc = config.client().grpc();
         return new WireLimits(
                 config.requests().maxMessageBytes(),
                 defaults.maxHeaderListBytes(),
                 grpc.maxConcurrentStreams(),
-                Math.max(1, ResourceBudget.descriptorLimit() - RESERVED_DESCRIPTORS),
+                maxConnections,
                 grpc.keepaliveMinTime(),
                 grpc.keepaliveInterval(),
                 grpc.keepaliveTimeout(),

@@ -6,7 +6,6 @@ package dev.nightjar.server.listener;
 
 import dev.nightjar.common.Supervisor;
 import dev.nightjar.consensus.Transport;
-import dev.nightjar.server.budget.ResourceBudget;
 import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerUrl;
@@ -19,6 +18,7 @@ import dev.nightjar.server.peer.PeerConnections;
 import dev.nightjar.server.security.tls.TlsEndpoint;
 import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.HttpHandler;
+import dev.nightjar.wire.server.ConnectionLimit;
 import dev.nightjar.wire.server.WireServer;
 import dev.nightjar.wire.server.WireServer.ListenException;
 import io.netty.handler.ssl.SslContext;
@@ -34,9 +34,6 @@ import org.slf4j.LoggerFactory;
 public final class PeerListener implements AutoCloseable {
 
     private static final Logger LOG = LoggerFactory.getLogger(PeerListener.class);
-
-    /** Peer connections get a quarter of the file descriptors, so that a flood cannot starve clients and files. */
-    private static final int DESCRIPTOR_DIVISOR = 4;
 
     private final WireServer server;
     private final List<ServerUrl> urls;
@@ -63,13 +60,17 @@ public final class PeerListener implements AutoCloseable {
 
     /** Binds the peer URLs. On failure no socket is left open. */
     public static PeerListener open(
-            ServerConfig config, EventLoops loops, HttpHandler handler, PeerConnections connections)
+            ServerConfig config,
+            EventLoops loops,
+            HttpHandler handler,
+            PeerConnections connections,
+            ConnectionLimit limit)
             throws ConfigException, ListenException {
         List<ServerUrl> urls = config.peer().listenUrls();
-        int maxConnections = Math.max(1, ResourceBudget.descriptorLimit() / DESCRIPTOR_DIVISOR);
         try {
             WireServer.Builder builder = connections
-                    .register(WireServer.builder(loops), maxConnections)
+                    .register(WireServer.builder(loops), limit.maxConnections())
+                    .connectionLimit(limit)
                     .budget(config.budget().newPeerRequestBudget(Transport.MAX_MESSAGE_BYTES))
                     .connectionQueueBytes(config.budget().connectionQueueBytes())
                     .http(handler)

@@ -192,6 +192,8 @@ public final class Metrics {
             "quantile");
     final CallbackMetric watchQueuedBytes =
             registry.callbackGauge("nightjar_watch_queued_bytes", "Bytes queued on watch streams.");
+    final CallbackMetric watchEvictions = registry.callbackCounter(
+            "nightjar_watch_evictions_total", "Watch streams and subscriptions ended because watcher memory was full.");
     final CallbackMetric stalledStreams = registry.callbackGauge(
             "nightjar_watch_stalled_streams",
             "Watch streams with pending events that have not been read for 30 seconds.");
@@ -225,6 +227,9 @@ public final class Metrics {
             "etcd_server_apply_duration_seconds", "Apply latency.", 0.0001, 20, "op", "success", "version");
     final Histogram rangeDuration =
             registry.histogram("etcd_server_range_duration_seconds", "Range read latency.", 0.0001, 20, "success");
+    public final CallbackMetric connectionEvictions = registry.callbackCounter(
+            "nightjar_connection_evictions_total",
+            "Connections closed for new ones because file descriptors were short.");
     public final CallbackMetric requestBudgetUsed = registry.callbackGauge(
             "nightjar_request_budget_used_bytes", "Memory reserved for client connections, calls and requests.");
     public final CallbackMetric requestBudgetLimit = registry.callbackGauge(

@@ -147,6 +147,11 @@ public abstract class ForwardingCall implements RawCall {
     }
 
     @Override
+    public void markWaiting() {
+        call.markWaiting();
+    }
+
+    @Override
     public void setAutoRead(boolean enabled) {
         call.setAutoRead(enabled);
     }

@@ -241,6 +241,11 @@ final class GrpcCall extends AbstractCall implements RawCall, ServerStream.Liste
         return isOpen() && delivered.tryRetain(bytes);
     }
 
+    @Override
+    public void markWaiting() {
+        delivered.markWaiting();
+    }
+
     private boolean isPaused() {
         return !autoRead || awaitingCapacity || deferred != null;
     }

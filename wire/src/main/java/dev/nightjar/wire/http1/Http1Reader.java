@@ -12,8 +12,7 @@ import org.jspecify.annotations.Nullable;
  * Reads one decoded message at a time from an HTTP/1.1 connection, whose auto-read is off, and closes the connection if
  * an expected request does not arrive in time. Not thread-safe; confined to the event loop.
  *
- * <p>Between requests, the header timeout applies only while {@link IdleConnections} exceed their share. Otherwise it
- * starts with the first bytes of the next request.
+ * <p>Between requests, the header timeout starts with the first bytes of the next one.
  */
 final class Http1Reader {
     private enum State {
@@ -35,19 +34,14 @@ final class Http1Reader {
         this.connection = connection;
     }
 
-    /** Reads the first request of the connection. */
-    void readFirstRequest() {
-        readWithTimeout();
-        connection.config().idle().add(connection.channel());
-    }
-
     /** Reads the next request after a response. */
     void readNextRequest() {
-        readFirstRequest();
+        cancelTimeout();
+        readAfterPoll();
         betweenRequests = true;
     }
 
-    /** Reads the remainder of the current request under the header timeout. */
+    /** Reads the first request, or the remainder of the current one, under the header timeout. */
     void readWithTimeout() {
         startTimeout();
         readAfterPoll();
@@ -57,7 +51,6 @@ final class Http1Reader {
     void stopWaiting() {
         betweenRequests = false;
         cancelTimeout();
-        connection.config().idle().remove(connection.channel());
     }
 
     private void startTimeout() {
@@ -122,9 +115,7 @@ final class Http1Reader {
     }
 
     private void onTimeout() {
-        if (!betweenRequests || connection.config().idle().exceedsShare()) {
-            stopWaiting();
-            var _ = connection.channel().close();
-        }
+        stopWaiting();
+        var _ = connection.channel().close();
     }
 }

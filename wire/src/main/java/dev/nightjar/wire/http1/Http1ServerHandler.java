@@ -124,7 +124,7 @@ public final class Http1ServerHandler extends SimpleChannelInboundHandler<Object
         if (closeNotify != null) {
             closeNotify.delayWhile(this::isResponsePending);
         }
-        reader.readFirstRequest();
+        reader.readWithTimeout();
     }
 
     @Override

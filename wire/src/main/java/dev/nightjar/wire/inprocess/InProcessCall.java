@@ -242,6 +242,11 @@ final class InProcessCall implements RawCall, ResponsePool.Owner {
         return open && reservation.tryRetain(bytes);
     }
 
+    @Override
+    public void markWaiting() {
+        reservation.markWaiting();
+    }
+
     /** Runs the task immediately: calls share no outbound queue, and the caller is waiting for this response. */
     @Override
     public void reserveResponse(long expectedBytes, Runnable task) {

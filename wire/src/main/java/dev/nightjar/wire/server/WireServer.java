@@ -18,13 +18,14 @@ import dev.nightjar.wire.grpc.ServerCallAdapter;
 import dev.nightjar.wire.http2.Http2ServerHandler;
 import dev.nightjar.wire.transport.AbstractHttpExchange;
 import dev.nightjar.wire.transport.Connection;
-import dev.nightjar.wire.transport.IdleConnections;
 import dev.nightjar.wire.transport.PortConfig;
 import io.grpc.ServerMethodDefinition;
 import io.grpc.ServerServiceDefinition;
 import io.netty.channel.AdaptiveRecvByteBufAllocator;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFuture;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.ChannelInitializer;
 import io.netty.channel.ChannelOption;
 import io.netty.channel.EventLoop;
@@ -56,7 +57,6 @@ import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -93,12 +93,18 @@ public final class WireServer {
     private final List<SocketAddress> addresses = new ArrayList<>();
     private final Map<EventLoop, PendingHandshakes> pendingHandshakes = new HashMap<>();
     private final ChannelGroup connections = new DefaultChannelGroup(ImmediateEventExecutor.INSTANCE, true);
-    private final AtomicInteger connectionCount = new AtomicInteger();
+    private final ConnectionLimit connectionLimit;
     private final AtomicBoolean listening = new AtomicBoolean(true);
     private volatile boolean draining;
 
     private WireServer(
-            EventLoops loops, PortConfig config, GrpcRouter router, @Nullable WireTls tls, boolean reusePort) {
+            EventLoops loops,
+            PortConfig config,
+            GrpcRouter router,
+            @Nullable WireTls tls,
+            boolean reusePort,
+            ConnectionLimit connectionLimit) {
+        this.connectionLimit = connectionLimit;
         this.loops = loops;
         this.config = config;
         this.router = router;
@@ -183,6 +189,13 @@ public final class WireServer {
                 .option(ChannelOption.SO_BACKLOG, ACCEPT_BACKLOG)
                 .childOption(ChannelOption.WRITE_BUFFER_WATER_MARK, WRITE_WATER_MARK)
                 .childOption(ChannelOption.RECVBUF_ALLOCATOR, READ_ALLOCATOR)
+                .handler(new ChannelInboundHandlerAdapter() {
+                    @Override
+                    public void channelRead(ChannelHandlerContext ctx, Object accepted) {
+                        connectionLimit.onAccepted(ctx.channel());
+                        ctx.fireChannelRead(accepted);
+                    }
+                })
                 .childHandler(new ChannelInitializer<>() {
                     @Override
                     protected void initChannel(Channel channel) {
@@ -200,12 +213,9 @@ public final class WireServer {
 
     /** Sets up a new connection, or closes it if a limit is reached. Runs on its event loop. */
     private void accept(Channel channel, Encryption encryption) {
-        if (!tryRegister(channel)) {
-            channel.close();
-            return;
-        }
         Connection connection = Connection.open(channel, config);
-        if (!connection.account().chargeConnection(CHANNEL_BYTES)) {
+        connectionLimit.add(connection);
+        if (!tryRegister(channel) || !connection.account().chargeConnection(CHANNEL_BYTES)) {
             channel.close();
             return;
         }
@@ -214,18 +224,11 @@ public final class WireServer {
         channel.pipeline().addLast(new ProtocolNegotiator(connection, router, encryption, tls, pending));
     }
 
-    /** Returns false if there are too many connections or the server is shutting down. */
+    /** Returns false if the server is shutting down. */
     private boolean tryRegister(Channel channel) {
-        if (connectionCount.incrementAndGet() > config.limits().maxConnections()
-                && !config.idle().tryEvict()) {
-            connectionCount.decrementAndGet();
-            return false;
-        }
+
         config.observer().connectionCountChanged(1);
-        channel.closeFuture().addListener(_ -> {
-            connectionCount.decrementAndGet();
-            config.observer().connectionCountChanged(-1);
-        });
+        channel.closeFuture().addListener(_ -> config.observer().connectionCountChanged(-1));
         connections.add(channel);
         return !draining; // checked last, so that a concurrent shutdown cannot miss the channel
     }
@@ -265,6 +268,7 @@ public final class WireServer {
         private ResponsePool responses = new ResponsePool(Long.MAX_VALUE);
         private boolean reusePort;
         private boolean tlsPingPolicy = true;
+        private @Nullable ConnectionLimit connectionLimit;
 
         private Builder(EventLoops loops) {
             this.loops = loops;
@@ -358,6 +362,12 @@ public final class WireServer {
             return this;
         }
 
+        /** Sets a connection limit that other servers may share. By default the server has its own. */
+        public Builder connectionLimit(ConnectionLimit shared) {
+            connectionLimit = shared;
+            return this;
+        }
+
         /** Sets the TLS configuration, which is required unless all addresses are plaintext. */
         public Builder tls(WireTls value) {
             tls = value;
@@ -395,9 +405,9 @@ public final class WireServer {
                     && (listen.containsValue(Encryption.REQUIRED) || listen.containsValue(Encryption.OPTIONAL))) {
                 throw new IllegalStateException("a listen address uses TLS, but TLS is not configured");
             }
-            var idle = new IdleConnections(limits.maxConnections());
-            var config = new PortConfig(http, limits, observer, tuning, responses, budget, idle, tlsPingPolicy);
-            var server = new WireServer(loops, config, new GrpcRouter(methods), tls, reusePort);
+            var limit = connectionLimit == null ? new ConnectionLimit(limits.maxConnections()) : connectionLimit;
+            var config = new PortConfig(http, limits, observer, tuning, responses, budget, tlsPingPolicy);
+            var server = new WireServer(loops, config, new GrpcRouter(methods), tls, reusePort, limit);
             try {
                 for (Map.Entry<SocketAddress, Encryption> entry : listen.entrySet()) {
                     server.listen(entry.getKey(), entry.getValue());

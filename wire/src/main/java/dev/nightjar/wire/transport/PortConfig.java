@@ -24,7 +24,7 @@ public record PortConfig(
         Tuning tuning,
         ResponsePool responses,
         RequestBudget budget,
-        IdleConnections idle,
+
         boolean tlsPingPolicy) {
 
     /**

@@ -16,7 +16,6 @@ import dev.nightjar.wire.testing.Limits;
 import dev.nightjar.wire.testing.Tunings;
 import dev.nightjar.wire.transport.PortConfig;
 import java.io.IOException;
-import java.net.SocketException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
@@ -90,31 +89,16 @@ class LimitsTest {
     }
 
     @Test
-    void connection_beyond_the_limit_is_closed_without_affecting_others() throws Exception {
+    void connection_beyond_the_limit_replaces_the_least_recently_used() throws Exception {
         try (var port = withLimits(limits -> limits.maxConnections(2))) {
             var first = port.rawClient().sendPreface();
             first.sync();
             var second = port.rawClient().sendPreface();
             second.sync();
-            var third = port.rawClient();
-            assertThat(third.socket.getInputStream().read()).isEqualTo(-1);
-            first.call(1, "/test.Echo/Unary", Bytes.of("x"));
-            assertThat(first.readResponse(1).status()).isEqualTo("0");
-
-            second.close();
-            boolean admitted = false;
-            for (int i = 0; i < 100 && !admitted; i++) {
-                admitted = tryHandshake(port.rawClient());
-            }
-            assertThat(admitted).as("a connection is accepted again").isTrue();
-        }
-    }
-
-    private static boolean tryHandshake(H2Client client) throws IOException {
-        try {
-            return client.sendPreface().read() != null;
-        } catch (SocketException e) {
-            return false;
+            port.rawClient().sendPreface().sync();
+            var _ = first.socket.getInputStream().readAllBytes(); // returns once the server has closed it
+            second.call(1, "/test.Echo/Unary", Bytes.of("x"));
+            assertThat(second.readResponse(1).status()).isEqualTo("0");
         }
     }
 

@@ -15,7 +15,6 @@ import dev.nightjar.wire.testing.Bytes;
 import dev.nightjar.wire.testing.EchoHandlers;
 import dev.nightjar.wire.testing.H2Client;
 import dev.nightjar.wire.transport.Connection;
-import dev.nightjar.wire.transport.IdleConnections;
 import dev.nightjar.wire.transport.PortConfig;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
@@ -50,7 +49,6 @@ class PingAcknowledgerTest {
                 PortConfig.Tuning.defaults(),
                 new ResponsePool(1 << 20),
                 RequestBudget.unlimited(),
-                new IdleConnections(1),
                 true);
         var router = new GrpcRouter(Map.of("test.Echo/Unary", new EchoHandlers()::unary));
         channel.pipeline().addLast(Http2ServerHandler.create(Connection.open(channel, config), router));

@@ -413,16 +413,6 @@ class HttpExchangeTest {
     }
 
     @Test
-    void header_timeout_closes_idle_connections_beyond_their_share() throws Exception {
-        try (var other = TestServer.open(
-                        Tunings.headerTimeout(Duration.ofSeconds(2)),
-                        builder -> builder.http(this::handle).limits(Limits.with(limits -> limits.maxConnections(3))));
-                var idle = served(other)) {
-            assertThat(idle.isEof()).isTrue();
-        }
-    }
-
-    @Test
     void connection_beyond_the_limit_replaces_the_one_that_is_idle_longest() throws Exception {
         try (var other = TestServer.open(
                         builder -> builder.http(this::handle).limits(Limits.with(limits -> limits.maxConnections(3))));

@@ -36,7 +36,6 @@ import dev.nightjar.server.rpc.UnaryCall;
 import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.RequestBudget;
 import io.grpc.Status;
-import io.netty.channel.EventLoop;
 import java.nio.ByteBuffer;
 import java.util.function.Consumer;
 import java.util.function.LongFunction;
@@ -206,8 +205,7 @@ public final class ElectionServer implements ServiceRegistry.Service {
         }
 
         private void watch(RangeQuery range, long startRevision, Predicate<Change> until) {
-            EventLoop eventLoop = call.eventLoop();
-            watch = new KeyWatch(node.watchShard(eventLoop), eventLoop, call::isWritable, until, this::findLeader);
+            watch = new KeyWatch(node, call, call::isWritable, until, this::findLeader, this::finish);
             watch.start(range, startRevision);
         }
 

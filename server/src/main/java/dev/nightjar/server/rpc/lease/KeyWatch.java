@@ -6,15 +6,18 @@ package dev.nightjar.server.rpc.lease;
 
 import dev.nightjar.core.mvcc.Change;
 import dev.nightjar.core.mvcc.RangeQuery;
-import dev.nightjar.core.watch.WatchShard;
 import dev.nightjar.core.watch.WatchSink;
 import dev.nightjar.core.watch.WatchStream;
-import dev.nightjar.core.watch.WatcherQuota;
 import dev.nightjar.core.watch.model.EventBatch;
 import dev.nightjar.core.watch.model.WatchCreate;
 import dev.nightjar.core.watch.model.WatchOptions;
+import dev.nightjar.server.node.Node;
+import dev.nightjar.server.rpc.watch.WatchServer;
+import dev.nightjar.wire.RawCall;
+import io.grpc.Status;
 import io.netty.channel.EventLoop;
 import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 
 /** An internal watch for a lock or election call that waits for a key to change. Confined to the call's event loop. */
@@ -24,6 +27,7 @@ final class KeyWatch implements WatchSink {
     private final BooleanSupplier writable;
     private final Predicate<Change> until;
     private final Runnable onDone;
+    private final Consumer<Status> onError;
     private final WatchStream stream;
     private boolean closed;
 
@@ -32,14 +36,22 @@ final class KeyWatch implements WatchSink {
      * @param until receives each change and returns true to stop watching
      * @param onDone runs when {@code until} stops the watch or when the watch is lost, for example to compaction; the
      *     caller must then read the current state
+     * @param onError ends the call if there is no memory for the watch
      */
     KeyWatch(
-            WatchShard shard, EventLoop eventLoop, BooleanSupplier writable, Predicate<Change> until, Runnable onDone) {
-        this.eventLoop = eventLoop;
+            Node node,
+            RawCall call,
+            BooleanSupplier writable,
+            Predicate<Change> until,
+            Runnable onDone,
+            Consumer<Status> onError) {
+        this.eventLoop = call.eventLoop();
+        this.onError = onError;
         this.writable = writable;
         this.until = until;
         this.onDone = onDone;
-        this.stream = shard.openStream(this, new WatcherQuota(1));
+        this.stream = node.watchShard(eventLoop).openStream(this, WatchServer.quota(call, node));
+        call.markWaiting();
     }
 
     void start(RangeQuery range, long startRevision) {
@@ -83,7 +95,19 @@ final class KeyWatch implements WatchSink {
 
     @Override
     public void rejected(String reason, long revision) {
-        finishIf(() -> true);
+        eventLoop.execute(() -> abort(Status.UNAVAILABLE.withDescription(reason)));
+    }
+
+    @Override
+    public void evicted() {
+        abort(WatchServer.EVICTED);
+    }
+
+    private void abort(Status status) {
+        if (!closed) {
+            close();
+            onError.accept(status);
+        }
     }
 
     @Override

@@ -227,8 +227,7 @@ final class LockQueue {
                     return;
                 }
                 Runnable retry = () -> awaitHead(call, name, entry, onHead);
-                KeyWatch watch = new KeyWatch(
-                        node.watchShard(call.eventLoop()), call.eventLoop(), () -> true, Change::isDelete, retry);
+                KeyWatch watch = new KeyWatch(node, call.raw(), () -> true, Change::isDelete, retry, call::finish);
                 watch.start(RangeQuery.of(predecessor), found.revision() + 1);
                 call.onAbort(() -> {
                     watch.close();

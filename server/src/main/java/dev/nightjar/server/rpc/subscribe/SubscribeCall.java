@@ -11,7 +11,9 @@ import dev.nightjar.core.ProtoParser.TooManyElementsException;
 import dev.nightjar.core.auth.AuthView;
 import dev.nightjar.core.watch.WatchShard;
 import dev.nightjar.core.watch.WatcherQuota;
+import dev.nightjar.core.watch.WatcherReservation;
 import dev.nightjar.core.watch.model.KeyRangeSet;
+import dev.nightjar.core.watch.stats.ClientInfo;
 import dev.nightjar.server.rpc.Authorization;
 import dev.nightjar.server.rpc.ServerStreamCall;
 import dev.nightjar.server.rpc.watch.WatchServer;
@@ -74,15 +76,25 @@ final class SubscribeCall extends ServerStreamCall<SubscribeRequest> {
     private boolean tryReserveWatcher(KeyRangeSet ranges) {
         WatchShard shard = context.node().watchShard(call.eventLoop());
         WatcherQuota quota = WatchServer.quota(call, context.node());
-        String exceededLimit = shard.tryReserve(ranges, quota);
+        WatcherReservation reservation = shard.newReservation(quota, this::client, () -> finish(WatchServer.EVICTED));
+        String exceededLimit = reservation.admit(ranges);
         if (exceededLimit != null) {
-            finish(Status.RESOURCE_EXHAUSTED.withDescription(exceededLimit));
+            finish(
+                    reservation.isEvicted()
+                            ? WatchServer.EVICTED
+                            : Status.RESOURCE_EXHAUSTED.withDescription(exceededLimit));
             return false;
         }
-        releaseWatcher = () -> shard.release(ranges, quota);
+        reservation.acquire(ranges);
+        releaseWatcher = () -> reservation.release(ranges);
         // The keys now count as watcher memory. The request budget would evict the call as an unfinished request.
         var _ = call.tryRetain(0);
         return true;
+    }
+
+    private ClientInfo client() {
+        return new ClientInfo(
+                WatchServer.clientAddress(call), authorization.caller().user(), true, false);
     }
 
     @Override

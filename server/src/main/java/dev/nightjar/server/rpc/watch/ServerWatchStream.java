@@ -323,6 +323,11 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink {
     }
 
     @Override
+    public void evicted() {
+        finish(WatchServer.EVICTED);
+    }
+
+    @Override
     public ClientInfo client() {
         return new ClientInfo(
                 WatchServer.clientAddress(call), authorization.caller().user(), false, false);

@@ -6,6 +6,7 @@ package dev.nightjar.server.rpc.watch;
 
 import dev.nightjar.api.etcdserverpb.WatchGrpc;
 import dev.nightjar.core.watch.WatcherQuota;
+import dev.nightjar.core.watch.WatcherReservation;
 import dev.nightjar.server.node.Node;
 import dev.nightjar.server.rpc.Authorization;
 import dev.nightjar.server.rpc.HeaderWriter;
@@ -14,6 +15,7 @@ import dev.nightjar.server.rpc.ServiceRegistry;
 import dev.nightjar.server.rpc.watch.WatchEncoder.ResponseBuffer;
 import dev.nightjar.wire.CallConnection;
 import dev.nightjar.wire.RawCall;
+import io.grpc.Status;
 import io.netty.util.AttributeKey;
 import io.netty.util.NetUtil;
 import io.netty.util.concurrent.FastThreadLocal;
@@ -22,6 +24,9 @@ import java.net.SocketAddress;
 
 /** The Watch service. Opens a {@link ServerWatchStream} for each call, on the watch shard of the call's event loop. */
 public final class WatchServer implements ServiceRegistry.Service {
+    /** Clients resume a watch after this code. */
+    public static final Status EVICTED = Status.UNAVAILABLE.withDescription(WatcherReservation.EVICTED);
+
     /** The watcher quota that all streams of a connection share. */
     private static final AttributeKey<WatcherQuota> WATCHERS = AttributeKey.valueOf(WatchServer.class, "watchers");
 
