@@ -7,7 +7,6 @@ package dev.nightjar;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -45,11 +44,11 @@ final class ExhaustedHost {
         this.store = server.store();
     }
 
-    /** Takes the resource to exhaust and a data directory. */
+    /** Takes the resource to exhaust, a data directory, and a file for the acknowledged keys. */
     public static void main(String[] arguments) throws Exception {
         Nightjar.Builder builder = Nightjar.builder().dataDirectory(Path.of(arguments[1]));
         ExhaustedHost host = new ExhaustedHost(builder.start());
-        URI endpoint = host.server.endpoints().get(0);
+
         if (arguments[0].equals("heap")) {
             host.exhaustHeap();
         } else {
@@ -58,11 +57,9 @@ final class ExhaustedHost {
         eventually()
                 .untilAsserted(() -> assertThat(Thread.getAllStackTraces().keySet())
                         .noneMatch(thread -> thread.getName().startsWith("nightjar-")));
-        try (Nightjar restarted = builder.clientPort(endpoint.getPort()).start()) {
-            assertThat(host.acknowledged)
-                    .isNotEmpty()
-                    .allMatch(key -> restarted.store().get("k/" + key).isPresent());
-        }
+        Files.write(
+                Path.of(arguments[2]),
+                host.acknowledged.stream().map(key -> "k/" + key).toList());
     }
 
     private void exhaustHeap() throws InterruptedException {
@@ -81,9 +78,9 @@ final class ExhaustedHost {
             writer.join();
         }
         CompletableFuture<Void> stopped = server.stopped().toCompletableFuture();
-        long revision = tryPut();
+        long revision = eventually()
+                .until(this::tryPut, result -> result < Long.MAX_VALUE || stopped.isCompletedExceptionally());
         if (revision == Long.MAX_VALUE) {
-            eventually().alias("stopped").until(stopped::isCompletedExceptionally);
             assertThat(server.isLeader()).isFalse();
         }
         eventually().alias("watch").until(() -> listener.revision >= revision || listener.failed);
@@ -118,7 +115,7 @@ final class ExhaustedHost {
             long revision = store.put("k/" + key, "value").revision();
             acknowledged.add(key);
             return revision;
-        } catch (NightjarException | OutOfMemoryError e) {
+        } catch (NightjarException | Error e) {
             return Long.MAX_VALUE;
         }
     }

@@ -40,7 +40,8 @@ class ExhaustedHostTest {
                 System.getProperty("java.class.path"),
                 ExhaustedHost.class.getName(),
                 resource,
-                directory.resolve("data").toString());
+                directory.resolve("data").toString(),
+                directory.resolve("keys").toString());
         builder.environment().put("MALLOC_ARENA_MAX", "1"); // arenas would count against the limit on address space
         Process host = builder.redirectErrorStream(true)
                 .redirectOutput(output.toFile())
@@ -50,6 +51,13 @@ class ExhaustedHostTest {
             assertThat(succeeded).as(Files.readString(output)).isTrue();
         } finally {
             host.destroyForcibly();
+        }
+        // Restarted in this JVM, because a class that failed to initialize stays unusable in the other one.
+        try (Nightjar restarted =
+                Nightjar.builder().dataDirectory(directory.resolve("data")).start()) {
+            assertThat(Files.readAllLines(directory.resolve("keys")))
+                    .isNotEmpty()
+                    .allMatch(key -> restarted.store().get(key).isPresent());
         }
     }
 }
