@@ -51,7 +51,7 @@ final class NodeThreads implements AutoCloseable {
     /** Runs the long reads of clients. */
     final ExecutorService readers = new ReaderPool(READER_THREADS, MAX_QUEUED_READS, named("nightjar-reader"));
 
-    /** Runs the small ranges that have missed the page cache on an event loop. */
+    /** Runs the small ranges that have missed the page cache on an event loop, and signs tokens. */
     final ExecutorService coldReaders = new ReaderPool(READER_THREADS, MAX_QUEUED_READS, named("nightjar-cold-reader"));
 
     /** Collects metrics. */

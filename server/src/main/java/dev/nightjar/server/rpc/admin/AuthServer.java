@@ -28,6 +28,7 @@ import dev.nightjar.core.auth.AuthView;
 import dev.nightjar.server.node.Node;
 import dev.nightjar.server.rpc.AccessPolicy;
 import dev.nightjar.server.rpc.HeaderWriter;
+import dev.nightjar.server.rpc.ProtoEncoding;
 import dev.nightjar.server.rpc.RequestObserver;
 import dev.nightjar.server.rpc.RequestSizeLimit;
 import dev.nightjar.server.rpc.ServiceRegistry;
@@ -219,8 +220,9 @@ public final class AuthServer implements ServiceRegistry.Service {
         return Arrays.equals(verified.passwordHash(user), view().passwordHash(user));
     }
 
+    /** Signing is too slow for an event loop, and must not wait behind the long reads of other clients. */
     private void issueToken(UnaryCall call, String user, Result.LoggedIn loggedIn) {
-        call.offload(node.readExecutor(), () -> {
+        call.offload(node.coldReadExecutor(), () -> {
             AuthenticateResponse response = AuthenticateResponse.newBuilder()
                     .setHeader(headers.message(loggedIn.revision()))
                     .setToken(tokens.issue(user, loggedIn.authRevision(), loggedIn.token()))
@@ -278,10 +280,16 @@ public final class AuthServer implements ServiceRegistry.Service {
         call.afterReadBarrier(node, () -> {
             AuthView view = view();
             ApiError error = check.apply(view);
-            if (error == null) {
-                call.respond(response.apply(view).build());
-            } else {
+            if (error != null) {
                 call.fail(error);
+                return;
+            }
+            Message message = response.apply(view).build();
+            int bytes = ProtoEncoding.PREFIX_BYTES + message.getSerializedSize();
+            if (call.raw().memory().admits(bytes)) {
+                call.respond(message);
+            } else {
+                call.afterReserving(memory -> memory.tryReserve(bytes, bytes) > 0, () -> query(call, check, response));
             }
         });
     }

@@ -404,6 +404,9 @@ public final class KvServer implements ServiceRegistry.Service {
         if (query.isSingleKey()) {
             return node.store().range(query, result -> encodeSingleKey(call, query, result));
         }
+        if (query.sort().target() == RangeQuery.SortTarget.VALUE) {
+            return null; // each comparison may read two whole values
+        }
         try (RangeCursor cursor = node.store().trySmallCursor(query, MAX_INLINE_KEYS, node.responseBudget())) {
             if (cursor == null || !tryReserveInline(call, cursor.bytes())) {
                 return null;

@@ -37,6 +37,7 @@ import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.RequestBudget;
 import io.grpc.Status;
 import java.nio.ByteBuffer;
+import java.util.Objects;
 import java.util.function.Consumer;
 import java.util.function.LongFunction;
 import java.util.function.Predicate;
@@ -133,6 +134,12 @@ public final class ElectionServer implements ServiceRegistry.Service {
             return () -> call.runFinalStep(() -> LockQueue.fail(call, "election: no leader"));
         }
         LeaderResponse response = leaderResponse(leader, node.store().publishedRevision());
+        int bytes = ProtoEncoding.PREFIX_BYTES + response.getSerializedSize();
+        if (!call.raw().memory().isReserved(bytes)) {
+            return () -> call.afterReserving(
+                    memory -> memory.tryReserve(bytes, bytes) > 0,
+                    () -> call.offload(node.readExecutor(), () -> readLeader(call, name)));
+        }
         return () -> call.runFinalStep(() -> call.respond(response));
     }
 
@@ -150,6 +157,7 @@ public final class ElectionServer implements ServiceRegistry.Service {
     private final class ObserveCall extends ServerStreamCall<LeaderRequest> {
         private ByteString name = ByteString.EMPTY;
         private @Nullable KeyWatch watch;
+        private @Nullable Runnable memoryWaiter;
 
         ObserveCall(RawCall call, Authorization authorization) {
             super(call, authorization, LeaderRequest.parser(), "an observation");
@@ -182,6 +190,10 @@ public final class ElectionServer implements ServiceRegistry.Service {
             try {
                 long revision = node.store().publishedRevision();
                 KeyValue leader = queue.head(name);
+                int bytes = leader == null ? 0 : leader.getSerializedSize();
+                if (!call.memory().isReserved(bytes)) {
+                    return () -> afterReserving(bytes, this::findLeader);
+                }
                 return () -> onLeader(leader, revision);
             } catch (RuntimeException | Error e) {
                 LOG.atError().setCause(e).log("failed to read the leader of an election");
@@ -191,6 +203,7 @@ public final class ElectionServer implements ServiceRegistry.Service {
 
         /** Each new leader is authorized as a new read, as in etcd. */
         private void onLeader(@Nullable KeyValue leader, long revision) {
+            call.memory().release();
             if (isClosed() || !authorize(LockQueue.readPermission(name))) {
                 return;
             }
@@ -211,10 +224,35 @@ public final class ElectionServer implements ServiceRegistry.Service {
 
         /** Forwards a proclamation, or returns true if the leader's key was deleted. */
         private boolean onLeaderChange(Change change) {
-            if (!change.isDelete()) {
-                send(LockQueue.parse(ByteBuffer.wrap(change.keyValue())), change.revision());
+            if (change.isDelete()) {
+                return true;
             }
-            return change.isDelete();
+            KeyValue leader = LockQueue.parse(ByteBuffer.wrap(change.keyValue()));
+            int bytes = leader.getSerializedSize();
+            long revision = change.revision();
+            if (call.memory().isReserved(bytes) || call.memory().hasMemoryFor(bytes)) {
+                call.memory().release();
+                send(leader, revision);
+            } else {
+                // A waiting call keeps only the revision, and reads the value from the history again.
+                RangeQuery key = RangeQuery.of(leader.getKey().toByteArray());
+                Objects.requireNonNull(watch).close();
+                watch = null;
+                afterReserving(bytes, () -> watch(key, revision, this::onLeaderChange));
+            }
+            return false;
+        }
+
+        private void afterReserving(int bytes, Runnable step) {
+            memoryWaiter = null;
+            if (isClosed()) {
+                return;
+            }
+            if (call.isWritable() && call.memory().tryReserve(bytes, bytes) > 0) {
+                step.run();
+            } else {
+                memoryWaiter = () -> afterReserving(bytes, step);
+            }
         }
 
         private void send(KeyValue leader, long revision) {
@@ -223,7 +261,9 @@ public final class ElectionServer implements ServiceRegistry.Service {
 
         @Override
         public void onWritable() {
-            if (watch != null) {
+            if (memoryWaiter != null) {
+                memoryWaiter.run();
+            } else if (watch != null) {
                 watch.onWritable();
             }
         }
