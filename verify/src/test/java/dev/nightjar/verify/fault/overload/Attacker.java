@@ -14,7 +14,9 @@ import io.netty.handler.codec.http2.DefaultHttp2HeadersEncoder;
 import io.netty.handler.codec.http2.Http2Exception;
 import io.netty.handler.codec.http2.Http2Headers;
 import java.io.BufferedOutputStream;
+import java.io.DataOutputStream;
 import java.io.IOException;
+import java.io.InputStream;
 import java.io.OutputStream;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
@@ -44,6 +46,8 @@ final class Attacker implements AutoCloseable {
 
     private static final int RST_STREAM = 3;
     private static final int SETTINGS = 4;
+    private static final int WINDOW_UPDATE = 8;
+    private static final short INITIAL_WINDOW_SIZE = 4;
     private static final int ACK = 1;
     private static final int MAX_CAPTURED_BYTES = 4 << 10;
 
@@ -80,6 +84,14 @@ final class Attacker implements AutoCloseable {
         return connections.stream().anyMatch(connection -> connection.received.indexOf(text) >= 0);
     }
 
+    /** Reads up to {@code maxBytes} from each connection without blocking, and returns the least that any has read so far. */
+    long read(int maxBytes) {
+        return connections.stream()
+                .mapToLong(connection -> connection.read(maxBytes))
+                .min()
+                .orElseThrow();
+    }
+
     @Override
     public void close() throws IOException {
         for (Connection connection : connections) {
@@ -110,6 +122,7 @@ final class Attacker implements AutoCloseable {
         private final StringBuffer received = new StringBuffer();
 
         private int stream = -1;
+        private long readBytes;
 
         private Connection() {
             try {
@@ -147,6 +160,24 @@ final class Attacker implements AutoCloseable {
             return this;
         }
 
+        private long read(int maxBytes) {
+            try {
+                for (int id = 1; id <= stream; id += 2) {
+                    growWindow(id, maxBytes);
+                }
+                out.flush();
+                InputStream in = socket.getInputStream();
+                long bytes = 0;
+                while (bytes < maxBytes && in.available() > 0) {
+                    bytes += in.skip(Math.min(in.available(), maxBytes - bytes));
+                }
+                readBytes += bytes;
+            } catch (IOException e) {
+                LOG.trace("server closed the connection", e);
+            }
+            return readBytes;
+        }
+
         Connection sendText(String text) throws IOException {
             return sendBytes(text.getBytes(ISO_8859_1));
         }
@@ -157,8 +188,9 @@ final class Attacker implements AutoCloseable {
         }
 
         /** Sends a WebSocket upgrade request and reads the response headers. */
-        Connection webSocket(String path) throws IOException {
+        Connection webSocket(String path, String... headerLines) throws IOException {
             sendText("GET " + path + " HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n"
+                    + String.join("", headerLines)
                     + "Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\nSec-WebSocket-Version: 13\r\n\r\n");
             out.flush();
             for (int last = 0; last != 0x0d0a0d0a; ) {
@@ -171,10 +203,37 @@ final class Attacker implements AutoCloseable {
             return this;
         }
 
+        /** Starts the only call of a connection to an {@link InProcessHost}. */
+        Connection inProcess(String method, String token, byte[] request) throws IOException {
+            stream = 1;
+            var data = new DataOutputStream(out);
+            data.writeUTF(method);
+            data.writeUTF(token);
+            data.writeInt(request.length);
+            return sendBytes(request);
+        }
+
         Connection http2() throws IOException {
             return sendText("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n")
                     .frame(SETTINGS, 0, 0, new byte[0])
                     .frame(SETTINGS, ACK, 0, new byte[0]);
+        }
+
+        /** Starts HTTP/2 with the given window for each stream, and an ample one for the connection. */
+        Connection http2(int windowBytes) throws IOException {
+            byte[] setting = ByteBuffer.allocate(6)
+                    .putShort(INITIAL_WINDOW_SIZE)
+                    .putInt(windowBytes)
+                    .array();
+            return http2().frame(SETTINGS, 0, 0, setting).growWindow(0, 1 << 30);
+        }
+
+        private Connection growWindow(int streamId, int bytes) throws IOException {
+            return frame(
+                    WINDOW_UPDATE,
+                    0,
+                    streamId,
+                    ByteBuffer.allocate(4).putInt(bytes).array());
         }
 
         Connection frame(int type, int flags, int streamId, byte[] payload) throws IOException {

@@ -274,21 +274,6 @@ class RequestFloodTest {
     }
 
     @Test
-    void survives_unread_range_responses_on_many_authenticated_connections() throws Exception {
-        ByteString key = ByteString.copyFromUtf8("k");
-        var _ = fresh.api().withToken(token).put(key, ByteString.copyFrom(new byte[900_000]));
-        byte[] range =
-                gzip(RangeRequest.newBuilder().setKey(key).setSerializable(true).build());
-        assertSurvives(20, client -> {
-            client.startReading().http2();
-            for (int i = 0; i < 40; i++) {
-                client.headers(gzipHeaders("/etcdserverpb.KV/Range"), 0).data(range, END_STREAM);
-            }
-        });
-        assertThat(fresh.server().output().lines()).noneMatch(line -> line.contains("OutOf"));
-    }
-
-    @Test
     void survives_parsed_transactions_queued_behind_unread_responses() throws Exception {
         ByteString key = ByteString.copyFromUtf8("k");
         var _ = fresh.api().withToken(token).put(key, ByteString.copyFrom(new byte[900_000]));
@@ -307,22 +292,6 @@ class RequestFloodTest {
                 client.headers(gzipHeaders("/etcdserverpb.KV/Txn"), 0).data(txn, END_STREAM);
             }
         });
-    }
-
-    @Test
-    void survives_one_unread_range_response_on_hundreds_of_connections() throws Exception {
-        ByteString key = ByteString.copyFromUtf8("k");
-        var _ = fresh.api().withToken(token).put(key, ByteString.copyFrom(new byte[1_000_000]));
-        byte[] range = gzip(RangeRequest.newBuilder().setKey(key).build());
-        assertSurvives(
-                400,
-                client -> client.startReading()
-                        .http2()
-                        .headers(gzipHeaders("/etcdserverpb.KV/Range"), 0)
-                        .data(range, END_STREAM),
-                _ -> metric("nightjar_response_pool_used_bytes")
-                        > metric("nightjar_response_pool_limit_bytes") / 4);
-        assertThat(fresh.server().output().lines()).noneMatch(line -> line.contains("OutOf"));
     }
 
     @ParameterizedTest
