@@ -115,14 +115,6 @@ class StalledReadersTest {
     @Test
     void bystander_is_served_while_all_limits_are_reached() throws IOException {
         try (Attacker attacker = server.newAttacker()) {
-            // Watchers; the smaller keys fill what the larger ones leave.
-            for (int keyBytes : new int[] {1_400_000, 50_000, 1000}) {
-                WatchRequest watch = watch(ByteString.copyFromUtf8("k".repeat(keyBytes)), 0);
-                Attacker.Script script = Transport.GRPC.script(server.request(WatchGrpc.getWatchMethod(), watch), 1);
-                for (int i = 0; i < 50; i++) {
-                    attacker.run(1, script);
-                }
-            }
             // Responses, and the history that lagging watchers retain.
             for (MethodDescriptor<?, ?> method : List.of(
                     KVGrpc.getRangeMethod(),
@@ -133,9 +125,18 @@ class StalledReadersTest {
                 attacker.run(50, Transport.GRPC.script(server.request(method), 4));
                 attacker.run(50, Transport.HTTP2.script(server.request(method), 4));
             }
-            var _ = server.root.fill(
-                    3000,
-                    i -> ApiClient.putRequest(AttackedServer.PREFIX + i % AttackedServer.KEYS, AttackedServer.VALUE));
+            for (int txn = 0; txn < 30; txn++) {
+                var _ = server.root.fill(
+                        100, i -> ApiClient.putRequest(AttackedServer.PREFIX + i, AttackedServer.VALUE));
+            }
+            // Watchers; the smaller keys fill what the larger ones leave.
+            for (int keyBytes : new int[] {1_400_000, 50_000, 1000}) {
+                WatchRequest watch = watch(ByteString.copyFromUtf8("k".repeat(keyBytes)), 0);
+                Attacker.Script script = Transport.GRPC.script(server.request(WatchGrpc.getWatchMethod(), watch), 1);
+                for (int i = 0; i < 50; i++) {
+                    attacker.run(1, script);
+                }
+            }
             // Unfinished requests and open calls, with and without credentials.
             for (String token : List.of(server.readerToken, "")) {
                 String unfinished = "POST /v3/watch HTTP/1.1\r\nHost: x\r\nContent-Length: 4000000\r\n"
