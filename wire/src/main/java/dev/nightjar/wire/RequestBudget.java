@@ -254,7 +254,7 @@ public final class RequestBudget {
 
         /** Ends the exemption of a {@linkplain #tryRetain retained} request. */
         public void markWaiting() {
-            markProgress();
+            idleSinceNanos = nanoTime.getAsLong() - MAX_IDLE_NANOS; // goes before requests that are still arriving
             currentPool().evictIfOverdrawn();
         }
 
@@ -392,7 +392,9 @@ public final class RequestBudget {
             if (fairShare && heldByConnection > Math.max(free, largeBytes)) {
                 return false;
             }
-            return heldByConnection <= smallBytes || free >= limitBytes - hardLimitBytes;
+            // A connection that overdraws the pool leaves half of what it holds for smaller ones.
+            long overdraftBytes = Math.max(0, hardLimitBytes - limitBytes - heldByConnection / 2);
+            return heldByConnection <= smallBytes || free >= -overdraftBytes;
         }
 
         void evictIfOverdrawn() {

@@ -123,9 +123,12 @@ class RequestBudgetTest {
 
     @Test
     void only_small_requests_are_admitted_above_the_hard_limit() {
-        for (int i = 0; i < 6; i++) {
+        for (int i = 0; i < 5; i++) {
             var _ = hold(anonymous("a"), "large", MIB);
         }
+        assertThat(anonymous("a").reserve(() -> {}).tryResize(MIB)).isFalse();
+        var _ = hold(anonymous("a"), "smaller", 650_000);
+        var _ = hold(anonymous("a"), "smaller still", 250_000);
         assertThat(anonymous("a").reserve(() -> {}).tryResize(100_000)).isFalse();
         var _ = hold(anonymous("a"), "small", 1000);
     }

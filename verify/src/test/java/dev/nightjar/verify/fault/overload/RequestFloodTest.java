@@ -301,12 +301,25 @@ class RequestFloodTest {
         byte[] lock = gzip(RangeRequest.newBuilder()
                 .setKey(ByteString.copyFrom(new byte[700_000]))
                 .build());
-        assertRejectsFlood(40, "too many unfinished requests", client -> {
+        Attacker.Script script = client -> {
             client.startReading().http2();
             for (int i = 0; i < 2; i++) {
                 client.headers(gzipHeaders(method), 0).data(lock, END_STREAM);
             }
-        });
+        };
+        // While the burst is being decompressed, it can fill the pool with requests as large as a new client's.
+        assertSurvives(40, script, attacker -> attacker.received("too many unfinished") && settledCalls(method) >= 80);
+    }
+
+    /** Returns the number of calls that have ended or are waiting. */
+    private double settledCalls(String method) {
+        String label = "grpc_method=\"" + method.substring(method.lastIndexOf('/') + 1) + "\"";
+        String metrics = ServerHttp.get(fresh.server(), "/metrics").body();
+        String series = "(grpc_server_handled_total.*" + label + "|etcd_debugging_mvcc_watcher_total ).*";
+        return metrics.lines()
+                .filter(line -> line.matches(series))
+                .mapToDouble(line -> Double.parseDouble(line.substring(line.lastIndexOf(' ') + 1)))
+                .sum();
     }
 
     private Http2Headers gzipHeaders(String path) {
