@@ -6,7 +6,6 @@ package dev.nightjar.wire;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.server.Polling;
 import dev.nightjar.wire.inprocess.InProcessChannel;
 import dev.nightjar.wire.inprocess.InProcessResponses;
 import dev.nightjar.wire.server.TestServer;
@@ -17,6 +16,8 @@ import io.grpc.Status;
 import java.io.IOException;
 import java.util.Map;
 import java.util.concurrent.Callable;
+import java.util.concurrent.TimeUnit;
+import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -43,7 +44,7 @@ class ResponseEvictionTest {
     /** Lets another call of the same client wait for memory, until the stalled one has released all of its own. */
     private void awaitEviction(Callable<?> startCall) throws Exception {
         var _ = port.echo.calls.take();
-        Polling.await().until(() -> pool.usedBytes() > 0);
+        Awaitility.await().atMost(1, TimeUnit.MINUTES).until(() -> pool.usedBytes() > 0);
         var _ = startCall.call();
         RawCall waiter = port.echo.calls.take();
         assertThat(waiter.eventLoop()
@@ -51,7 +52,7 @@ class ResponseEvictionTest {
                         .get())
                 .isFalse();
         assertThat(port.echo.cancels.take().getCode()).isEqualTo(Status.Code.UNAVAILABLE);
-        Polling.await().until(() -> pool.usedBytes() == 0);
+        Awaitility.await().atMost(1, TimeUnit.MINUTES).until(() -> pool.usedBytes() == 0);
         assertThat(pool.evictions()).isOne();
     }
 
