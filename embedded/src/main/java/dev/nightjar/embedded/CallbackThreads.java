@@ -32,7 +32,7 @@ final class CallbackThreads implements Executor {
         threads.removeIf(thread -> thread.getState() == Thread.State.TERMINATED);
         Thread thread = new Thread(worker, "nightjar-callback-" + nextNumber.getAndIncrement()) {
             @Override
-            public void start() {
+            public synchronized void start() {
                 try {
                     super.start();
                 } catch (Error e) {
