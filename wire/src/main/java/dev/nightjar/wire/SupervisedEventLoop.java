@@ -39,7 +39,7 @@ final class SupervisedEventLoop extends SingleThreadIoEventLoop {
             try {
                 super.run();
                 return;
-            } catch (Error e) {
+            } catch (RuntimeException | Error e) {
                 supervisor.fail(e);
                 if (!Heap.awaitSpaceAfter(e) && isShuttingDown()) {
                     throw e;

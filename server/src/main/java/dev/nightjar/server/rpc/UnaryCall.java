@@ -193,7 +193,8 @@ public final class UnaryCall implements RawCall.Listener {
     public void runStep(Runnable step) {
         try {
             step.run();
-        } catch (RuntimeException e) {
+        } catch (RuntimeException | Error e) {
+            Supervisor.reportIfFatal(e);
             failInternal(e);
         }
     }
@@ -250,7 +251,7 @@ public final class UnaryCall implements RawCall.Listener {
     }
 
     private void awaitSpace(StoreQuota.SpaceRequest request, Consumer<@Nullable ApiError> callback) {
-        if (!closed && !request.tryComplete(call.eventLoop(), callback)) {
+        if (!closed && !request.tryComplete(call.eventLoop(), result -> runStep(() -> callback.accept(result)))) {
             CallTasks.retryLater(call, () -> runStep(() -> awaitSpace(request, callback)));
         }
     }

@@ -131,4 +131,11 @@ final class UnaryCallTest {
         assertThat(fake.status().getCode()).isEqualTo(Status.Code.INTERNAL);
         assertThat(fake.buffers).allMatch(buffer -> buffer.refCnt() == 0);
     }
+
+    @Test
+    void failed_allocation_in_a_later_step_fails_only_the_call() {
+        fake.canAllocate = false;
+        call.runStep(() -> call.respond(PutResponse.getDefaultInstance()));
+        assertThat(fake.status().isOk()).isFalse();
+    }
 }
