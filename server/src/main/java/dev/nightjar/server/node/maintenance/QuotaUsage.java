@@ -48,11 +48,13 @@ public record QuotaUsage(long sizeBytes, long inUseBytes, long quotaBytes) {
 
     /**
      * Returns what readers may retain. History counts as data, and may take half of the space that is free without it.
-     * Deleted files may be as large as the store, so that a backup survives merges of all segments.
+     * Deleted files may be twice as large as the store, up to the quota, so that a backup survives a defragmentation.
      */
     Retention retentionLimit() {
         long shareBytes = Math.min(quotaBytes, Math.max(sizeBytes, MAX_RETENTION_BASE_BYTES)) / RETENTION_DIVISOR;
-        return new Retention(Math.clamp(quotaBytes - inUseBytes, 0, shareBytes), Math.max(shareBytes, sizeBytes));
+        return new Retention(
+                Math.clamp(quotaBytes - inUseBytes, 0, shareBytes),
+                Math.clamp(2 * sizeBytes, shareBytes, Math.max(quotaBytes, sizeBytes)));
     }
 
     /** Returns whether garbage takes more than half of the space that the data leaves. */

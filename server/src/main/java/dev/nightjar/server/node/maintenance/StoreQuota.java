@@ -400,7 +400,7 @@ public final class StoreQuota implements Proposer.SpaceGuard {
                 onRejected(eventLoop, error -> callback.accept(error));
             } else if (!exceedsQuota(costBytes) || isReplica() || (allowed && mayExceedQuota(waitedNanos))) {
                 callback.accept(null);
-            } else if (!allowed && compacted) {
+            } else if (!allowed && (compacted || isAlarmRaised())) {
                 if (costBytes > 0) {
                     rejectedBytes = Math.min(costBytes, quotaBytes / 2);
                 }
