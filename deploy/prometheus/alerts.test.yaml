@@ -419,5 +419,5 @@ tests:
         exp_alerts:
           - exp_labels: { job: nightjar, instance: m1, severity: warning }
             exp_annotations:
-              summary: m1 uses more than 80% of its file descriptors.
+              summary: m1 is short of file descriptors.
               runbook: docs/operating/runbook.md#requests-fail-or-are-rejected

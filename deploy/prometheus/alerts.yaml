@@ -195,10 +195,12 @@ groups:
           runbook: docs/operating/runbook.md#requests-fail-or-are-rejected
 
       - alert: NightjarFileDescriptorsLow
-        expr: process_open_fds{job=~".*nightjar.*"} / process_max_fds{job=~".*nightjar.*"} > 0.8
+        expr: |
+          process_open_fds{job=~".*nightjar.*"} / process_max_fds{job=~".*nightjar.*"} > 0.8
+          or increase(nightjar_connection_evictions_total{job=~".*nightjar.*"}[10m]) > 0
         for: 10m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} uses more than 80% of its file descriptors."
+          summary: "{{ $labels.instance }} is short of file descriptors."
           runbook: docs/operating/runbook.md#requests-fail-or-are-rejected

@@ -35,8 +35,10 @@ public interface CallConnection {
     /**
      * Records that the client has presented valid credentials, or needs none. Until then the connection is limited to a
      * small part of the {@link RequestBudget}. This grants no permission.
+     *
+     * @param user to whom the connection counts when connections are evicted; may be empty
      */
-    void markAuthenticated();
+    void markAuthenticated(String user);
 
     /** Returns a value that all calls on this connection share, creating it on first use. */
     <T> T connectionAttribute(AttributeKey<T> key, Supplier<T> factory);

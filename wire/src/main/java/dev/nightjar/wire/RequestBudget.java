@@ -5,10 +5,13 @@
 package dev.nightjar.wire;
 
 import io.grpc.Status;
+import java.net.InetSocketAddress;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ScheduledExecutorService;
@@ -148,6 +151,9 @@ public final class RequestBudget {
         return new Account(eventLoop, client, disconnect);
     }
 
+    /** The connections of one user on one host that have calls, or those that have none. */
+    public record Holder(Object host, String user, boolean idle) {}
+
     /** The memory charged to one connection. */
     public final class Account {
         private final ScheduledExecutorService eventLoop;
@@ -156,6 +162,7 @@ public final class RequestBudget {
         private final AtomicInteger openCalls = new AtomicInteger();
         private volatile Tier tier = unauthenticated;
         private volatile long activeNanos = nanoTime.getAsLong();
+        private volatile String user = "";
         private long requestBytes;
         private boolean closed;
 
@@ -166,8 +173,9 @@ public final class RequestBudget {
         }
 
         /** Thread-safe. */
-        public boolean hasCalls() {
-            return openCalls.get() > 0;
+        public Holder holder() {
+            return new Holder(
+                    client instanceof InetSocketAddress inet ? inet.getAddress() : "", user, openCalls.get() == 0);
         }
 
         /** Returns when the latest call or request message arrived. Thread-safe. */
@@ -181,7 +189,8 @@ public final class RequestBudget {
         }
 
         /** Moves the connection to the larger pools; its requests follow when they next change size. */
-        public void markAuthenticated() {
+        public void markAuthenticated(String user) {
+            this.user = user;
             tier = authenticated;
             calls.set(calls.bytes);
         }
@@ -353,7 +362,7 @@ public final class RequestBudget {
     }
 
     /** A snapshot of a reservation, taken by an eviction scan. */
-    private record Candidate(Reservation reservation, long bytes, long idleSinceNanos) {
+    private record Candidate(Reservation reservation, Holder holder, long bytes, long idleSinceNanos) {
         double score(long nowNanos) {
             return (double) bytes * Math.min(nowNanos - idleSinceNanos, MAX_IDLE_NANOS);
         }
@@ -414,7 +423,8 @@ public final class RequestBudget {
         private void evictVictims(long now) {
             List<Candidate> candidates = new ArrayList<>();
             for (Reservation reservation : reservations) {
-                var candidate = new Candidate(reservation, reservation.bytes, reservation.idleSinceNanos);
+                var candidate = new Candidate(
+                        reservation, reservation.account.holder(), reservation.bytes, reservation.idleSinceNanos);
                 if (!reservation.evicting && candidate.score(now) > 0) {
                     candidates.add(candidate);
                 }
@@ -424,7 +434,11 @@ public final class RequestBudget {
                 nextScanNanos = now + RESCAN_NANOS; // the pool is full of requests in progress, which will complete
                 return;
             }
-            candidates.sort(Comparator.comparingDouble(candidate -> -candidate.score(now)));
+            // Otherwise a quiet watch would go before each of a thousand newer connections of one client.
+            Map<Holder, Long> totals = new HashMap<>();
+            candidates.forEach(candidate -> totals.merge(candidate.holder, candidate.bytes, Long::sum));
+            candidates.sort(Comparator.comparingDouble(
+                    candidate -> -candidate.score(now) * totals.getOrDefault(candidate.holder, 0L)));
             for (Iterator<Candidate> victims = candidates.iterator(); excess > 0; ) {
                 Candidate victim = victims.next();
                 excess -= victim.bytes;

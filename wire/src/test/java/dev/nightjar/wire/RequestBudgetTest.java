@@ -45,7 +45,7 @@ class RequestBudgetTest {
 
     private Account user(String name) {
         Account account = anonymous(name);
-        account.markAuthenticated();
+        account.markAuthenticated("");
         return account;
     }
 
@@ -70,6 +70,19 @@ class RequestBudgetTest {
         requests.release();
         greedy.close();
         assertThat(budget.usedBytes()).isEqualTo(MIB);
+    }
+
+    @Test
+    void flood_of_one_user_does_not_evict_the_quiet_connection_of_another() {
+        Account quiet = anonymous("quiet");
+        quiet.markAuthenticated("root");
+        assertThat(quiet.tryOpenCall(20 << 10)).isTrue();
+        advance(60_000);
+        for (int i = 0; i < 1030; i++) {
+            assertThat(user("flood").tryOpenCall(16 << 10)).isTrue();
+            advance(1);
+        }
+        assertThat(evicted).containsOnly("flood");
     }
 
     @Test

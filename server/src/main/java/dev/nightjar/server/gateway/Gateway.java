@@ -145,7 +145,7 @@ public final class Gateway implements HttpHandler {
             if (authEnabled.getAsBoolean()) {
                 call.startBeforeParsing();
             } else {
-                call.markAuthenticated();
+                call.markAuthenticated("");
             }
             if (timeout != null) {
                 call.setTimeout(nanos);

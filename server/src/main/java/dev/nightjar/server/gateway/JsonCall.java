@@ -349,8 +349,8 @@ final class JsonCall implements RawCall, HttpCall.Listener, JsonRequestReader.Si
     }
 
     @Override
-    public void markAuthenticated() {
-        http.markAuthenticated();
+    public void markAuthenticated(String user) {
+        http.markAuthenticated(user);
     }
 
     @Override

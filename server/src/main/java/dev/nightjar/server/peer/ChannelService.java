@@ -90,7 +90,7 @@ final class ChannelService implements RawHandler {
                 throw new RejectedException(PeerProtocol.MEMBER_STARTING);
             }
             CompletableFuture<Void> verified = verify(handshake, call, peer, PeerProtocol.readHello(headers));
-            call.markAuthenticated();
+            call.markAuthenticated("");
             addressBook.recordAdvertisedUrls(peer, PeerProtocol.readUrls(headers));
             var stream = new InboundStream(call, peer, links.apply(peer), PeerProtocol.offersDuplex(headers));
             InboundStream previous = streams.put(peer, stream);

@@ -153,7 +153,6 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
         return error == null ? check.apply(authenticator.permissions(view, current)) : error;
     }
 
-    /** Gives the connection its full share of the request budget if the caller is a valid user or auth is disabled. */
     @Override
     public Registration limitRetention(Supplier<Retention> retention, Runnable onEvicted) {
         return authenticator.retentionLimiter().register(eventLoop(), this::client, retention, onEvicted);
@@ -166,9 +165,10 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
         return new RetentionLimiter.Client(address, caller.user(), method);
     }
 
+    /** Gives the connection its full share of the request budget if the caller is a valid user or auth is disabled. */
     private void markConnection(AuthView view, @Nullable Caller current) {
         if (current != null && view.checkUser(current) == null && view.checkNotRevoked(current) == null) {
-            markAuthenticated();
+            markAuthenticated(current.user());
         }
     }
 

@@ -72,8 +72,8 @@ public abstract class ForwardingCall implements RawCall {
     }
 
     @Override
-    public void markAuthenticated() {
-        call.markAuthenticated();
+    public void markAuthenticated(String user) {
+        call.markAuthenticated(user);
     }
 
     @Override

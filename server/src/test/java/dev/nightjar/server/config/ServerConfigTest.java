@@ -46,12 +46,7 @@ class ServerConfigTest {
         assertThat(config.requests()).isEqualTo(new ServerConfig.Requests(1_572_864, 128, Duration.ofMinutes(10)));
         assertThat(config.client().grpc())
                 .isEqualTo(new ServerConfig.Grpc(
-                        Duration.ofSeconds(5),
-                        Duration.ofHours(2),
-                        Duration.ofSeconds(20),
-                        4_294_967_295L,
-                        134_217_728,
-                        true));
+                        Duration.ofSeconds(5), Duration.ofHours(2), Duration.ofSeconds(20), 4_294_967_295L, 0, true));
         assertThat(config.client().auth()).isEqualTo(new ServerConfig.Auth("simple", Duration.ofMinutes(5), 10));
         assertThat(config.log())
                 .isEqualTo(new ServerConfig.Log(LogLevel.INFO, ServerConfig.LogFormat.JSON, List.of("stderr"), null));

@@ -101,7 +101,7 @@ public class FakeCall implements RawCall, ResponsePool.Owner {
     }
 
     @Override
-    public void markAuthenticated() {}
+    public void markAuthenticated(String user) {}
 
     @Override
     public EventLoop eventLoop() {

@@ -217,7 +217,7 @@ final class InProcessCall implements RawCall, ResponsePool.Owner {
         bytes.skipBytes(MessageDeframer.PREFIX_BYTES);
         if (length > Math.min(maxResponseBytes, Integer.MAX_VALUE - 8)) {
             fail(Status.RESOURCE_EXHAUSTED.withDescription(
-                    "a response of " + length + " bytes does not fit into a sixth of the heap"));
+                    "a response of " + length + " bytes does not fit into a sixth of the memory budget"));
             return null;
         }
         return Unpooled.wrappedBuffer(new byte[(int) length]).clear();
@@ -281,7 +281,7 @@ final class InProcessCall implements RawCall, ResponsePool.Owner {
     }
 
     @Override
-    public void markAuthenticated() {}
+    public void markAuthenticated(String user) {}
 
     @Override
     public <T> T connectionAttribute(AttributeKey<T> key, Supplier<T> factory) {

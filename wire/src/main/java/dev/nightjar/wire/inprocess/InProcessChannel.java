@@ -114,7 +114,7 @@ public final class InProcessChannel {
             this.eventLoop = eventLoop;
             this.observer = observer;
             this.account = budget.open(eventLoop, ADDRESS, () -> failAll(RequestBudget.TOO_MANY_CALLS));
-            account.markAuthenticated(); // the host application is trusted; this grants no permission
+            account.markAuthenticated(""); // the host application is trusted; this grants no permission
         }
 
         EventLoop eventLoop() {

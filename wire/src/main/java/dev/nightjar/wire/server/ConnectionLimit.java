@@ -5,9 +5,9 @@
 package dev.nightjar.wire.server;
 
 import dev.nightjar.wire.RequestBudget;
+import dev.nightjar.wire.RequestBudget.Holder;
 import dev.nightjar.wire.transport.Connection;
 import io.netty.channel.Channel;
-import java.net.InetSocketAddress;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
@@ -22,7 +22,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Limits the connections, and thus the file descriptors, of the ports that share it. A new connection is always
- * accepted, and the least recently used ones of the host that holds most are closed instead. Thread-safe.
+ * accepted, and the least recently used ones of the client that holds most are closed instead. Thread-safe.
  */
 public final class ConnectionLimit {
     /** Connections are closed on their own event loops. Accepting pauses while this many exceed the limit. */
@@ -48,9 +48,6 @@ public final class ConnectionLimit {
     private int sockets;
     private long evictions;
     private long nextLogNanos = System.nanoTime();
-
-    /** The connections of one host that have calls, or those that have none. */
-    private record Holder(Object host, boolean idle) {}
 
     private record Candidate(Connection connection, long activeNanos) {}
 
@@ -124,8 +121,7 @@ public final class ConnectionLimit {
         Map<Holder, List<Candidate>> holders = new HashMap<>();
         for (Connection connection : exceedShare ? unauthenticated : connections.values()) {
             RequestBudget.Account account = connection.account();
-            Object host = connection.remoteAddress() instanceof InetSocketAddress inet ? inet.getAddress() : "";
-            holders.computeIfAbsent(new Holder(host, !account.hasCalls()), _ -> new ArrayList<>())
+            holders.computeIfAbsent(account.holder(), _ -> new ArrayList<>())
                     .add(new Candidate(connection, account.activeNanos()));
         }
         return Collections.max(holders.entrySet(), Comparator.comparingInt(ConnectionLimit::weight))
@@ -133,6 +129,6 @@ public final class ConnectionLimit {
     }
 
     private static int weight(Map.Entry<Holder, List<Candidate>> holder) {
-        return holder.getValue().size() * (holder.getKey().idle ? IDLE_WEIGHT : 1);
+        return holder.getValue().size() * (holder.getKey().idle() ? IDLE_WEIGHT : 1);
     }
 }

@@ -49,8 +49,8 @@ public abstract class AbstractCall implements CallConnection {
     }
 
     @Override
-    public final void markAuthenticated() {
-        connection.account().markAuthenticated();
+    public final void markAuthenticated(String user) {
+        connection.account().markAuthenticated(user);
     }
 
     @Override

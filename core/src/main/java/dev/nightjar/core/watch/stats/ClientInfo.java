@@ -12,6 +12,6 @@ package dev.nightjar.core.watch.stats;
  * @param keysOnly whether values are omitted from the events
  */
 public record ClientInfo(String address, String user, boolean subscription, boolean keysOnly) {
-    /** Stands for the server itself, as in the watch of a waiting lock call. */
+    /** Stands for the server itself. */
     public static final ClientInfo INTERNAL = new ClientInfo("", "", false, false);
 }

@@ -218,7 +218,8 @@ public final class ElectionServer implements ServiceRegistry.Service {
         }
 
         private void watch(RangeQuery range, long startRevision, Predicate<Change> until) {
-            watch = new KeyWatch(node, call, call::isWritable, until, this::findLeader, this::finish);
+            watch = new KeyWatch(
+                    node, call, authorization.caller().user(), call::isWritable, until, this::findLeader, this::finish);
             watch.start(range, startRevision);
         }
 

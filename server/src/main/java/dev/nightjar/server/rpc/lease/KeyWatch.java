@@ -11,6 +11,7 @@ import dev.nightjar.core.watch.WatchStream;
 import dev.nightjar.core.watch.model.EventBatch;
 import dev.nightjar.core.watch.model.WatchCreate;
 import dev.nightjar.core.watch.model.WatchOptions;
+import dev.nightjar.core.watch.stats.ClientInfo;
 import dev.nightjar.server.node.Node;
 import dev.nightjar.server.rpc.watch.WatchServer;
 import dev.nightjar.wire.RawCall;
@@ -28,6 +29,7 @@ final class KeyWatch implements WatchSink {
     private final Predicate<Change> until;
     private final Runnable onDone;
     private final Consumer<Status> onError;
+    private final ClientInfo client;
     private final WatchStream stream;
     private boolean closed;
 
@@ -41,11 +43,13 @@ final class KeyWatch implements WatchSink {
     KeyWatch(
             Node node,
             RawCall call,
+            String user,
             BooleanSupplier writable,
             Predicate<Change> until,
             Runnable onDone,
             Consumer<Status> onError) {
         this.eventLoop = call.eventLoop();
+        this.client = new ClientInfo("", user, false, false); // listings recognize it by the empty address
         this.onError = onError;
         this.writable = writable;
         this.until = until;
@@ -149,4 +153,9 @@ final class KeyWatch implements WatchSink {
 
     @Override
     public void flush() {}
+
+    @Override
+    public ClientInfo client() {
+        return client;
+    }
 }

@@ -227,7 +227,8 @@ final class LockQueue {
                     return;
                 }
                 Runnable retry = () -> awaitHead(call, name, entry, onHead);
-                KeyWatch watch = new KeyWatch(node, call.raw(), () -> true, Change::isDelete, retry, call::finish);
+                KeyWatch watch = new KeyWatch(
+                        node, call.raw(), call.caller().user(), () -> true, Change::isDelete, retry, call::finish);
                 watch.start(RangeQuery.of(predecessor), found.revision() + 1);
                 call.onAbort(() -> {
                     watch.close();
