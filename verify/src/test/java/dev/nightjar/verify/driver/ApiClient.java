@@ -60,7 +60,7 @@ public final class ApiClient implements AutoCloseable {
     /** Below the default limits on operations per transaction and streams per connection. */
     private static final int MAX_BATCH_PUTS = 100;
 
-    private static final int MAX_BATCH_BYTES = 16 << 20;
+    private static final int MAX_BATCH_BYTES = 4 << 20;
 
     /** The zero byte: the smallest key, and the range end that means "all following keys". */
     public static final ByteString ZERO = ByteString.copyFrom(new byte[] {0});
@@ -233,7 +233,7 @@ public final class ApiClient implements AutoCloseable {
     }
 
     /**
-     * Sends {@code count} individual puts, up to 100 or 16 MiB concurrently, and returns the last revision. Concurrent
+     * Sends {@code count} individual puts, up to 100 or 4 MiB concurrently, and returns the last revision. Concurrent
      * puts may be applied in any order.
      */
     public long putConcurrently(int count, IntFunction<PutRequest> puts) {
