@@ -21,7 +21,7 @@ public final class LogExceptionHandler<T> implements ExceptionHandler<T> {
     private final String queue;
     private final OnEventException<T> listener;
 
-    /** Is told about an exception after which the thread continues. */
+    /** Callback for exceptions that do not stop the thread. */
     public interface OnEventException<T> {
         void onException(T event, Throwable cause);
     }

@@ -52,7 +52,7 @@ public final class RetentionLimiter {
         return read;
     }
 
-    /** @param deletedBytes the size of all deleted files that are still on disk, whoever holds them */
+    /** @param deletedBytes the size of all deleted files that are still on disk, across all readers */
     void enforce(Retention limit, long deletedBytes) {
         Map<TrackedRead, Retention> holders = new HashMap<>();
         long heldBytes = 0;
