@@ -4,7 +4,7 @@ FROM eclipse-temurin:25-jdk-noble AS build
 WORKDIR /src
 COPY . .
 # The smoke test is skipped because it measures idle memory, which depends on the builder.
-RUN --mount=type=cache,target=/root/.m2 dist/build --skip-check \
+RUN --mount=type=cache,target=/root/.m2 packaging/build --skip-check \
     && mkdir /opt/nightjar \
     && tar -xzf target/dist/nightjar-*.tar.gz --strip-components=1 -C /opt/nightjar
 
@@ -21,7 +21,7 @@ RUN apt-get update \
 COPY --from=build /opt/nightjar /opt/nightjar
 
 # As in etcd's image, there is no USER, so that volumes and certificates that belong to root stay readable.
-# The files in deploy/ run the server as 2379.
+# The files in packaging/deploy/ run the server as 2379.
 WORKDIR /var/lib/nightjar
 VOLUME /var/lib/nightjar
 EXPOSE 2379 2380

@@ -17,21 +17,22 @@
   </licenses>
 
   <modules>
-    <module>api</module>
-    <module>common</module>
-    <module>wire</module>
-    <module>consensus</module>
-    <module>core</module>
-    <module>server</module>
-    <module>cli</module>
-    <module>launcher</module>
-    <module>testkit</module>
-    <module>config/published</module>
-    <module>embedded</module>
-    <module>junit</module>
-    <module>ctl</module>
+    <module>common/proto</module>
+    <module>common/base</module>
+    <module>common/fs</module>
+    <module>server/wire</module>
+    <module>server/consensus</module>
+    <module>server/core</module>
+    <module>server/server</module>
+    <module>tools/cli-support</module>
+    <module>server/launcher</module>
+    <module>tests/testkit</module>
+    <module>build-support/published</module>
+    <module>libraries/embedded</module>
+    <module>libraries/junit</module>
+    <module>tools/ctl</module>
     <module>bench</module>
-    <module>verify</module>
+    <module>tests/verify</module>
   </modules>
 
   <properties>
@@ -60,7 +61,7 @@
     <snakeyaml.version>3.2</snakeyaml.version>
     <opentelemetry.version>1.68.0</opentelemetry.version>
 
-    <!-- The console's libraries. server/src/main/resources/console/files.properties repeats these versions. -->
+    <!-- The console's libraries. server/server/src/main/resources/console/files.properties repeats these versions. -->
     <lit-html.version>3.3.2</lit-html.version>
     <uplot.version>1.6.30</uplot.version>
     <jsdiff.version>5.1.0</jsdiff.version>
@@ -123,12 +124,17 @@
       </dependency>
       <dependency>
         <groupId>dev.nightjar</groupId>
-        <artifactId>nightjar-api</artifactId>
+        <artifactId>nightjar-proto</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>
         <groupId>dev.nightjar</groupId>
-        <artifactId>nightjar-common</artifactId>
+        <artifactId>nightjar-base</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.nightjar</groupId>
+        <artifactId>nightjar-fs</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>
@@ -153,7 +159,7 @@
       </dependency>
       <dependency>
         <groupId>dev.nightjar</groupId>
-        <artifactId>nightjar-cli</artifactId>
+        <artifactId>nightjar-cli-support</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>
@@ -450,7 +456,7 @@
           <version>5.1.12</version>
         </plugin>
         <plugin>
-          <!-- Invoked by dist/build to list the licenses of the bundled dependencies. -->
+          <!-- Invoked by packaging/build to list the licenses of the bundled dependencies. -->
           <groupId>org.codehaus.mojo</groupId>
           <artifactId>license-maven-plugin</artifactId>
           <version>2.7.1</version>
@@ -462,7 +468,7 @@
           </configuration>
         </plugin>
         <plugin>
-          <!-- Invoked by dist/release. Writes bom.json, from which dist/Sbom.java selects what is shipped. -->
+          <!-- Invoked by packaging/release. Writes bom.json, from which packaging/Sbom.java selects what is shipped. -->
           <groupId>org.cyclonedx</groupId>
           <artifactId>cyclonedx-maven-plugin</artifactId>
           <version>2.9.3</version>
@@ -490,7 +496,7 @@
               <rules>
                 <requireJavaVersion>
                   <version>[25,26)</version>
-                  <message>Building Nightjar requires JDK 25. Set JAVA_HOME (for example, export JAVA_HOME=$(bash config/find-jdk)), or use ./nightjar and ./check.</message>
+                  <message>Building Nightjar requires JDK 25. Set JAVA_HOME (for example, export JAVA_HOME=$(bash build-support/find-jdk)), or use ./nightjar and ./check.</message>
                 </requireJavaVersion>
               </rules>
             </configuration>
@@ -512,7 +518,7 @@
             </palantirJavaFormat>
             <removeUnusedImports/>
             <licenseHeader>
-              <file>${maven.multiModuleProjectDirectory}/config/header.txt</file>
+              <file>${maven.multiModuleProjectDirectory}/build-support/header.txt</file>
               <delimiter>(package|import|module) </delimiter>
             </licenseHeader>
           </java>
@@ -531,7 +537,7 @@
         <artifactId>maven-checkstyle-plugin</artifactId>
         <version>3.6.0</version>
         <configuration>
-          <configLocation>${maven.multiModuleProjectDirectory}/config/checkstyle.xml</configLocation>
+          <configLocation>${maven.multiModuleProjectDirectory}/build-support/checkstyle.xml</configLocation>
           <includeTestSourceDirectory>true</includeTestSourceDirectory>
           <sourceDirectories>
             <sourceDirectory>src/main/java</sourceDirectory>

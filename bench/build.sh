@@ -2,7 +2,7 @@
 # missing or older than its sources.
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd -P)
-. "$root/config/find-jdk"
+. "$root/build-support/find-jdk"
 if ! find_jdk; then
   explain_missing_jdk
   exit 1
@@ -11,8 +11,8 @@ java=$jdk/bin/java
 jar=$root/bench/target/dist/nightjar-bench.jar
 
 jar_is_current() {
-  [ -e "$jar" ] && [ -z "$(find "$root/pom.xml" "$root"/{api,common,consensus,core,cli,bench}/{pom.xml,src/main} \
-    -newer "$jar" -print -quit)" ]
+  local sources=("$root"/{common/*,server/{consensus,core},tools/cli-support,bench}/{pom.xml,src/main})
+  [ -e "$jar" ] && [ -z "$(find "$root/pom.xml" "${sources[@]}" -newer "$jar" -print -quit)" ]
 }
 
 build_jar() {

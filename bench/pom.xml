@@ -24,11 +24,11 @@
   <dependencies>
     <dependency>
       <groupId>dev.nightjar</groupId>
-      <artifactId>nightjar-api</artifactId>
+      <artifactId>nightjar-proto</artifactId>
     </dependency>
     <dependency>
       <groupId>dev.nightjar</groupId>
-      <artifactId>nightjar-cli</artifactId>
+      <artifactId>nightjar-cli-support</artifactId>
     </dependency>
     <dependency>
       <groupId>dev.nightjar</groupId>

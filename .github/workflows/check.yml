@@ -22,7 +22,7 @@ jobs:
         with:
           persist-credentials: false
 
-      # Sets JAVA_HOME, which config/find-jdk checks first.
+      # Sets JAVA_HOME, which build-support/find-jdk checks first.
       - uses: actions/setup-java@v5
         with:
           distribution: temurin
@@ -37,6 +37,6 @@ jobs:
         with:
           name: test-reports
           path: |
-            */target/surefire-reports
-            verify/target/servers/**/*.log
+            **/target/surefire-reports
+            tests/verify/target/servers/**/*.log
           retention-days: 14

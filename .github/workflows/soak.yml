@@ -24,7 +24,7 @@ jobs:
 
       - uses: actions/setup-go@v6
         with:
-          go-version-file: verify/clients/peers/go.mod
+          go-version-file: tests/verify/clients/peers/go.mod
           cache: false
 
       # Faults on real disks need root.
@@ -40,7 +40,7 @@ jobs:
         with:
           name: soak-reports
           path: |
-            */target/surefire-reports
-            verify/target/servers/**/*.log
-            verify/target/fuzz
+            **/target/surefire-reports
+            tests/verify/target/servers/**/*.log
+            tests/verify/target/fuzz
           retention-days: 30

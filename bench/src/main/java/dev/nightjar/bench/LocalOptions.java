@@ -76,7 +76,7 @@ final class LocalOptions {
         Path binary = sourceTree.resolve("bench/target/tools/etcd").toAbsolutePath();
         out.println("Building etcd; the first time takes a few minutes.");
         execute(
-                sourceTree.resolve("verify/clients/peers"),
+                sourceTree.resolve("tests/verify/clients/peers"),
                 go.toString(),
                 "build",
                 "-trimpath",

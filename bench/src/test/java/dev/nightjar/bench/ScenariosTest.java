@@ -55,7 +55,7 @@ class ScenariosTest {
     void writeStartScript() throws IOException {
         Path script = Files.writeString(directory.resolve("nightjar"), """
                 #!/bin/sh
-                exec '%s/bin/java' @../dist/tree/lib/common.options -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Xmx512m \\
+                exec '%s/bin/java' @../packaging/tree/lib/common.options -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Xmx512m \\
                   -cp '%s' dev.nightjar.launcher.Main "$@"
                 """.formatted(
                         System.getProperty("java.home"), System.getProperty("java.class.path")));

@@ -1,0 +1,206 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.launcher;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.nightjar.server.config.Version;
+import java.io.File;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Tests {@code ./nightjar} and {@code build-support/find-jdk}. */
+class ScriptsTest {
+    private static final Path ROOT = Path.of("../..").toAbsolutePath().normalize();
+
+    @TempDir
+    Path directory;
+
+    private final Map<String, String> environment = new HashMap<>();
+
+    /** Sets a PATH without {@code java}. */
+    @BeforeEach
+    void hideJava() throws IOException {
+        Path tools = Files.createDirectory(directory.resolve("tools"));
+        Path readlink =
+                Files.exists(Path.of("/usr/bin/readlink")) ? Path.of("/usr/bin/readlink") : Path.of("/bin/readlink");
+        Files.createSymbolicLink(tools.resolve("readlink"), readlink);
+        environment.put("PATH", tools.toString());
+    }
+
+    @Test
+    void java_home_is_used_if_it_is_a_jdk_25() throws Exception {
+        environment.put("JAVA_HOME", jdk("home", "25.0.3").toString());
+        jdk("jvms/other", "25.0.9");
+
+        assertThat(findJdk()).isEqualTo(directory.resolve("home").toString());
+    }
+
+    @Test
+    void java_home_of_another_version_is_skipped() throws Exception {
+        environment.put("JAVA_HOME", jdk("home", "17.0.1").toString());
+        jdk("jvms/java-21", "21.0.1");
+        jdk("jvms/java-25", "25");
+
+        assertThat(findJdk()).isEqualTo(directory.resolve("jvms/java-25").toString());
+    }
+
+    @Test
+    void java_on_the_path_is_resolved_through_symlinks() throws Exception {
+        Path home = jdk("real", "25.0.3");
+        Path bin = Files.createDirectories(directory.resolve("bin"));
+        Files.createSymbolicLink(bin.resolve("java"), home.resolve("bin/java"));
+        environment.put("PATH", bin + ":" + environment.get("PATH"));
+
+        assertThat(findJdk()).isEqualTo(home.toString());
+    }
+
+    @Test
+    void newest_jdk_25_is_chosen() throws Exception {
+        jdk("jvms/jdk-25.0.1", "25.0.1");
+        jdk("jvms/jdk-25.0.3", "25.0.3");
+        jdk("jvms/jdk-26", "26");
+        jdk("jvms/jdk-250", "250.1");
+
+        assertThat(findJdk()).isEqualTo(directory.resolve("jvms/jdk-25.0.3").toString());
+    }
+
+    @Test
+    void jre_without_a_compiler_is_skipped() throws Exception {
+        Files.delete(jdk("jvms/jre-25", "25.0.3").resolve("bin/javac"));
+
+        assertThat(findJdk()).isEqualTo("none");
+    }
+
+    @Test
+    void directory_name_can_contain_spaces() throws Exception {
+        jdk("jvms/my jdk 25", "25.0.3");
+
+        assertThat(findJdk()).isEqualTo(directory.resolve("jvms/my jdk 25").toString());
+    }
+
+    @Test
+    void macos_layout_is_supported() throws Exception {
+        jdk("jvms/temurin-25.jdk/Contents/Home", "25.0.3");
+
+        assertThat(findJdk())
+                .isEqualTo(
+                        directory.resolve("jvms/temurin-25.jdk/Contents/Home").toString());
+    }
+
+    @Test
+    void find_jdk_prints_the_directory_when_executed() throws Exception {
+        String home = jdk("home", "25.0.3").toString();
+        environment.put("JAVA_HOME", home);
+
+        assertThat(run(List.of("bash", "build-support/find-jdk"))).isEqualTo(home + "\n");
+    }
+
+    @Test
+    void script_prints_the_same_version_as_main_without_a_jvm() throws Exception {
+        environment.put("PATH", "/usr/bin:/bin");
+
+        assertThat(run(List.of(ROOT.resolve("nightjar").toString(), "--version")))
+                .isEqualTo(Main.version());
+    }
+
+    @Test
+    void script_finds_its_directory_through_a_symlink() throws Exception {
+        environment.put("PATH", "/usr/bin:/bin");
+        Path link = Files.createSymbolicLink(directory.resolve("etcd"), ROOT.resolve("nightjar"));
+
+        assertThat(run(List.of(link.toString(), "-version"))).startsWith("etcd Version: 3.7.3\n");
+    }
+
+    /** Runs a copy of the script with a fake build and a {@code java} stub that prints its arguments. */
+    @Test
+    void script_invoked_as_etcd_execs_the_server_without_output() throws Exception {
+        Path java = jdk("jdk", "25.0.3").resolve("bin/java");
+        Files.writeString(
+                java, "#!/bin/sh\nfor word; do last=$last,$word; done\necho \"$$ ${HOME-none} ${last##*Main}\"\n");
+        environment.put("PATH", java.getParent() + ":/usr/bin:/bin");
+        Path home = Files.createDirectory(directory.resolve("home"));
+        for (String file : List.of(
+                "nightjar",
+                "pom.xml",
+                "build-support/find-jdk",
+                "packaging/tree/lib/launch.sh",
+                "packaging/tree/lib/memory.sh")) {
+            Files.createDirectories(home.resolve(file).getParent());
+            Files.copy(ROOT.resolve(file), home.resolve(file), StandardCopyOption.COPY_ATTRIBUTES);
+        }
+        Path build = Files.createDirectories(home.resolve(".build/1"));
+        Files.createSymbolicLink(home.resolve(".build/current"), Path.of("1"));
+        Files.createFile(build.resolve("complete"));
+        String release = directory.resolve("jdk/release").toString();
+        String sum = run(List.of("sh", "-c", "cksum <" + release)).split(" ", 2)[0];
+        Files.createFile(build.resolve("server-" + sum + ".aot"));
+        Path etcd = Files.createSymbolicLink(directory.resolve("etcd"), home.resolve("nightjar"));
+
+        // Equal process IDs show that the script used exec.
+        String command = "echo $$; exec " + etcd;
+        assertThat(run(List.of("sh", "-c", command + " --name=a --data-dir b")))
+                .matches("(\\d+)\n\\1 none ,--name=a,--data-dir,b\n");
+        assertThat(run(List.of("sh", "-c", command))).matches("(\\d+)\n\\1 none \n");
+
+        if (Files.exists(Path.of("/proc/self/comm"))) {
+            Files.writeString(java, "#!/bin/sh\nread -r name </proc/$$/comm\necho $name\n");
+            assertThat(run(List.of(etcd.toString()))).isEqualTo("etcd\n");
+        }
+    }
+
+    @Test
+    void version_constant_matches_the_pom() throws IOException {
+        assertThat(Files.readString(ROOT.resolve("pom.xml")))
+                .contains("<artifactId>nightjar</artifactId>\n  <version>" + Version.NIGHTJAR + "</version>");
+    }
+
+    /** Creates a fake JDK. */
+    private Path jdk(String name, String version) throws IOException {
+        Path home = directory.resolve(name);
+        Files.createDirectories(home.resolve("bin"));
+        for (String program : List.of("java", "javac")) {
+            Files.createFile(
+                    home.resolve("bin").resolve(program),
+                    PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwxr-xr-x")));
+        }
+        Files.writeString(home.resolve("release"), "IMPLEMENTOR=\"X\"\nJAVA_VERSION=\"" + version + "\"\n");
+        return home;
+    }
+
+    /** Runs {@code find_jdk} on the test's directories only. */
+    private String findJdk() throws Exception {
+        String script =
+                "set -euo pipefail; . build-support/find-jdk; if find_jdk \"$1\"; then echo \"$jdk\"; else echo none; fi";
+        return run(List.of(
+                        "bash", "-c", script, "find", directory.resolve("jvms").toString()))
+                .strip();
+    }
+
+    private String run(List<String> command) throws Exception {
+        ProcessBuilder builder = new ProcessBuilder(command)
+                .directory(ROOT.toFile())
+                .redirectErrorStream(true)
+                .redirectInput(new File("/dev/null"));
+        builder.environment().clear();
+        builder.environment().putAll(environment);
+        Process process = builder.start();
+        String output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+        assertThat(process.waitFor(60, TimeUnit.SECONDS)).isTrue();
+        assertThat(process.exitValue()).as(output).isZero();
+        return output;
+    }
+}

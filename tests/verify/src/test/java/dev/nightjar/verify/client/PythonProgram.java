@@ -1,0 +1,42 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.verify.client;
+
+import dev.nightjar.verify.driver.Commands;
+import dev.nightjar.verify.driver.ToolCache;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * A directory of Python scripts in {@code tests/verify/clients}, with the packages that its {@code requirements.txt} pins.
+ *
+ * @param directory the working directory for the scripts
+ * @param environment the variables with which {@code python3} finds the packages
+ */
+record PythonProgram(Path directory, Map<String, String> environment) {
+    /** Installs the packages of {@code tests/verify/clients/NAME}, unless they are cached. */
+    static PythonProgram install(String name) {
+        Path directory = ToolCache.clients().resolve(name);
+        Path lock = directory.resolve("requirements.txt");
+        Path packages = ToolCache.get(
+                name + "-client",
+                List.of(lock),
+                target -> Commands.run(
+                        directory,
+                        Duration.ofMinutes(10),
+                        List.of(
+                                "python3",
+                                "-m",
+                                "pip",
+                                "install",
+                                "--quiet",
+                                "--no-deps",
+                                "--target=" + target,
+                                "--requirement=" + lock)));
+        return new PythonProgram(directory, Map.of("PYTHONPATH", packages.toString(), "PYTHONDONTWRITEBYTECODE", "1"));
+    }
+}

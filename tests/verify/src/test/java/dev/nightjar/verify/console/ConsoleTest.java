@@ -1,0 +1,157 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.verify.console;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.nightjar.api.etcdserverpb.MemberAddRequest;
+import dev.nightjar.server.NightjarServer;
+import dev.nightjar.server.StartupException;
+import dev.nightjar.server.config.ConfigException;
+import dev.nightjar.server.config.ServerConfig;
+import dev.nightjar.testkit.ClusterSettings.MemberPorts;
+import dev.nightjar.verify.driver.CertificateFiles;
+import dev.nightjar.verify.driver.Commands;
+import dev.nightjar.verify.driver.FreshServer;
+import dev.nightjar.verify.driver.Ports;
+import dev.nightjar.verify.driver.ServerKind;
+import dev.nightjar.verify.driver.ToolCache;
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.io.Writer;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Runs each file of browser tests in {@code tests/verify/clients/console} against a new server. */
+@Tag("node")
+@Tag("chromium")
+@Timeout(value = 15, unit = TimeUnit.MINUTES)
+class ConsoleTest {
+    private static final Path SOURCES = ToolCache.clients().resolve("console");
+    private static final Duration SCRIPT_TIMEOUT = Duration.ofMinutes(10);
+
+    @RegisterExtension
+    final FreshServer fresh = new FreshServer(ServerKind.NIGHTJAR);
+
+    @ParameterizedTest
+    @ValueSource(strings = {"event-source.mjs", "keys.mjs", "shell.mjs", "watchers.mjs"})
+    void browser_tests_pass(String script) throws IOException, InterruptedException {
+        run(script);
+    }
+
+    @Test
+    void cluster_view_tests_pass(@TempDir Path directory)
+            throws IOException, InterruptedException, ConfigException, StartupException {
+        try (NightjarServer _ =
+                join(directory.resolve("replica"), "<script>alert(1)</script>" + Character.toString(0x202e), true)) {
+            join(directory.resolve("learner"), "stopped", false).close();
+            run("cluster.mjs");
+        }
+    }
+
+    @Test
+    void origin_tests_pass(@TempDir Path directory)
+            throws IOException, InterruptedException, ConfigException, StartupException {
+        CertificateFiles files = new CertificateFiles(directory);
+        var _ = files.certificate("root");
+        String any = "http://127.0.0.1:0";
+        String secure = "https://127.0.0.1:" + Ports.free();
+        String peer = "http://127.0.0.1:" + Ports.free();
+        int sitePort = Ports.free();
+        try (NightjarServer server = NightjarServer.start(ServerConfig.of(Map.ofEntries(
+                Map.entry("data-dir", directory.resolve("data").toString()),
+                Map.entry("listen-client-urls", any + "," + secure),
+                Map.entry("advertise-client-urls", secure),
+                Map.entry("listen-metrics-urls", any),
+                Map.entry("listen-peer-urls", peer),
+                Map.entry("cert-file", files.certificate("server").toString()),
+                Map.entry("key-file", files.key("server").toString()),
+                Map.entry("trusted-ca-file", files.authority().toString()),
+                Map.entry("client-cert-auth", "true"),
+                Map.entry("enable-pprof", "true"),
+                Map.entry("cors", "http://named.test:" + sitePort))))) {
+            run(
+                    "origins.mjs",
+                    server.clientUrls().getFirst().toString(),
+                    secure,
+                    server.metricsUrls().getFirst().toString(),
+                    peer,
+                    Integer.toString(sitePort),
+                    directory.toString());
+        }
+    }
+
+    /** Adds a read replica or a learner to the server's cluster, and starts it in this JVM. */
+    private NightjarServer join(Path directory, String name, boolean replica) throws ConfigException, StartupException {
+        MemberPorts ports = MemberPorts.free();
+        var add = MemberAddRequest.newBuilder().addPeerURLs(ports.peerUrl()).setIsLearner(true);
+        String initialCluster = fresh.api().cluster().memberAdd(add.build()).getMembersList().stream()
+                .map(member -> (member.getName().isEmpty() ? name : member.getName()) + "=" + member.getPeerURLs(0))
+                .collect(Collectors.joining(","));
+        return NightjarServer.start(ServerConfig.of(Map.of(
+                "name", name,
+                "data-dir", directory.toString(),
+                "listen-client-urls", ports.clientUrl(),
+                "advertise-client-urls", ports.clientUrl(),
+                "listen-peer-urls", ports.peerUrl(),
+                "initial-advertise-peer-urls", ports.peerUrl(),
+                "initial-cluster", initialCluster,
+                "initial-cluster-state", "existing",
+                "read-replica", Boolean.toString(replica))));
+    }
+
+    private void run(String script, String... arguments) throws IOException, InterruptedException {
+        ProcessBuilder builder = new ProcessBuilder(
+                        "node", script, fresh.server().endpoint())
+                .directory(SOURCES.toFile())
+                .redirectErrorStream(true);
+        builder.command().addAll(List.of(arguments));
+        builder.environment().put("NODE_PATH", ToolCache.nodeModules("console").toString());
+        Process node = builder.start();
+        Commands.destroyOnJvmExit(node);
+        // Reading the output cannot be interrupted, so a hung script has to be killed.
+        var _ = node.onExit()
+                .orTimeout(SCRIPT_TIMEOUT.toSeconds(), TimeUnit.SECONDS)
+                .exceptionally(_ -> node.destroyForcibly());
+        try {
+            String output = serveCommands(node);
+            assertThat(node.waitFor()).as(output).isZero();
+        } finally {
+            node.destroy();
+        }
+    }
+
+    /** Executes and acknowledges the script's commands until it exits, and returns its other output. */
+    private String serveCommands(Process node) throws IOException {
+        StringBuilder output = new StringBuilder();
+        try (BufferedReader lines = node.inputReader(StandardCharsets.UTF_8);
+                Writer acknowledgements = node.outputWriter(StandardCharsets.UTF_8)) {
+            for (String line = lines.readLine(); line != null; line = lines.readLine()) {
+                switch (line) {
+                    case "server: kill" -> fresh.server().kill();
+                    case "server: start" -> fresh.server().start();
+                    default -> {
+                        output.append(line).append('\n');
+                        continue;
+                    }
+                }
+                acknowledgements.append('\n').flush();
+            }
+        }
+        return output.toString();
+    }
+}

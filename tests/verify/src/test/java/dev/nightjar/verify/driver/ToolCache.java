@@ -1,0 +1,104 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.verify.driver;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+import java.time.Duration;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Consumer;
+
+/**
+ * Caches tools built from {@code tests/verify/clients} under {@code target/tools}, keyed by name and a hash of the inputs.
+ * Thread-safe.
+ */
+public final class ToolCache {
+    /** Serializes builds within this JVM. May be held for minutes. */
+    private static final ReentrantLock BUILD_LOCK = new ReentrantLock();
+
+    private ToolCache() {}
+
+    /** Returns the {@code tests/verify/clients} directory of the source tree. */
+    public static Path clients() {
+        Path clients = module().resolve("clients");
+        if (!Files.isDirectory(clients)) {
+            throw new AssertionError("not running in the source tree; missing " + clients.toAbsolutePath());
+        }
+        return clients;
+    }
+
+    /** Returns the module directory, which is the working directory of tests. */
+    public static Path module() {
+        return Path.of("").toAbsolutePath();
+    }
+
+    /**
+     * Installs the locked npm packages of a directory in {@code tests/verify/clients}, and returns their {@code NODE_PATH}.
+     */
+    public static Path nodeModules(String client) {
+        Path source = clients().resolve(client);
+        List<Path> manifests = List.of(source.resolve("package.json"), source.resolve("package-lock.json"));
+        return get(client + "-client", manifests, target -> installNodeModules(manifests, target))
+                .resolve("node_modules");
+    }
+
+    private static void installNodeModules(List<Path> manifests, Path target) {
+        try {
+            for (Path manifest : manifests) {
+                Files.copy(manifest, target.resolve(manifest.getFileName()));
+            }
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+        var _ = Commands.run(
+                target,
+                Duration.ofMinutes(10),
+                List.of("npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund", "--loglevel=error"));
+    }
+
+    /** Returns the directory that {@code build} produces from {@code inputs}, building it if it is not cached. */
+    public static Path get(String name, List<Path> inputs, Consumer<Path> build) {
+        Path tools = module().resolve("target/tools");
+        BUILD_LOCK.lock();
+        try (FileChannel lock = FileChannel.open(
+                Files.createDirectories(tools).resolve(name + ".lock"),
+                StandardOpenOption.CREATE,
+                StandardOpenOption.WRITE)) {
+            var _ = lock.lock(); // excludes other test JVMs; released with the channel
+            Path cached = tools.resolve(name + "-" + digest(inputs));
+            if (!Files.isDirectory(cached)) {
+                Path staging = Files.createTempDirectory(tools, name);
+                build.accept(staging);
+                Files.move(staging, cached, StandardCopyOption.ATOMIC_MOVE);
+            }
+            return cached;
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        } finally {
+            BUILD_LOCK.unlock();
+        }
+    }
+
+    private static String digest(List<Path> inputs) throws IOException {
+        try {
+            MessageDigest sha = MessageDigest.getInstance("SHA-256");
+            for (Path input : inputs) {
+                sha.update(Files.readAllBytes(input));
+            }
+            return HexFormat.of().formatHex(sha.digest(), 0, 8);
+        } catch (NoSuchAlgorithmException e) {
+            throw new AssertionError(e);
+        }
+    }
+}

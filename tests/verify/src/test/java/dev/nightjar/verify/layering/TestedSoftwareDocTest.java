@@ -1,0 +1,47 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.verify.layering;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** Checks that docs/reference/tested-software.md states the versions that the tests pin. */
+class TestedSoftwareDocTest {
+    private static final Path ROOT = Path.of("../..");
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+        kube-apiserver | tests/verify/clients/kubernetes/conda-packages.txt | kubernetes-server=
+        Patroni        | tests/verify/clients/patroni/requirements.txt      | patroni==
+        etcdctl        | tests/verify/clients/peers/go.mod                  | etcdctl/v3 v
+        etcdutl        | tests/verify/clients/peers/go.mod                  | etcdutl/v3 v
+        etcd and etcdutl 3.6 | tests/verify/clients/etcd-3.6/go.mod         | server/v3 v
+        etcd and etcdutl 3.5 | tests/verify/clients/etcd-3.5/go.mod         | server/v3 v
+        grpc-proxy     | tests/verify/clients/peers/go.mod                  | server/v3 v
+        clientv3       | tests/verify/clients/go/go.mod                     | client/v3 v
+        jetcd          | pom.xml                                      | <jetcd.version>
+        aetcd          | tests/verify/clients/python/requirements.txt       | aetcd==
+        etcd3gw        | tests/verify/clients/python/requirements.txt       | etcd3gw==
+        etcd3 (npm)    | tests/verify/clients/node/package.json             | "etcd3": "
+        Spring Boot 3  | examples/spring-boot-3/pom.xml               | <version>
+        Spring Boot 4  | examples/spring-boot-4/pom.xml               | <version>
+        """)
+    void documented_version_is_the_pinned_one(String software, String file, String beforeVersion) throws IOException {
+        Matcher pinned = Pattern.compile(Pattern.quote(beforeVersion) + "([\\d.]+)")
+                .matcher(Files.readString(ROOT.resolve(file)));
+
+        assertThat(pinned.find()).as("%s pins %s", file, software).isTrue();
+        assertThat(ROOT.resolve("docs/reference/tested-software.md"))
+                .content()
+                .contains("| %s | %s |".formatted(software, pinned.group(1)));
+    }
+}

@@ -1,0 +1,37 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.verify.packaging;
+
+import dev.nightjar.verify.driver.ToolCache;
+import java.nio.file.Path;
+import java.util.Objects;
+
+/**
+ * Locates the artifacts that this build would publish. They exist only for tests tagged {@value #TAG}; see
+ * tests/verify/pom.xml.
+ */
+public final class PublishedArtifacts {
+    public static final String TAG = "packaged";
+
+    private PublishedArtifacts() {}
+
+    public static String version() {
+        return Objects.requireNonNull(System.getProperty("nightjar.version"), "run this test with ./mvnw verify");
+    }
+
+    /** Returns the published jar of the module {@code embedded} or {@code junit}. */
+    public static Path jar(String module) {
+        return target(module).resolve("nightjar-" + module + "-" + version() + ".jar");
+    }
+
+    /** Returns the published POM of the module {@code embedded} or {@code junit}. */
+    public static Path pom(String module) {
+        return target(module).resolve("published-pom.xml");
+    }
+
+    private static Path target(String module) {
+        return ToolCache.module().resolve("../../libraries").resolve(module).resolve("target");
+    }
+}
