@@ -4,7 +4,7 @@
  */
 package dev.nightjar.bench.micro;
 
-import dev.nightjar.consensus.log.SegmentedLog;
+import dev.nightjar.consensus.log.RaftLog;
 import java.io.IOException;
 import java.util.concurrent.TimeUnit;
 import org.openjdk.jmh.annotations.Benchmark;
@@ -45,7 +45,7 @@ public class LogAppendBenchmark {
     /** Bounds the disk space. As in a server after a snapshot, old segments are deleted while appends continue. */
     @TearDown(Level.Iteration)
     public void verifyAndTruncate() throws IOException {
-        SegmentedLog log = fixture.log();
+        RaftLog log = fixture.log();
         fixture.verifyEntry(log.read(log.lastIndex()), log.lastIndex());
         log.truncatePrefix(log.lastIndex());
     }

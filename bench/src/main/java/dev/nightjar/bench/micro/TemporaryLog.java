@@ -11,7 +11,7 @@ import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.LogObserver;
 import dev.nightjar.consensus.log.LogOptions;
 import dev.nightjar.consensus.log.LogRecord;
-import dev.nightjar.consensus.log.SegmentedLog;
+import dev.nightjar.consensus.log.RaftLog;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -29,17 +29,17 @@ final class TemporaryLog implements Closeable {
     private final ByteBuffer payload = ByteBuffer.allocate(256);
     private final ExecutorService background = Executors.newSingleThreadExecutor();
     private final Path directory;
-    private final SegmentedLog log;
+    private final RaftLog log;
 
     TemporaryLog(boolean fsync) throws IOException {
         new Random(1).nextBytes(payload.array());
         directory = Files.createTempDirectory("nightjar-log-");
         LogOptions options = new LogOptions(
                 ConsensusConfig.Limits.DEFAULT.segmentBytes(), fsync, System::nanoTime, LogObserver.NONE, background);
-        log = SegmentedLog.open(FileSystem.real(), directory, options, _ -> {});
+        log = RaftLog.open(FileSystem.real(), directory, options, _ -> {});
     }
 
-    SegmentedLog log() {
+    RaftLog log() {
         return log;
     }
 

@@ -6,8 +6,8 @@ package dev.nightjar.launcher;
 
 import dev.nightjar.cli.ProgressBar;
 import dev.nightjar.common.fs.FileSystem;
-import dev.nightjar.consensus.LogCheck;
 import dev.nightjar.consensus.LogCorruptException;
+import dev.nightjar.consensus.RaftLogCheck;
 import dev.nightjar.consensus.jraft.RaftFiles;
 import dev.nightjar.core.mvcc.offline.StoreCheck;
 import dev.nightjar.core.storage.log.CheckResult;
@@ -48,7 +48,7 @@ final class StoreVerifier {
                                 dataDirectory.identity().clusterId()),
                 List.of()));
         long appliedIndex = checkWithProgress("Store", dataDirectory.store(), StoreCheck::check);
-        LogCheck log = checkLog();
+        RaftLogCheck log = checkLog();
         long snapshotIndex = checkSnapshots(log == null ? 1 : log.firstIndex());
         if (errorCount == 0) {
             checkConsistency(appliedIndex, log, snapshotIndex);
@@ -73,14 +73,14 @@ final class StoreVerifier {
     }
 
     /** Checks the Raft log; returns null if it is missing or corrupt. */
-    private @Nullable LogCheck checkLog() throws IOException {
+    private @Nullable RaftLogCheck checkLog() throws IOException {
         String subject = "Raft log";
         if (!Files.isDirectory(dataDirectory.wal())) {
             report(new CheckResult(subject, "none", List.of()));
             return null;
         }
         try {
-            LogCheck log = RaftFiles.checkLog(dataDirectory.wal(), dataDirectory.snapshots());
+            RaftLogCheck log = RaftFiles.checkLog(dataDirectory.wal(), dataDirectory.snapshots());
             List<Finding> findings = log.repairs().stream()
                     .map(repair ->
                             new Finding(Finding.Kind.REPAIRABLE, repair.file(), repair.offset(), repair.description()))
@@ -106,7 +106,8 @@ final class StoreVerifier {
     }
 
     /** Cross-checks the store, the Raft log and the snapshots, to detect an incomplete or inconsistent copy. */
-    private void checkConsistency(long appliedIndex, @Nullable LogCheck log, long snapshotIndex) throws IOException {
+    private void checkConsistency(long appliedIndex, @Nullable RaftLogCheck log, long snapshotIndex)
+            throws IOException {
         if (appliedIndex > 0 && log == null) {
             reportMissing(dataDirectory.wal(), "missing, but the store has applied entry " + appliedIndex);
         } else if (appliedIndex < snapshotIndex) {

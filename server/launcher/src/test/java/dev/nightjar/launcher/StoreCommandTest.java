@@ -11,7 +11,7 @@ import ch.qos.logback.classic.Logger;
 import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.consensus.LogObserver;
 import dev.nightjar.consensus.log.LogOptions;
-import dev.nightjar.consensus.log.SegmentedLog;
+import dev.nightjar.consensus.log.RaftLog;
 import dev.nightjar.server.NightjarServer;
 import dev.nightjar.server.config.ServerConfig;
 import java.io.ByteArrayOutputStream;
@@ -224,7 +224,7 @@ class StoreCommandTest {
     @Test
     void missing_snapshot_before_the_log_is_reported_as_damage() throws Exception {
         start().close();
-        try (SegmentedLog log = SegmentedLog.open(
+        try (RaftLog log = RaftLog.open(
                 FileSystem.real(),
                 Files.createDirectories(data.resolve("member/wal")),
                 new LogOptions(4096, false, System::nanoTime, LogObserver.NONE, Runnable::run),

@@ -11,7 +11,7 @@ import com.google.protobuf.Message;
 import dev.nightjar.consensus.LostStateException;
 import dev.nightjar.consensus.StateMachine.Applied;
 import dev.nightjar.consensus.log.LogRecord;
-import dev.nightjar.consensus.log.SegmentedLog;
+import dev.nightjar.consensus.log.RaftLog;
 import java.io.IOException;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
@@ -32,7 +32,7 @@ record AppliedStateGuard(Supplier<Applied> lastApplied, LongSupplier currentTerm
      *
      * @param snapshotIndex entries up to here are not compared: they may be stale after an interrupted snapshot install
      */
-    static void checkLog(Applied applied, SegmentedLog log, long snapshotIndex) throws IOException {
+    static void checkLog(Applied applied, RaftLog log, long snapshotIndex) throws IOException {
         LogRecord entry = applied.index() > snapshotIndex ? log.read(applied.index()) : null;
         if (entry != null && entry.term() != applied.term()) {
             throw conflict(applied, "the log", entry.index(), entry.term());

@@ -22,7 +22,7 @@ import dev.nightjar.consensus.jraft.JraftStateMachine.Role;
 import dev.nightjar.consensus.jraft.rpc.PeerIds;
 import dev.nightjar.consensus.jraft.rpc.PeerMessages;
 import dev.nightjar.consensus.log.LogRecord;
-import dev.nightjar.consensus.log.SegmentedLog;
+import dev.nightjar.consensus.log.RaftLog;
 import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.RejectedExecutionException;
@@ -58,7 +58,7 @@ final class EarlyElection {
     private final JraftStateMachine stateMachine;
     private final Membership membership;
     private final Transport.Receiver receiver;
-    private final SegmentedLog log;
+    private final RaftLog log;
     private final TaskRunner executor;
     private final LongSupplier nanoClock;
     private final int timeoutMillis;
@@ -70,7 +70,7 @@ final class EarlyElection {
             JraftStateMachine stateMachine,
             Membership membership,
             Transport.Receiver receiver,
-            SegmentedLog log,
+            RaftLog log,
             TaskRunner executor,
             ConsensusConfig config) {
         this.nanoClock = config.environment().nanoClock();

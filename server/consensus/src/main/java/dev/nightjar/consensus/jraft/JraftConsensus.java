@@ -40,7 +40,7 @@ import dev.nightjar.consensus.jraft.storage.LogStorageAdapter.DurableIndex;
 import dev.nightjar.consensus.jraft.storage.SnapshotDirectory;
 import dev.nightjar.consensus.jraft.storage.SnapshotFiles;
 import dev.nightjar.consensus.jraft.storage.VoteStorage;
-import dev.nightjar.consensus.log.SegmentedLog;
+import dev.nightjar.consensus.log.RaftLog;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -70,7 +70,7 @@ public final class JraftConsensus implements Consensus {
 
     private final ConsensusConfig config;
     private final Transport transport;
-    private final SegmentedLog log;
+    private final RaftLog log;
     private final ThreadTracker threads;
 
     /** Runs short tasks that may block on JRaft's locks. Never rejects a task. */
@@ -84,7 +84,7 @@ public final class JraftConsensus implements Consensus {
     private final ProposalWindow window;
     private final ProposalWindow urgentWindow;
     private final JraftMembership membership;
-    private final ReadBarriers readBarriers;
+    private final ReadIndexBatcher readBarriers;
     private final LeadershipTransfer transfer;
     private final EarlyElection earlyElection;
     private final Eligibility eligibility;
@@ -201,7 +201,7 @@ public final class JraftConsensus implements Consensus {
                 sender::onSnapshotRead);
 
         membership = new JraftMembership(node, log, executor, this::leader, sender.progress(), this::isStopped);
-        readBarriers = new ReadBarriers(node, stateMachine, membership, executor, this::isStopped, election);
+        readBarriers = new ReadIndexBatcher(node, stateMachine, membership, executor, this::isStopped, election);
         transfer = new LeadershipTransfer(node, membership, sender.latency(), executor, config);
         earlyElection = new EarlyElection(node, stateMachine, membership, receiver, log, executor, config);
 

@@ -21,7 +21,7 @@ import dev.nightjar.consensus.jraft.rpc.FollowerProgress;
 import dev.nightjar.consensus.jraft.rpc.PeerIds;
 import dev.nightjar.consensus.jraft.storage.LogStorageAdapter;
 import dev.nightjar.consensus.log.LogRecord;
-import dev.nightjar.consensus.log.SegmentedLog;
+import dev.nightjar.consensus.log.RaftLog;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.HashSet;
@@ -64,7 +64,7 @@ final class JraftMembership implements Membership, LogStorageAdapter.Configurati
     private static final long MAX_CATCH_UP_BYTES = 1 << 20;
 
     private final JraftNode node;
-    private final SegmentedLog log;
+    private final RaftLog log;
     private final TaskRunner executor;
     private final Supplier<@Nullable MemberId> leader;
     private final FollowerProgress progress;
@@ -88,7 +88,7 @@ final class JraftMembership implements Membership, LogStorageAdapter.Configurati
 
     JraftMembership(
             JraftNode node,
-            SegmentedLog log,
+            RaftLog log,
             TaskRunner executor,
             Supplier<@Nullable MemberId> leader,
             FollowerProgress progress,

@@ -13,7 +13,7 @@ import dev.nightjar.consensus.LogCorruptException;
 import dev.nightjar.consensus.jraft.storage.LogStorageAdapter;
 import dev.nightjar.consensus.jraft.storage.SnapshotFiles;
 import dev.nightjar.consensus.log.LogOptions;
-import dev.nightjar.consensus.log.SegmentedLog;
+import dev.nightjar.consensus.log.RaftLog;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -43,7 +43,7 @@ public final class LogLoader implements AutoCloseable {
     private boolean ownsLog = true;
 
     /** An open log, with the configuration entries that it contains. */
-    record LoadedLog(SegmentedLog log, List<LogEntry> configurations) {}
+    record LoadedLog(RaftLog log, List<LogEntry> configurations) {}
 
     private LogLoader(ConsensusConfig config) {
         this.config = config;
@@ -101,7 +101,7 @@ public final class LogLoader implements AutoCloseable {
                 config.environment().logObserver(),
                 this::runInBackground);
         List<LogEntry> configurations = new ArrayList<>();
-        SegmentedLog log = SegmentedLog.open(
+        RaftLog log = RaftLog.open(
                 gated, config.logDirectory(), options, entry -> configurations.add(LogStorageAdapter.toEntry(entry)));
         return new LoadedLog(log, configurations);
     }
@@ -125,7 +125,7 @@ public final class LogLoader implements AutoCloseable {
             return 0;
         }
         // The log needs a repair, which must wait. A dry run finds the index that it will end at.
-        try (SegmentedLog log = SegmentedLog.check(config.logDirectory(), _ -> {})) {
+        try (RaftLog log = RaftLog.check(config.logDirectory(), _ -> {})) {
             return log.lastIndex();
         }
     }
@@ -169,7 +169,7 @@ public final class LogLoader implements AutoCloseable {
         threads.join();
     }
 
-    static void closeQuietly(SegmentedLog log) {
+    static void closeQuietly(RaftLog log) {
         try {
             log.close();
         } catch (IOException e) {

@@ -11,9 +11,9 @@ import com.alipay.sofa.jraft.entity.RaftOutter.SnapshotMeta;
 import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.common.fs.ReadOnlyFileSystem;
 import dev.nightjar.consensus.ConsensusConfig;
-import dev.nightjar.consensus.LogCheck;
 import dev.nightjar.consensus.LogCorruptException;
 import dev.nightjar.consensus.LogObserver;
+import dev.nightjar.consensus.RaftLogCheck;
 import dev.nightjar.consensus.StateMachine;
 import dev.nightjar.consensus.jraft.rpc.PeerIds;
 import dev.nightjar.consensus.jraft.storage.LogStorageAdapter;
@@ -22,7 +22,7 @@ import dev.nightjar.consensus.jraft.storage.SnapshotFiles;
 import dev.nightjar.consensus.jraft.storage.VoteStorage;
 import dev.nightjar.consensus.log.LogOptions;
 import dev.nightjar.consensus.log.LogRecord;
-import dev.nightjar.consensus.log.SegmentedLog;
+import dev.nightjar.consensus.log.RaftLog;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -65,7 +65,7 @@ public final class RaftFiles {
         if (!openVote(config).persistTerm(BOOTSTRAP_TERM)) {
             throw new IOException("cannot write the vote file in " + config.snapshotDirectory());
         }
-        try (SegmentedLog log = openLog(config)) {
+        try (RaftLog log = openLog(config)) {
             log.reset(BOOTSTRAP_INDEX + 1);
         }
         files.syncDirectory(config.logDirectory());
@@ -82,7 +82,7 @@ public final class RaftFiles {
      */
     public static void forceNewCluster(ConsensusConfig config, List<ByteBuffer> commands) throws IOException {
         VoteStorage vote = openVote(config);
-        try (SegmentedLog log = openLog(config)) {
+        try (RaftLog log = openLog(config)) {
             vote.check(log);
             SnapshotFiles.check(config.snapshotDirectory(), log.firstIndex());
             long snapshotIndex = SnapshotFiles.latestIndex(config.snapshotDirectory());
@@ -112,7 +112,7 @@ public final class RaftFiles {
         return VoteStorage.open(files, config.snapshotDirectory(), true, () -> 0);
     }
 
-    private static SegmentedLog openLog(ConsensusConfig config) throws IOException {
+    private static RaftLog openLog(ConsensusConfig config) throws IOException {
         FileSystem files = config.environment().fileSystem();
         files.createDirectoriesDurably(config.logDirectory());
         LogOptions options = new LogOptions(
@@ -121,7 +121,7 @@ public final class RaftFiles {
                 config.environment().nanoClock(),
                 LogObserver.NONE,
                 Runnable::run);
-        return SegmentedLog.open(files, config.logDirectory(), options, _ -> {});
+        return RaftLog.open(files, config.logDirectory(), options, _ -> {});
     }
 
     /**
@@ -154,13 +154,13 @@ public final class RaftFiles {
      * @throws LogCorruptException if the log has corruption that a crash cannot explain
      * @throws IOException if a file is missing or unreadable, or the vote file does not match the log
      */
-    public static LogCheck checkLog(Path logDirectory, Path snapshotDirectory) throws IOException {
+    public static RaftLogCheck checkLog(Path logDirectory, Path snapshotDirectory) throws IOException {
         VoteStorage vote =
                 VoteStorage.open(new ReadOnlyFileSystem(FileSystem.real()), snapshotDirectory, false, () -> 0);
-        List<LogCheck.Repair> repairs = new ArrayList<>();
-        try (SegmentedLog log = SegmentedLog.check(logDirectory, repairs::add)) {
+        List<RaftLogCheck.Repair> repairs = new ArrayList<>();
+        try (RaftLog log = RaftLog.check(logDirectory, repairs::add)) {
             vote.check(log);
-            return new LogCheck(log.firstIndex(), log.lastIndex(), List.copyOf(repairs));
+            return new RaftLogCheck(log.firstIndex(), log.lastIndex(), List.copyOf(repairs));
         }
     }
 }

@@ -51,7 +51,7 @@ final class GroupWriter {
         return position;
     }
 
-    void add(Segment segment, LogRecord entry) throws IOException {
+    void add(RaftSegment segment, LogRecord entry) throws IOException {
         int payload = entry.payload().remaining();
         if (payload > LogRecord.MAX_PAYLOAD_BYTES) {
             throw new IllegalArgumentException("entry too large: " + payload + " bytes");
@@ -76,7 +76,7 @@ final class GroupWriter {
     }
 
     /** Flushes and syncs the group, and only then makes it visible to readers. */
-    void finish(Segment segment) throws IOException {
+    void finish(RaftSegment segment) throws IOException {
         if (count == 0) {
             return;
         }
@@ -93,7 +93,7 @@ final class GroupWriter {
         }
     }
 
-    private void growOrFlush(Segment segment) throws IOException {
+    private void growOrFlush(RaftSegment segment) throws IOException {
         if (buffer.capacity() == BUFFER_BYTES) {
             flush(segment);
         } else {
@@ -101,7 +101,7 @@ final class GroupWriter {
         }
     }
 
-    private void flush(Segment segment) throws IOException {
+    private void flush(RaftSegment segment) throws IOException {
         buffer.flip();
         int bytes = buffer.remaining();
         if (bytes > 0) {

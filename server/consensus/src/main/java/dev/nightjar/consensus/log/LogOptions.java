@@ -9,7 +9,7 @@ import java.util.concurrent.Executor;
 import java.util.function.LongSupplier;
 
 /**
- * Settings of a {@link SegmentedLog}.
+ * Settings of a {@link RaftLog}.
  *
  * @param segmentBytes maximum segment size
  * @param fsync whether appends are fsynced; if false, power loss can lose acknowledged entries

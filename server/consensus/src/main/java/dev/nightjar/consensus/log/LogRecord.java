@@ -29,7 +29,7 @@ import java.util.zip.CRC32C;
  */
 public record LogRecord(long index, long term, byte type, ByteBuffer payload) {
 
-    /** The type of ordinary entries. Entries of other types are reported by {@link SegmentedLog#open}. */
+    /** The type of ordinary entries. Entries of other types are reported by {@link RaftLog#open}. */
     public static final byte COMMAND = 0;
 
     static final int HEADER_BYTES = 29;

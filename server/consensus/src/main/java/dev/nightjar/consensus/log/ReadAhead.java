@@ -33,17 +33,17 @@ final class ReadAhead {
     /**
      * Cached bytes of a segment.
      *
-     * @param truncationEpoch {@link Segment#truncationEpoch} before the bytes were read
+     * @param truncationEpoch {@link RaftSegment#truncationEpoch} before the bytes were read
      * @param start file offset of the bytes
      */
-    private record Chunk(Segment segment, int truncationEpoch, long start, ByteBuffer bytes) {
+    private record Chunk(RaftSegment segment, int truncationEpoch, long start, ByteBuffer bytes) {
         long end() {
             return start + bytes.limit();
         }
     }
 
     /** Reads the record at {@code offset}, which must exist. */
-    LogRecord read(Segment segment, long offset, long index, Supplier<String> name) throws IOException {
+    LogRecord read(RaftSegment segment, long offset, long index, Supplier<String> name) throws IOException {
         int victim = -1;
         for (int i = 0; i < CHUNKS; i++) {
             Chunk chunk = chunks.get(i);
@@ -78,7 +78,7 @@ final class ReadAhead {
         return LogRecord.isValidLength(length) && offset + LogRecord.PREFIX_BYTES + length <= chunk.end();
     }
 
-    private static Chunk load(Segment segment, long offset, int maxBytes, long index, Supplier<String> name)
+    private static Chunk load(RaftSegment segment, long offset, int maxBytes, long index, Supplier<String> name)
             throws IOException {
         // Read the epoch first, so that a concurrent truncation invalidates the chunk.
         int truncationEpoch = segment.truncationEpoch();
@@ -95,7 +95,7 @@ final class ReadAhead {
         return chunk;
     }
 
-    private static Chunk load(Segment segment, int truncationEpoch, long offset, int bytes) throws IOException {
+    private static Chunk load(RaftSegment segment, int truncationEpoch, long offset, int bytes) throws IOException {
         ByteBuffer buffer = ByteBuffer.allocate(Math.max(bytes, LogRecord.HEADER_BYTES));
         segment.file.readFully(buffer, offset);
         return new Chunk(segment, truncationEpoch, offset, buffer.flip());
@@ -110,7 +110,7 @@ final class ReadAhead {
     }
 
     /** Evicts the chunks of a deleted segment. */
-    void evict(Segment segment) {
+    void evict(RaftSegment segment) {
         for (int i = 0; i < CHUNKS; i++) {
             Chunk chunk = chunks.get(i);
             if (chunk != null && chunk.segment == segment) {

@@ -43,12 +43,12 @@ final class SegmentDirectory {
     private final StateFile last;
     private final LogOptions options;
     private final SegmentPreallocator preallocator;
-    private final List<Segment> opened = new ArrayList<>();
+    private final List<RaftSegment> opened = new ArrayList<>();
     private long generation;
     private long firstIndex;
 
     /** The content of {@link #last}, or null if there is no such file. */
-    private @Nullable SegmentHeader recordedLast;
+    private @Nullable RaftSegmentHeader recordedLast;
 
     SegmentDirectory(FileSystem files, Path directory, LogOptions options, SegmentPreallocator preallocator) {
         this.files = files;
@@ -60,11 +60,11 @@ final class SegmentDirectory {
     }
 
     static boolean isLogFile(String name) {
-        return name.equals(FIRST) || SegmentHeader.isSegmentName(name);
+        return name.equals(FIRST) || RaftSegmentHeader.isSegmentName(name);
     }
 
     static boolean isOwnName(String name) {
-        return SegmentHeader.isSegmentName(name)
+        return RaftSegmentHeader.isSegmentName(name)
                 || StateFile.isOwnName(name, FIRST)
                 || StateFile.isOwnName(name, LAST)
                 || name.equals(TEMPORARY)
@@ -78,9 +78,9 @@ final class SegmentDirectory {
     /**
      * Opens the current segments in log order without reading their records. Creates the first segment of a new log.
      */
-    List<Segment> open() throws IOException {
-        SegmentHeader start = readPosition(first);
-        List<Segment> found = openAll();
+    List<RaftSegment> open() throws IOException {
+        RaftSegmentHeader start = readPosition(first);
+        List<RaftSegment> found = openAll();
         recordedLast = readPosition(last);
         if (start == null) {
             if (recordedLast != null && found.isEmpty()) {
@@ -91,8 +91,8 @@ final class SegmentDirectory {
         generation = start.generation();
         firstIndex = start.firstIndex();
         requireLast(found);
-        List<Segment> current = new ArrayList<>();
-        for (Segment segment : found) {
+        List<RaftSegment> current = new ArrayList<>();
+        for (RaftSegment segment : found) {
             if (segment.header.generation() == generation) {
                 current.add(segment);
             } else {
@@ -109,7 +109,7 @@ final class SegmentDirectory {
     }
 
     /** Returns the generation and index in a state file, or null if the file does not exist. */
-    private static @Nullable SegmentHeader readPosition(StateFile file) throws IOException {
+    private static @Nullable RaftSegmentHeader readPosition(StateFile file) throws IOException {
         byte @Nullable [] state = file.read();
         if (state == null) {
             return null;
@@ -118,7 +118,7 @@ final class SegmentDirectory {
             throw new LogCorruptException(file.describe(), 0, "unexpected content");
         }
         ByteBuffer content = ByteBuffer.wrap(state);
-        return new SegmentHeader(content.getLong(), content.getLong());
+        return new RaftSegmentHeader(content.getLong(), content.getLong());
     }
 
     private static void writePosition(StateFile file, long generation, long index) throws IOException {
@@ -129,10 +129,10 @@ final class SegmentDirectory {
     }
 
     /** The recorded segment itself may be gone if a later one exists: a reset or a prefix truncation removed it. */
-    private void requireLast(List<Segment> found) throws IOException {
-        SegmentHeader expected = recordedLast;
+    private void requireLast(List<RaftSegment> found) throws IOException {
+        RaftSegmentHeader expected = recordedLast;
         if (expected == null) {
-            for (Segment segment : found) {
+            for (RaftSegment segment : found) {
                 if (hasRecords(segment)) {
                     throw new LogCorruptException(describe(LAST), 0, "the file is missing, but there are entries");
                 }
@@ -142,7 +142,7 @@ final class SegmentDirectory {
         if (expected.generation() < generation) {
             return;
         }
-        for (Segment segment : found) {
+        for (RaftSegment segment : found) {
             if (segment.header.generation() == generation && segment.firstIndex() >= expected.firstIndex()) {
                 return;
             }
@@ -154,9 +154,9 @@ final class SegmentDirectory {
     }
 
     /** Durably records that the log extends at least to this segment. */
-    void recordLast(Segment segment) throws IOException {
-        SegmentHeader header = segment.header;
-        SegmentHeader recorded = recordedLast;
+    void recordLast(RaftSegment segment) throws IOException {
+        RaftSegmentHeader header = segment.header;
+        RaftSegmentHeader recorded = recordedLast;
         // Not equals(): bootstrapping a record's generated methods would slow down the start.
         if (recorded == null
                 || recorded.generation() != header.generation()
@@ -166,26 +166,26 @@ final class SegmentDirectory {
         }
     }
 
-    private Segment createLog(List<Segment> found) throws IOException {
-        for (Segment stale : found) {
+    private RaftSegment createLog(List<RaftSegment> found) throws IOException {
+        for (RaftSegment stale : found) {
             if (stale.header.generation() != 0 || stale.firstIndex() != 1 || found.size() > 1 || hasRecords(stale)) {
                 throw new LogCorruptException(describe(FIRST), 0, "the file is missing, but there are segments");
             }
         }
-        for (Segment stale : found) {
+        for (RaftSegment stale : found) {
             delete(stale);
         }
         generation = 0;
         firstIndex = 1;
-        Segment segment = create(new SegmentHeader(0, 1), options.nextSegmentBytes(0));
+        RaftSegment segment = create(new RaftSegmentHeader(0, 1), options.nextSegmentBytes(0));
         writePosition(first, generation, firstIndex);
         return segment;
     }
 
     /** An interrupted creation leaves a segment with only zeros after its header. */
-    private static boolean hasRecords(Segment segment) throws IOException {
+    private static boolean hasRecords(RaftSegment segment) throws IOException {
         ByteBuffer bytes = ByteBuffer.allocate(LogRecord.HEADER_BYTES);
-        segment.file.readFully(bytes, SegmentHeader.BYTES);
+        segment.file.readFully(bytes, RaftSegmentHeader.BYTES);
         bytes.flip();
         while (bytes.hasRemaining()) {
             if (bytes.get() != 0) {
@@ -195,9 +195,9 @@ final class SegmentDirectory {
         return false;
     }
 
-    private List<Segment> openAll() throws IOException {
+    private List<RaftSegment> openAll() throws IOException {
         for (String name : files.list(directory)) {
-            if (SegmentHeader.isSegmentName(name)) {
+            if (RaftSegmentHeader.isSegmentName(name)) {
                 opened.add(openOne(name));
             }
         }
@@ -206,14 +206,14 @@ final class SegmentDirectory {
         return List.copyOf(opened);
     }
 
-    private Segment openOne(String name) throws IOException {
+    private RaftSegment openOne(String name) throws IOException {
         FileHandle file = files.open(directory.resolve(name), OpenMode.SHARED);
         try {
-            SegmentHeader header = SegmentHeader.read(file, describe(name));
+            RaftSegmentHeader header = RaftSegmentHeader.read(file, describe(name));
             if (!header.fileName().equals(name)) {
                 throw new LogCorruptException(describe(name), 0, "the header belongs to " + header.fileName());
             }
-            return new Segment(header, file, file.size());
+            return new RaftSegment(header, file, file.size());
         } catch (IOException e) {
             file.close();
             throw e;
@@ -222,14 +222,14 @@ final class SegmentDirectory {
 
     /** Closes the opened segments after a failed open. */
     void closeOpened() throws IOException {
-        for (Segment segment : opened) {
+        for (RaftSegment segment : opened) {
             segment.close();
         }
     }
 
     /** Creates the successor of a segment of {@code previousBytes}. */
-    Segment createNext(long index, long previousBytes) throws IOException {
-        return create(new SegmentHeader(generation, index), options.nextSegmentBytes(previousBytes));
+    RaftSegment createNext(long index, long previousBytes) throws IOException {
+        return create(new RaftSegmentHeader(generation, index), options.nextSegmentBytes(previousBytes));
     }
 
     /** Starts preallocating the successor of a segment of {@code previousBytes}. */
@@ -237,7 +237,7 @@ final class SegmentDirectory {
         preallocator.start(options.nextSegmentBytes(previousBytes));
     }
 
-    private Segment create(SegmentHeader header, int bytes) throws IOException {
+    private RaftSegment create(RaftSegmentHeader header, int bytes) throws IOException {
         Path source;
         long limit;
         if (preallocator.isReady()) {
@@ -267,7 +267,7 @@ final class SegmentDirectory {
         Path path = directory.resolve(header.fileName());
         files.rename(source, path);
         files.syncDirectory(directory);
-        return new Segment(header, files.open(path, OpenMode.SHARED), limit);
+        return new RaftSegment(header, files.open(path, OpenMode.SHARED), limit);
     }
 
     /** Durably sets the first index. */
@@ -277,8 +277,8 @@ final class SegmentDirectory {
     }
 
     /** Durably starts a new generation with an empty segment at {@code index}. All other segments become obsolete. */
-    Segment reset(long index) throws IOException {
-        Segment segment = create(new SegmentHeader(generation + 1, index), options.nextSegmentBytes(0));
+    RaftSegment reset(long index) throws IOException {
+        RaftSegment segment = create(new RaftSegmentHeader(generation + 1, index), options.nextSegmentBytes(0));
         generation++;
         firstIndex = index;
         writePosition(first, generation, firstIndex);
@@ -289,7 +289,7 @@ final class SegmentDirectory {
      * Deletes an obsolete segment in steps, because freeing a whole file at once can stall the log's fsyncs for 100 ms.
      * The header stays until the end so that recovery can identify the file.
      */
-    void deleteGradually(Segment segment) throws IOException {
+    void deleteGradually(RaftSegment segment) throws IOException {
         long stepBytes = options.segmentBytes() / DELETE_STEPS;
         for (long size = segment.file.size() - stepBytes; size >= stepBytes; size -= stepBytes) {
             segment.file.setSize(size);
@@ -299,13 +299,13 @@ final class SegmentDirectory {
     }
 
     /** Closes a segment and durably deletes its file. */
-    void delete(Segment segment) throws IOException {
+    void delete(RaftSegment segment) throws IOException {
         segment.close();
         files.deleteIfExists(directory.resolve(segment.header.fileName()));
         files.syncDirectory(directory);
     }
 
-    String describe(Segment segment) {
+    String describe(RaftSegment segment) {
         return describe(segment.header.fileName());
     }
 

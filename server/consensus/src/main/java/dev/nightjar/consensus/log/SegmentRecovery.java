@@ -28,14 +28,14 @@ import java.util.function.Consumer;
  * record 5 would prove corruption.
  */
 final class SegmentRecovery {
-    private final Segment segment;
+    private final RaftSegment segment;
     private final String fileName;
     private final Consumer<LogRecord> listener;
     private final FileWindow window = new FileWindow(ByteOrder.BIG_ENDIAN);
     private long previousTerm;
-    private int previousGroup = SegmentHeader.BYTES;
+    private int previousGroup = RaftSegmentHeader.BYTES;
 
-    SegmentRecovery(Segment segment, String fileName, long previousTerm, Consumer<LogRecord> listener)
+    SegmentRecovery(RaftSegment segment, String fileName, long previousTerm, Consumer<LogRecord> listener)
             throws IOException {
         this.segment = segment;
         this.fileName = fileName;
@@ -46,7 +46,7 @@ final class SegmentRecovery {
 
     /** Scans the segment and truncates a torn tail. Returns the term of the last record seen so far. */
     long recover(boolean isLast) throws IOException {
-        long offset = SegmentHeader.BYTES;
+        long offset = RaftSegmentHeader.BYTES;
         for (int size = recordSizeAt(offset); size > 0; size = recordSizeAt(offset)) {
             acceptRecord(offset, size);
             offset += size;

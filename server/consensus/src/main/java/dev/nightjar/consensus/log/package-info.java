@@ -6,7 +6,7 @@
  * The Raft log on disk. It appends a group of entries with one write and one fsync, truncates at either end, and
  * distinguishes a torn write from corruption after a crash. It does not depend on JRaft.
  *
- * <p>Start with {@link dev.nightjar.consensus.log.SegmentedLog}.
+ * <p>Start with {@link dev.nightjar.consensus.log.RaftLog}.
  */
 @org.jspecify.annotations.NullMarked
 package dev.nightjar.consensus.log;

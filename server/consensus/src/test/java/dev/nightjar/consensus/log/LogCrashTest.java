@@ -64,20 +64,20 @@ class LogCrashTest {
             throws IOException {
         FaultyLogFileSystem again = after.afterKill();
         again.failAt((int) Math.floorMod(seed, 4L), FaultyLogFileSystem.Fault.CRASH);
-        try (SegmentedLog log = TestLogs.open(again)) {
+        try (RaftLog log = TestLogs.open(again)) {
             check(log, model, inFlight);
         } catch (IOException powerCut) {
             assertThat(powerCut).hasMessageContaining("power");
         }
         again = again.afterPowerCut(new Random(seed));
-        try (SegmentedLog log = TestLogs.open(again)) {
+        try (RaftLog log = TestLogs.open(again)) {
             check(log, model, inFlight);
             long next = log.lastIndex() + 1;
             log.append(TestLogs.group(next, 3, model.term + 1));
         }
     }
 
-    private static void check(SegmentedLog log, Model model, Operation inFlight) throws IOException {
+    private static void check(RaftLog log, Model model, Operation inFlight) throws IOException {
         List<Long> firsts = new ArrayList<>(List.of(model.first));
         long lowestLast = model.last();
         long highestLast = model.last();
@@ -113,7 +113,7 @@ class LogCrashTest {
     /** Runs random operations and returns the one that power loss interrupted. */
     private static Operation run(FaultyLogFileSystem files, Random random, Model model) {
         Operation inFlight = new Operation.None();
-        try (SegmentedLog log = TestLogs.open(files)) {
+        try (RaftLog log = TestLogs.open(files)) {
             for (int i = 0; i < OPERATIONS; i++) {
                 inFlight = choose(random, model);
                 apply(log, model, inFlight);
@@ -139,7 +139,7 @@ class LogCrashTest {
         }
     }
 
-    private static void apply(SegmentedLog log, Model model, Operation operation) throws IOException {
+    private static void apply(RaftLog log, Model model, Operation operation) throws IOException {
         switch (operation) {
             case Operation.None() -> {}
             case Operation.Append(int count) -> {

@@ -33,7 +33,7 @@ class LogFaultTest {
             files.failAt(step, fault);
             long acknowledged = fill(files);
             failedOnce |= acknowledged < 200;
-            try (SegmentedLog log = TestLogs.open(files.afterPowerCut(new Random(step)))) {
+            try (RaftLog log = TestLogs.open(files.afterPowerCut(new Random(step)))) {
                 assertThat(log.lastIndex()).isBetween(acknowledged, acknowledged + 4);
                 TestLogs.assertContains(log, 1, log.lastIndex());
             }
@@ -44,7 +44,7 @@ class LogFaultTest {
     /** Appends 50 groups of four entries, stopping at a failure. Returns the last acknowledged index. */
     private static long fill(FaultyLogFileSystem files) throws IOException {
         long acknowledged = 0;
-        SegmentedLog log;
+        RaftLog log;
         try {
             log = TestLogs.open(files);
         } catch (IOException e) {
@@ -74,14 +74,14 @@ class LogFaultTest {
     void failed_preallocation_does_not_fail_the_log() throws Exception {
         FaultyLogFileSystem files = new FaultyLogFileSystem();
         FailingPreallocation full = new FailingPreallocation(files);
-        try (SegmentedLog log = TestLogs.open(full)) {
+        try (RaftLog log = TestLogs.open(full)) {
             for (int i = 0; i < 100; i++) {
                 log.append(TestLogs.group(1 + 4L * i, 4, 1));
             }
             TestLogs.assertContains(log, 1, 400);
         }
         assertThat(full.rejected).isPositive();
-        try (SegmentedLog log = TestLogs.open(files)) {
+        try (RaftLog log = TestLogs.open(files)) {
             TestLogs.assertContains(log, 1, 400);
         }
     }
@@ -91,14 +91,14 @@ class LogFaultTest {
         FaultyLogFileSystem files = new FaultyLogFileSystem();
         LogOptions options =
                 new LogOptions(TestLogs.SEGMENT_BYTES, false, System::nanoTime, LogObserver.NONE, task -> {});
-        try (SegmentedLog log = SegmentedLog.open(files, TestLogs.DIRECTORY, options, entry -> {})) {
+        try (RaftLog log = RaftLog.open(files, TestLogs.DIRECTORY, options, entry -> {})) {
             log.append(TestLogs.group(1, 4, 1));
             long syncs = files.syncs();
             for (int i = 1; i < 5; i++) {
                 log.append(TestLogs.group(1 + 4L * i, 4, 1));
             }
             assertThat(files.syncs()).isEqualTo(syncs);
-            try (SegmentedLog after = TestLogs.open(files.afterKill())) {
+            try (RaftLog after = TestLogs.open(files.afterKill())) {
                 TestLogs.assertContains(after, 1, 20);
             }
         }
@@ -116,16 +116,16 @@ class LogFaultTest {
     @Test
     void invalid_record_length_causes_no_allocation() throws Exception {
         FaultyLogFileSystem files = new FaultyLogFileSystem();
-        try (SegmentedLog log = TestLogs.open(files)) {
+        try (RaftLog log = TestLogs.open(files)) {
             log.append(TestLogs.group(1, 2, 1));
         }
         String segment = TestLogs.lastSegment(files);
         for (int length : new int[] {Integer.MAX_VALUE, Integer.MIN_VALUE, -1, 1, 20, LogRecord.MAX_PAYLOAD_BYTES}) {
             FaultyLogFileSystem damaged = files.afterKill();
             byte[] content = files.content(segment);
-            ByteBuffer.wrap(content).putInt(SegmentHeader.BYTES, length);
+            ByteBuffer.wrap(content).putInt(RaftSegmentHeader.BYTES, length);
             damaged.damage(segment, content);
-            try (SegmentedLog log = TestLogs.open(damaged)) {
+            try (RaftLog log = TestLogs.open(damaged)) {
                 TestLogs.assertContains(log, 1, 0);
             }
         }

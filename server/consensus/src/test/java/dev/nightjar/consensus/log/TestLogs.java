@@ -29,8 +29,8 @@ final class TestLogs {
         return new LogOptions(SEGMENT_BYTES, true, System::nanoTime, LogObserver.NONE, Runnable::run);
     }
 
-    static SegmentedLog open(FileSystem files) throws IOException {
-        return SegmentedLog.open(files, DIRECTORY, options(), entry -> {});
+    static RaftLog open(FileSystem files) throws IOException {
+        return RaftLog.open(files, DIRECTORY, options(), entry -> {});
     }
 
     static LogRecord entry(long index, long term, String payload) {
@@ -55,7 +55,7 @@ final class TestLogs {
     }
 
     /** Asserts that the log holds exactly the entries {@code first} to {@code last}, as created by {@link #group}. */
-    static void assertContains(SegmentedLog log, long first, long last) throws IOException {
+    static void assertContains(RaftLog log, long first, long last) throws IOException {
         assertThat(log.firstIndex()).isEqualTo(first);
         assertThat(log.lastIndex()).isEqualTo(last);
         for (long index = first; index <= last; index++) {
@@ -71,7 +71,7 @@ final class TestLogs {
 
     static String lastSegment(FaultyLogFileSystem files) {
         return files.list().stream()
-                .filter(SegmentHeader::isSegmentName)
+                .filter(RaftSegmentHeader::isSegmentName)
                 .max(String::compareTo)
                 .orElseThrow();
     }

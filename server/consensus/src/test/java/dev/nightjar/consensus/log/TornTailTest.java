@@ -31,13 +31,13 @@ class TornTailTest {
 
     @BeforeEach
     void write() throws Exception {
-        try (SegmentedLog log = TestLogs.open(files)) {
+        try (RaftLog log = TestLogs.open(files)) {
             log.append(TestLogs.group(1, 2, 1));
             log.append(TestLogs.group(GROUP_2, 3, 1));
             log.append(TestLogs.group(GROUP_3, 3, 1));
         }
         segment = TestLogs.lastSegment(files);
-        int offset = SegmentHeader.BYTES;
+        int offset = RaftSegmentHeader.BYTES;
         for (int index = 1; index <= LAST; index++) {
             offsets.add(offset);
             offset += LogRecord.sizeOf(TestLogs.payload(index, 1).length());
@@ -71,18 +71,18 @@ class TornTailTest {
     }
 
     private static void assertEndsWith(FaultyLogFileSystem damaged, int last) throws Exception {
-        try (SegmentedLog log = TestLogs.open(damaged)) {
+        try (RaftLog log = TestLogs.open(damaged)) {
             TestLogs.assertContains(log, 1, last);
             log.append(TestLogs.group(last + 1, 2, 9));
         }
-        try (SegmentedLog log = TestLogs.open(damaged)) {
+        try (RaftLog log = TestLogs.open(damaged)) {
             TestLogs.assertContains(log, 1, last + 2);
         }
     }
 
     @Test
     void truncated_file_recovers_to_the_last_complete_record() throws Exception {
-        for (int cut = SegmentHeader.BYTES; cut < end(); cut++) {
+        for (int cut = RaftSegmentHeader.BYTES; cut < end(); cut++) {
             assertEndsWith(with(Arrays.copyOf(files.content(segment), cut)), lastCompleteBefore(cut));
         }
     }
@@ -151,7 +151,7 @@ class TornTailTest {
 
     @Test
     void bit_flip_in_the_segment_header_is_corruption() throws Exception {
-        for (int i = 0; i < SegmentHeader.BYTES; i++) {
+        for (int i = 0; i < RaftSegmentHeader.BYTES; i++) {
             byte[] content = files.content(segment);
             content[i] ^= 0x40;
             assertThatThrownBy(() -> TestLogs.open(with(content))).isInstanceOf(LogCorruptException.class);
@@ -160,7 +160,7 @@ class TornTailTest {
 
     @Test
     void invalid_tail_of_an_earlier_segment_is_corruption() throws Exception {
-        try (SegmentedLog log = TestLogs.open(files)) {
+        try (RaftLog log = TestLogs.open(files)) {
             long index = LAST + 1;
             while (TestLogs.lastSegment(files).equals(segment)) {
                 log.append(TestLogs.group(index++, 1, 1));
@@ -182,13 +182,16 @@ class TornTailTest {
     @Test
     void missing_segment_is_corruption() throws Exception {
         long index = LAST + 1;
-        try (SegmentedLog log = TestLogs.open(files)) {
-            while (files.list().stream().filter(SegmentHeader::isSegmentName).count() < 3) {
+        try (RaftLog log = TestLogs.open(files)) {
+            while (files.list().stream()
+                            .filter(RaftSegmentHeader::isSegmentName)
+                            .count()
+                    < 3) {
                 log.append(TestLogs.group(index++, 1, 1));
             }
         }
         List<String> names = files.list().stream()
-                .filter(SegmentHeader::isSegmentName)
+                .filter(RaftSegmentHeader::isSegmentName)
                 .sorted()
                 .toList();
         FaultyLogFileSystem withoutFirst = files.afterKill();

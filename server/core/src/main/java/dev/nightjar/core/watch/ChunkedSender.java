@@ -6,7 +6,7 @@ package dev.nightjar.core.watch;
 
 import dev.nightjar.common.fs.ReadLimiter;
 import dev.nightjar.core.mvcc.Retention;
-import dev.nightjar.core.watch.catchup.ChunkedResponse;
+import dev.nightjar.core.watch.catchup.ChunkedRevision;
 import dev.nightjar.core.watch.history.WatchHistory;
 import dev.nightjar.core.watch.model.EventBatch;
 import dev.nightjar.core.watch.model.WatchLimits;
@@ -16,7 +16,7 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Sends {@link ChunkedResponse}s. All events of a revision belong in one response, and one revision can delete millions
+ * Sends {@link ChunkedRevision}s. All events of a revision belong in one response, and one revision can delete millions
  * of keys. etcd builds such a response in memory; here it is streamed from the store.
  *
  * <p>A stream has at most one in progress and sends nothing else until it ends. A chunk is read only when the stream
@@ -37,15 +37,15 @@ final class ChunkedSender {
         @Nullable
         Watcher watcher;
 
-        private volatile @Nullable ChunkedResponse response;
-        private @Nullable ChunkedResponse beingRead;
+        private volatile @Nullable ChunkedRevision response;
+        private @Nullable ChunkedRevision beingRead;
 
         /** Whether the stall timer is running. It is not restarted when a response is aborted and retried. */
         private boolean stalled;
 
         /** Thread-safe. */
         Retention retention() {
-            ChunkedResponse current = response;
+            ChunkedRevision current = response;
             return current == null ? Retention.NONE : current.retention();
         }
 
@@ -142,7 +142,7 @@ final class ChunkedSender {
                 state.watcher = next;
             }
         }
-        ChunkedResponse response = state.response;
+        ChunkedRevision response = state.response;
         Watcher watcher = state.watcher;
         if (response == null || watcher == null) {
             return;
@@ -161,9 +161,9 @@ final class ChunkedSender {
         }
     }
 
-    private ChunkedResponse newResponse(Watcher watcher) {
+    private ChunkedRevision newResponse(Watcher watcher) {
         Consumer<EventBatch> meter = watcher.options.fragment() ? null : watcher.stream.sink.newMeter();
-        return new ChunkedResponse(
+        return new ChunkedRevision(
                 history,
                 limits,
                 watcher.range().keys(),
@@ -173,7 +173,7 @@ final class ChunkedSender {
                 meter);
     }
 
-    private void onRead(Watcher watcher, ChunkedResponse response) {
+    private void onRead(Watcher watcher, ChunkedRevision response) {
         StreamState stream = watcher.stream;
 
         stream.chunked.beingRead = null;
@@ -205,7 +205,7 @@ final class ChunkedSender {
         }
     }
 
-    private void write(Watcher watcher, ChunkedResponse response) {
+    private void write(Watcher watcher, ChunkedRevision response) {
         if (!acceptsChunk(watcher.stream, response)) {
             victims.restartStallTimer(watcher.stream);
             return;
@@ -216,7 +216,7 @@ final class ChunkedSender {
         }
     }
 
-    private void continueResponse(Watcher watcher, ChunkedResponse response) {
+    private void continueResponse(Watcher watcher, ChunkedRevision response) {
         StreamState stream = watcher.stream;
         if (response.isFinished()) {
             stream.chunked.endResponse();
@@ -233,12 +233,12 @@ final class ChunkedSender {
         unsynced.scheduleChunked(stream);
     }
 
-    private static boolean acceptsChunk(StreamState stream, ChunkedResponse response) {
+    private static boolean acceptsChunk(StreamState stream, ChunkedRevision response) {
         return (response.isStarted() || stream.sink.isWritable()) && stream.sink.acceptsChunk();
     }
 
     /** A started response is completed even if its watcher is canceled, because it is one message on the wire. */
-    private static boolean isCanceled(Watcher watcher, ChunkedResponse response) {
+    private static boolean isCanceled(Watcher watcher, ChunkedRevision response) {
         return !response.isStarted() && watcher.state() == WatcherState.CLOSED;
     }
 }

@@ -5,7 +5,7 @@
 package dev.nightjar.core.watch;
 
 import dev.nightjar.common.fs.DiskReads;
-import dev.nightjar.core.watch.catchup.ChunkedResponse;
+import dev.nightjar.core.watch.catchup.ChunkedRevision;
 import dev.nightjar.core.watch.history.WatchHistory;
 import dev.nightjar.core.watch.match.Matches;
 import dev.nightjar.core.watch.model.EventBatch;
@@ -143,7 +143,7 @@ final class ResponseWriter {
     }
 
     /** Writes the available chunk of a response. The caller has checked that the sink accepts it. */
-    void writeChunk(Watcher watcher, ChunkedResponse response) {
+    void writeChunk(Watcher watcher, ChunkedRevision response) {
         guarded(watcher.stream, sink -> {
             if (!response.isStarted()) {
                 sink.beginChunked(

@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
  *   <li><em>Distant</em> watchers lag by more than one scan can read. They first try a {@link KeyLookup}; lookups
  *       alternate with scans.
  *   <li><em>Cold</em> watchers need previous values from disk. They get every other pass, which no one else joins.
- *   <li><em>Chunked</em> watchers wait for a {@link ChunkedResponse}, in a queue on their stream.
+ *   <li><em>Chunked</em> watchers wait for a {@link ChunkedRevision}, in a queue on their stream.
  * </ul>
  *
  * <pre>

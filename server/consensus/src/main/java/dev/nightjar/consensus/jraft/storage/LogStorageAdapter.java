@@ -16,7 +16,7 @@ import com.alipay.sofa.jraft.storage.LogStorage;
 import dev.nightjar.consensus.Activity;
 import dev.nightjar.consensus.LostStateException;
 import dev.nightjar.consensus.log.LogRecord;
-import dev.nightjar.consensus.log.SegmentedLog;
+import dev.nightjar.consensus.log.RaftLog;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -31,7 +31,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Adapts {@link SegmentedLog} to JRaft's {@link LogStorage}. Written by JRaft's log thread and read by any thread.
+ * Adapts {@link RaftLog} to JRaft's {@link LogStorage}. Written by JRaft's log thread and read by any thread.
  * Every error is fatal: it is reported to the failure listener, and the return value makes JRaft stop the node.
  */
 public final class LogStorageAdapter implements LogStorage {
@@ -42,7 +42,7 @@ public final class LogStorageAdapter implements LogStorage {
     private static final int CONFIGURATION_LINES = 4;
     private static final int MAX_CACHED_ENTRY_BYTES = 64 << 10;
 
-    private final SegmentedLog log;
+    private final RaftLog log;
     private final List<LogEntry> configurations;
     private final Consumer<Throwable> onFailure;
     private final ConfigurationListener configurationListener;
@@ -73,7 +73,7 @@ public final class LogStorageAdapter implements LogStorage {
      *     it started
      */
     public LogStorageAdapter(
-            SegmentedLog log,
+            RaftLog log,
             List<LogEntry> configurations,
             Consumer<Throwable> onFailure,
             ConfigurationListener configurationListener,

@@ -14,7 +14,7 @@ import com.alipay.sofa.jraft.storage.RaftMetaStorage;
 import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.consensus.Activity;
 import dev.nightjar.consensus.LostStateException;
-import dev.nightjar.consensus.log.SegmentedLog;
+import dev.nightjar.consensus.log.RaftLog;
 import dev.nightjar.consensus.log.StateFile;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -90,7 +90,7 @@ public final class VoteStorage implements RaftMetaStorage {
      *
      * @throws IOException if the file is missing or older than the log, so that this member might vote twice
      */
-    public void check(SegmentedLog log) throws IOException {
+    public void check(RaftLog log) throws IOException {
         if (!fileExists && (log.firstIndex() > 1 || log.recoveredTerm() > 0)) {
             throw new LostStateException(file.describe() + " is missing, but the log is not empty");
         }

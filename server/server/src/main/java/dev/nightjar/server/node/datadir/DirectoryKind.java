@@ -6,7 +6,7 @@ package dev.nightjar.server.node.datadir;
 
 import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.consensus.jraft.RaftFiles;
-import dev.nightjar.consensus.log.SegmentedLog;
+import dev.nightjar.consensus.log.RaftLog;
 import dev.nightjar.consensus.log.StateFile;
 import dev.nightjar.core.storage.log.SegmentLog;
 import dev.nightjar.server.node.datadir.Ownership.OwnerFile;
@@ -44,7 +44,7 @@ enum DirectoryKind {
                 DATA_NAMES.contains(name)
                         || StateFile.isOwnName(name, DataDirectory.FORMAT_FILE)
                         || StateFile.isOwnName(name, PeerIdentities.NAME);
-            case LOG -> SegmentedLog.isOwnName(name);
+            case LOG -> RaftLog.isOwnName(name);
             case STORE -> SegmentLog.isOwnName(name);
             case SNAPSHOTS -> RaftFiles.isOwnSnapshotName(name);
         };

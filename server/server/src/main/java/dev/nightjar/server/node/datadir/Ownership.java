@@ -7,7 +7,7 @@ package dev.nightjar.server.node.datadir;
 import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.common.fs.ReadOnlyFileSystem;
 import dev.nightjar.consensus.MemberId;
-import dev.nightjar.consensus.log.SegmentedLog;
+import dev.nightjar.consensus.log.RaftLog;
 import dev.nightjar.consensus.log.StateFile;
 import java.io.Closeable;
 import java.io.IOException;
@@ -128,7 +128,7 @@ final class Ownership implements Closeable {
 
     /** Returns whether a directory holds a log, complete or not. */
     static boolean hasLog(Path wal) throws IOException {
-        return SegmentedLog.containsLog(DirectoryKind.LOG.ownNames(wal));
+        return RaftLog.containsLog(DirectoryKind.LOG.ownNames(wal));
     }
 
     /** Writes the owner files that are missing or outdated. Call it after all checks, before the log is changed. */

@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  * header revision and the message length. The second produces the chunks. A response that is a single message covers
  * one revision; a fragmented response also includes the following revisions, up to a limit.
  */
-public final class ChunkedResponse {
+public final class ChunkedRevision {
     /** No further revision is added beyond this size, because clients reassemble all fragments in memory. */
     private static final long TARGET_BYTES = 16 << 20;
 
@@ -66,7 +66,7 @@ public final class ChunkedResponse {
      * @param noPrevKvRevision a revision whose events get no previous value, or 0
      * @param meter receives all events during the first read, for a sink with its own encoding
      */
-    public ChunkedResponse(
+    public ChunkedRevision(
             WatchHistory history,
             WatchLimits.Revision limits,
             KeyRangeSet keys,

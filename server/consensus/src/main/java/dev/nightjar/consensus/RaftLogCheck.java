@@ -13,7 +13,7 @@ import java.util.List;
  * @param lastIndex the index of the last entry
  * @param repairs what recovery would truncate or delete on the next start
  */
-public record LogCheck(long firstIndex, long lastIndex, List<Repair> repairs) {
+public record RaftLogCheck(long firstIndex, long lastIndex, List<Repair> repairs) {
 
     /** Data left by a crash, from {@code offset} to the end of {@code file}. */
     public record Repair(String file, long offset, String description) {}

@@ -17,29 +17,29 @@ import java.util.Random;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-class SegmentedLogTest {
+class RaftLogTest {
     private final FaultyLogFileSystem files = new FaultyLogFileSystem();
 
     @Test
     void new_log_is_empty_and_starts_at_index_one() throws Exception {
-        try (SegmentedLog log = TestLogs.open(files)) {
+        try (RaftLog log = TestLogs.open(files)) {
             TestLogs.assertContains(log, 1, 0);
         }
-        try (SegmentedLog log = TestLogs.open(files)) {
+        try (RaftLog log = TestLogs.open(files)) {
             TestLogs.assertContains(log, 1, 0);
         }
     }
 
     @Test
     void entries_survive_a_restart_across_segments() throws Exception {
-        try (SegmentedLog log = TestLogs.open(files)) {
+        try (RaftLog log = TestLogs.open(files)) {
             for (int i = 0; i < 100; i++) {
                 log.append(TestLogs.group(1 + 3L * i, 3, 1 + i / 10));
             }
             TestLogs.assertContains(log, 1, 300);
         }
-        assertThat(files.list()).filteredOn(SegmentHeader::isSegmentName).hasSizeGreaterThan(3);
-        try (SegmentedLog log = TestLogs.open(files)) {
+        assertThat(files.list()).filteredOn(RaftSegmentHeader::isSegmentName).hasSizeGreaterThan(3);
+        try (RaftLog log = TestLogs.open(files)) {
             TestLogs.assertContains(log, 1, 300);
             log.append(TestLogs.group(301, 1, 20));
             TestLogs.assertContains(log, 1, 301);
@@ -50,13 +50,13 @@ class SegmentedLogTest {
     void group_larger_than_buffer_and_segment_is_durable() throws Exception {
         byte[] large = new byte[3 << 20];
         new Random(1).nextBytes(large);
-        try (SegmentedLog log = TestLogs.open(files)) {
+        try (RaftLog log = TestLogs.open(files)) {
             log.append(List.of(
                     TestLogs.entry(1, 1, "small"),
                     new LogRecord(2, 1, LogRecord.COMMAND, ByteBuffer.wrap(large)),
                     TestLogs.entry(3, 1, "small")));
         }
-        try (SegmentedLog log = TestLogs.open(files.afterPowerCut(new Random(2)))) {
+        try (RaftLog log = TestLogs.open(files.afterPowerCut(new Random(2)))) {
             assertThat(log.lastIndex()).isEqualTo(3);
             LogRecord entry = log.read(2);
             assertThat(entry == null ? null : entry.payload()).isEqualTo(ByteBuffer.wrap(large));
@@ -65,7 +65,7 @@ class SegmentedLogTest {
 
     @Test
     void oversized_entry_is_rejected() throws Exception {
-        try (SegmentedLog log = TestLogs.open(files)) {
+        try (RaftLog log = TestLogs.open(files)) {
             ByteBuffer huge = ByteBuffer.allocate(LogRecord.MAX_PAYLOAD_BYTES + 1);
             assertThatThrownBy(() -> log.append(List.of(new LogRecord(1, 1, LogRecord.COMMAND, huge))))
                     .isInstanceOf(IllegalArgumentException.class);
@@ -74,20 +74,20 @@ class SegmentedLogTest {
 
     @Test
     void open_reports_entries_that_are_not_commands() throws Exception {
-        try (SegmentedLog log = TestLogs.open(files)) {
+        try (RaftLog log = TestLogs.open(files)) {
             log.append(TestLogs.group(1, 4, 1));
             log.append(List.of(new LogRecord(5, 1, (byte) 2, ByteBuffer.wrap(new byte[] {7}))));
             log.append(TestLogs.group(6, 4, 1));
         }
         List<Long> reported = new ArrayList<>();
-        SegmentedLog.open(files, TestLogs.DIRECTORY, TestLogs.options(), entry -> reported.add(entry.index()))
+        RaftLog.open(files, TestLogs.DIRECTORY, TestLogs.options(), entry -> reported.add(entry.index()))
                 .close();
         assertThat(reported).containsExactly(5L);
     }
 
     @Test
     void suffix_truncation_is_durable() throws Exception {
-        try (SegmentedLog log = TestLogs.open(files)) {
+        try (RaftLog log = TestLogs.open(files)) {
             for (int i = 0; i < 50; i++) {
                 log.append(TestLogs.group(1 + 4L * i, 4, 1));
             }
@@ -95,21 +95,21 @@ class SegmentedLogTest {
             TestLogs.assertContains(log, 1, 54);
         }
         FaultyLogFileSystem after = files.afterPowerCut(new Random(3));
-        try (SegmentedLog log = TestLogs.open(after)) {
+        try (RaftLog log = TestLogs.open(after)) {
             TestLogs.assertContains(log, 1, 54);
             log.append(TestLogs.group(55, 10, 2));
             log.truncateSuffix(0);
             TestLogs.assertContains(log, 1, 0);
             log.append(TestLogs.group(1, 2, 3));
         }
-        try (SegmentedLog log = TestLogs.open(after)) {
+        try (RaftLog log = TestLogs.open(after)) {
             TestLogs.assertContains(log, 1, 2);
         }
     }
 
     @Test
     void prefix_truncation_is_durable_and_restart_deletes_obsolete_segments() throws Exception {
-        try (SegmentedLog log = TestLogs.open(files)) {
+        try (RaftLog log = TestLogs.open(files)) {
             for (int i = 0; i < 100; i++) {
                 log.append(TestLogs.group(1 + 4L * i, 4, 1));
             }
@@ -117,7 +117,7 @@ class SegmentedLogTest {
             TestLogs.assertContains(log, 203, 400);
         }
         long before = segments(files);
-        try (SegmentedLog log = TestLogs.open(files.afterPowerCut(new Random(4)))) {
+        try (RaftLog log = TestLogs.open(files.afterPowerCut(new Random(4)))) {
             TestLogs.assertContains(log, 203, 400);
         }
         TestLogs.open(files).close();
@@ -127,7 +127,7 @@ class SegmentedLogTest {
     @Test
     void large_last_segment_is_deleted_when_all_its_entries_are_truncated() throws Exception {
         ByteBuffer large = ByteBuffer.allocate(LogOptions.FIRST_SEGMENT_BYTES);
-        try (SegmentedLog log = TestLogs.open(files)) {
+        try (RaftLog log = TestLogs.open(files)) {
             log.append(List.of(new LogRecord(1, 1, LogRecord.COMMAND, large)));
             String full = TestLogs.lastSegment(files);
             log.truncatePrefix(2);
@@ -136,14 +136,14 @@ class SegmentedLogTest {
             log.truncatePrefix(3);
             TestLogs.assertContains(log, 3, 4);
         }
-        try (SegmentedLog log = TestLogs.open(files.afterPowerCut(new Random(5)))) {
+        try (RaftLog log = TestLogs.open(files.afterPowerCut(new Random(5)))) {
             TestLogs.assertContains(log, 3, 4);
         }
     }
 
     @Test
     void truncated_entries_stay_readable_until_the_next_prefix_truncation() throws Exception {
-        try (SegmentedLog log = TestLogs.open(files)) {
+        try (RaftLog log = TestLogs.open(files)) {
             for (int i = 0; i < 100; i++) {
                 log.append(TestLogs.group(1 + 4L * i, 4, 1));
             }
@@ -161,20 +161,20 @@ class SegmentedLogTest {
 
     @Test
     void prefix_truncation_past_the_end_resets_the_log() throws Exception {
-        try (SegmentedLog log = TestLogs.open(files)) {
+        try (RaftLog log = TestLogs.open(files)) {
             log.append(TestLogs.group(1, 10, 1));
             log.truncatePrefix(1000);
             TestLogs.assertContains(log, 1000, 999);
             log.append(TestLogs.group(1000, 3, 2));
         }
-        try (SegmentedLog log = TestLogs.open(files.afterPowerCut(new Random(5)))) {
+        try (RaftLog log = TestLogs.open(files.afterPowerCut(new Random(5)))) {
             TestLogs.assertContains(log, 1000, 1002);
         }
     }
 
     @Test
     void reset_removes_all_entries() throws Exception {
-        try (SegmentedLog log = TestLogs.open(files)) {
+        try (RaftLog log = TestLogs.open(files)) {
             for (int i = 0; i < 50; i++) {
                 log.append(TestLogs.group(1 + 4L * i, 4, 1));
             }
@@ -182,7 +182,7 @@ class SegmentedLogTest {
             TestLogs.assertContains(log, 7, 6);
             log.append(TestLogs.group(7, 3, 2));
         }
-        try (SegmentedLog log = TestLogs.open(files.afterPowerCut(new Random(6)))) {
+        try (RaftLog log = TestLogs.open(files.afterPowerCut(new Random(6)))) {
             TestLogs.assertContains(log, 7, 9);
         }
         assertThat(segments(files)).isEqualTo(1);
@@ -190,7 +190,7 @@ class SegmentedLogTest {
 
     @Test
     void suffix_truncation_invalidates_the_read_cache() throws Exception {
-        try (SegmentedLog log = TestLogs.open(files)) {
+        try (RaftLog log = TestLogs.open(files)) {
             log.append(TestLogs.group(1, 20, 1));
             TestLogs.assertContains(log, 1, 20);
             log.truncateSuffix(10);
@@ -205,7 +205,7 @@ class SegmentedLogTest {
     @Test
     void sequential_reads_are_prefetched_and_random_reads_are_not() throws Exception {
         LogOptions options = new LogOptions(4 << 20, true, System::nanoTime, LogObserver.NONE, Runnable::run);
-        try (SegmentedLog log = SegmentedLog.open(files, TestLogs.DIRECTORY, options, entry -> {})) {
+        try (RaftLog log = RaftLog.open(files, TestLogs.DIRECTORY, options, entry -> {})) {
             for (int i = 0; i < 100; i++) {
                 log.append(TestLogs.group(1 + 100L * i, 100, 1));
             }
@@ -222,7 +222,7 @@ class SegmentedLogTest {
 
     @Test
     void out_of_order_entry_fails_the_log() throws Exception {
-        try (SegmentedLog log = TestLogs.open(files)) {
+        try (RaftLog log = TestLogs.open(files)) {
             log.append(TestLogs.group(1, 2, 1));
             assertThatThrownBy(() -> log.append(TestLogs.group(4, 1, 1))).isInstanceOf(IllegalArgumentException.class);
             assertThatThrownBy(() -> log.append(TestLogs.group(3, 1, 1))).hasMessageContaining("has already failed");
@@ -247,7 +247,7 @@ class SegmentedLogTest {
         FileSystem disk = FileSystem.real();
         Path wal = directory.resolve("new").resolve("wal");
         disk.createDirectoriesDurably(wal);
-        try (SegmentedLog log = SegmentedLog.open(disk, wal, options, entry -> {})) {
+        try (RaftLog log = RaftLog.open(disk, wal, options, entry -> {})) {
             for (int i = 0; i < 50; i++) {
                 log.append(TestLogs.group(1 + 4L * i, 4, 1));
                 Thread.currentThread().interrupt();
@@ -256,12 +256,12 @@ class SegmentedLogTest {
             }
             assertThat(syncs).hasSizeGreaterThanOrEqualTo(50);
         }
-        try (SegmentedLog log = SegmentedLog.open(disk, wal, options, entry -> {})) {
+        try (RaftLog log = RaftLog.open(disk, wal, options, entry -> {})) {
             TestLogs.assertContains(log, 1, 200);
         }
     }
 
     private static long segments(FaultyLogFileSystem files) {
-        return files.list().stream().filter(SegmentHeader::isSegmentName).count();
+        return files.list().stream().filter(RaftSegmentHeader::isSegmentName).count();
     }
 }

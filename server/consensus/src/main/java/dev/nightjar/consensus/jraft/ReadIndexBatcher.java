@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
  * <p>A sole member skips the round, because it acknowledges writes only after applying them. A sole voter with learners
  * must not: a learner may apply and acknowledge a write first. JRaft completes its rounds without a message.
  */
-final class ReadBarriers {
+final class ReadIndexBatcher {
     private static final byte[] NO_CONTEXT = {};
 
     /** Disables JRaft's timeout, because the round's own timeout covers all attempts. */
@@ -51,7 +51,7 @@ final class ReadBarriers {
 
     private @Nullable CompletableFuture<Long> nextRound;
 
-    ReadBarriers(
+    ReadIndexBatcher(
             NodeImpl node,
             JraftStateMachine stateMachine,
             JraftMembership membership,

@@ -18,7 +18,7 @@ import java.util.zip.CRC32C;
  * @param generation number of log resets before the segment was created
  * @param firstIndex index of the first record
  */
-record SegmentHeader(long generation, long firstIndex) {
+record RaftSegmentHeader(long generation, long firstIndex) {
     static final int BYTES = 32;
 
     private static final long MAGIC = 0x4e4a_5241_4654_4c47L; // "NJRAFTLG"
@@ -42,7 +42,7 @@ record SegmentHeader(long generation, long firstIndex) {
         return bytes.flip();
     }
 
-    static SegmentHeader read(FileHandle file, String fileName) throws IOException {
+    static RaftSegmentHeader read(FileHandle file, String fileName) throws IOException {
         ByteBuffer bytes = ByteBuffer.allocate(BYTES);
         if (file.readFully(bytes, 0) < BYTES) {
             throw new LogCorruptException(fileName, 0, "the file is shorter than its header");
@@ -52,7 +52,7 @@ record SegmentHeader(long generation, long firstIndex) {
             throw new LogCorruptException(fileName, 0, "not a Raft log segment");
         }
         int version = bytes.getInt();
-        SegmentHeader header = new SegmentHeader(bytes.getLong(), bytes.getLong());
+        RaftSegmentHeader header = new RaftSegmentHeader(bytes.getLong(), bytes.getLong());
         if (bytes.getInt() != checksum(bytes.array()) || header.firstIndex < 1 || header.generation < 0) {
             throw new LogCorruptException(fileName, 0, "bad segment header");
         }

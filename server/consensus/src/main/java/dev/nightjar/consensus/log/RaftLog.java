@@ -9,9 +9,9 @@ import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.common.fs.FileSystem.OpenMode;
 import dev.nightjar.common.fs.ForwardingFileSystem;
 import dev.nightjar.common.fs.ReadOnlyFileSystem;
-import dev.nightjar.consensus.LogCheck;
 import dev.nightjar.consensus.LogCorruptException;
 import dev.nightjar.consensus.LogObserver;
+import dev.nightjar.consensus.RaftLogCheck;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
@@ -33,8 +33,8 @@ import org.slf4j.LoggerFactory;
  * <p>The first failed write or fsync fails the log permanently, because the state on disk is then unknown and a later
  * successful fsync would prove nothing.
  */
-public final class SegmentedLog implements Closeable {
-    private static final Logger LOG = LoggerFactory.getLogger(SegmentedLog.class);
+public final class RaftLog implements Closeable {
+    private static final Logger LOG = LoggerFactory.getLogger(RaftLog.class);
 
     private final SegmentDirectory directory;
     private final SegmentPreallocator preallocator;
@@ -43,7 +43,7 @@ public final class SegmentedLog implements Closeable {
     private final Executor background;
 
     /** In log order and never empty. Copy-on-write. */
-    private volatile List<Segment> segments;
+    private volatile List<RaftSegment> segments;
 
     private volatile long firstIndex;
     private final long recoveredTerm;
@@ -53,12 +53,12 @@ public final class SegmentedLog implements Closeable {
     /** The chain of background deletions. */
     private CompletableFuture<Void> deletions = CompletableFuture.completedFuture(null);
 
-    private SegmentedLog(
+    private RaftLog(
             FileSystem files,
             SegmentDirectory directory,
             SegmentPreallocator preallocator,
             LogOptions options,
-            List<Segment> recovered,
+            List<RaftSegment> recovered,
             long lastTerm) {
         this.directory = directory;
         this.preallocator = preallocator;
@@ -76,16 +76,16 @@ public final class SegmentedLog implements Closeable {
      * @param listener receives, in order, the entries whose type is not {@link LogRecord#COMMAND}
      * @throws LogCorruptException if a file is corrupt in a way that a crash cannot explain
      */
-    public static SegmentedLog open(FileSystem files, Path path, LogOptions options, Consumer<LogRecord> listener)
+    public static RaftLog open(FileSystem files, Path path, LogOptions options, Consumer<LogRecord> listener)
             throws IOException {
         SegmentPreallocator preallocator = new SegmentPreallocator(files, path, options.background());
         SegmentDirectory directory = new SegmentDirectory(files, path, options, preallocator);
         boolean opened = false;
         try {
-            List<Segment> all = directory.open();
+            List<RaftSegment> all = directory.open();
             long lastTerm = recover(all, directory, listener);
             opened = true;
-            return new SegmentedLog(files, directory, preallocator, options, all, lastTerm);
+            return new RaftLog(files, directory, preallocator, options, all, lastTerm);
         } finally {
             if (!opened) {
                 preallocator.close();
@@ -107,17 +107,17 @@ public final class SegmentedLog implements Closeable {
     /**
      * Opens an existing log read-only. The repairs that {@link #open} would make are passed to {@code repairs} instead.
      */
-    public static SegmentedLog check(Path directory, Consumer<LogCheck.Repair> repairs) throws IOException {
+    public static RaftLog check(Path directory, Consumer<RaftLogCheck.Repair> repairs) throws IOException {
         LogOptions options =
                 new LogOptions(LogOptions.MAX_SEGMENT_BYTES, false, () -> 0, LogObserver.NONE, Runnable::run);
         return open(new DryRunFileSystem(repairs), directory, options, entry -> {});
     }
 
-    private static long recover(List<Segment> all, SegmentDirectory directory, Consumer<LogRecord> listener)
+    private static long recover(List<RaftSegment> all, SegmentDirectory directory, Consumer<LogRecord> listener)
             throws IOException {
         long term = 0;
         for (int i = 0; i < all.size(); i++) {
-            Segment segment = all.get(i);
+            RaftSegment segment = all.get(i);
             boolean isLast = i == all.size() - 1;
             term = new SegmentRecovery(segment, directory.describe(segment), term, listener).recover(isLast);
             if (!isLast && segment.lastIndex() + 1 != all.get(i + 1).firstIndex()) {
@@ -127,7 +127,7 @@ public final class SegmentedLog implements Closeable {
                         "entry " + (segment.lastIndex() + 1) + " is missing");
             }
         }
-        Segment last = all.getLast();
+        RaftSegment last = all.getLast();
         if (last.lastIndex() < directory.firstIndex() - 1) {
             throw new LogCorruptException(
                     directory.describe(last), last.endOffset(), "entry " + (last.lastIndex() + 1) + " is missing");
@@ -156,12 +156,12 @@ public final class SegmentedLog implements Closeable {
 
     /** Returns an entry, or null if it is not in the log. */
     public @Nullable LogRecord read(long index) throws IOException {
-        List<Segment> all = segments;
+        List<RaftSegment> all = segments;
         int i = all.size() - 1;
         while (i > 0 && all.get(i).firstIndex() > index) {
             i--;
         }
-        Segment segment = all.get(i);
+        RaftSegment segment = all.get(i);
         long offset = segment.offsetOf(index);
         if (offset < 0) {
             return null;
@@ -182,7 +182,7 @@ public final class SegmentedLog implements Closeable {
      */
     public void append(List<LogRecord> entries) throws IOException {
         mutate(() -> {
-            Segment tail = segments.getLast();
+            RaftSegment tail = segments.getLast();
             long next = tail.lastIndex() + 1;
             directory.recordLast(tail);
             writer.begin(tail.endOffset());
@@ -209,9 +209,9 @@ public final class SegmentedLog implements Closeable {
         });
     }
 
-    private Segment roll(Segment full) throws IOException {
-        Segment next = directory.createNext(full.lastIndex() + 1, full.limitBytes());
-        List<Segment> all = new ArrayList<>(segments);
+    private RaftSegment roll(RaftSegment full) throws IOException {
+        RaftSegment next = directory.createNext(full.lastIndex() + 1, full.limitBytes());
+        List<RaftSegment> all = new ArrayList<>(segments);
         all.add(next);
         segments = List.copyOf(all);
         return next;
@@ -232,15 +232,15 @@ public final class SegmentedLog implements Closeable {
             if (index <= firstIndex) {
                 return;
             }
-            Segment tail = segments.getLast();
+            RaftSegment tail = segments.getLast();
             boolean emptied = index > tail.lastIndex();
             if (emptied && tail.endOffset() > LogOptions.FIRST_SEGMENT_BYTES) {
                 // Otherwise the segment would hold its space until the next append, which a full disk may never allow.
                 roll(tail);
             }
             directory.setFirstIndex(index);
-            List<Segment> kept = new ArrayList<>(segments);
-            List<Segment> obsolete = new ArrayList<>();
+            List<RaftSegment> kept = new ArrayList<>(segments);
+            List<RaftSegment> obsolete = new ArrayList<>();
             while (kept.size() > 1 && kept.get(1).firstIndex() <= (emptied ? index : firstIndex)) {
                 obsolete.add(kept.removeFirst());
             }
@@ -256,9 +256,9 @@ public final class SegmentedLog implements Closeable {
             throw new IllegalArgumentException("cannot keep entry " + index + " of a log that starts at " + firstIndex);
         }
         mutate(() -> {
-            List<Segment> kept = new ArrayList<>(segments);
+            List<RaftSegment> kept = new ArrayList<>(segments);
             while (kept.size() > 1 && kept.getLast().firstIndex() > index) {
-                Segment removed = kept.removeLast();
+                RaftSegment removed = kept.removeLast();
                 directory.recordLast(kept.getLast());
                 segments = List.copyOf(kept);
                 readAhead.evict(removed);
@@ -271,7 +271,7 @@ public final class SegmentedLog implements Closeable {
     /** Durably removes all entries. The next entry is {@code index}. */
     public void reset(long index) throws IOException {
         mutate(() -> {
-            List<Segment> obsolete = segments;
+            List<RaftSegment> obsolete = segments;
             segments = List.of(directory.reset(index));
             firstIndex = index;
             deleteInBackground(obsolete);
@@ -281,11 +281,11 @@ public final class SegmentedLog implements Closeable {
     /**
      * Deletes obsolete segments in the background, oldest first. After a crash, the next start deletes the remainder.
      */
-    private void deleteInBackground(List<Segment> obsolete) {
+    private void deleteInBackground(List<RaftSegment> obsolete) {
         deletions = deletions.thenRunAsync(
                 () -> {
                     try {
-                        for (Segment segment : obsolete) {
+                        for (RaftSegment segment : obsolete) {
                             readAhead.evict(segment);
                             directory.deleteGradually(segment);
                         }
@@ -319,7 +319,7 @@ public final class SegmentedLog implements Closeable {
             preallocator.close();
             deletions.join();
         } finally {
-            for (Segment segment : segments) {
+            for (RaftSegment segment : segments) {
                 segment.close();
             }
         }
@@ -327,9 +327,9 @@ public final class SegmentedLog implements Closeable {
 
     /** Lets log recovery run without changing anything: truncations and deletions are reported instead of executed. */
     private static final class DryRunFileSystem extends ForwardingFileSystem {
-        private final Consumer<LogCheck.Repair> repairs;
+        private final Consumer<RaftLogCheck.Repair> repairs;
 
-        DryRunFileSystem(Consumer<LogCheck.Repair> repairs) {
+        DryRunFileSystem(Consumer<RaftLogCheck.Repair> repairs) {
             super(new ReadOnlyFileSystem(FileSystem.real()));
             this.repairs = repairs;
         }
@@ -342,7 +342,7 @@ public final class SegmentedLog implements Closeable {
             return new ForwardingFile(path, delegate.open(path, mode)) {
                 @Override
                 public void setSize(long bytes) {
-                    repairs.accept(new LogCheck.Repair(path.toString(), bytes, "torn write"));
+                    repairs.accept(new RaftLogCheck.Repair(path.toString(), bytes, "torn write"));
                 }
 
                 @Override
@@ -352,7 +352,7 @@ public final class SegmentedLog implements Closeable {
 
         @Override
         public void delete(Path path) {
-            repairs.accept(new LogCheck.Repair(path.toString(), 0, "obsolete segment"));
+            repairs.accept(new RaftLogCheck.Repair(path.toString(), 0, "obsolete segment"));
         }
 
         @Override

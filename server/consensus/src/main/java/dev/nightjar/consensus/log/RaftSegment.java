@@ -11,8 +11,8 @@ import java.util.Arrays;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /** One file of the Raft log. The log thread appends and truncates; any thread may read. */
-final class Segment implements Closeable {
-    final SegmentHeader header;
+final class RaftSegment implements Closeable {
+    final RaftSegmentHeader header;
     final FileHandle file;
     private final OffsetTable offsets = new OffsetTable();
 
@@ -20,12 +20,12 @@ final class Segment implements Closeable {
     private final long limitBytes;
 
     /** Offset of the next record. */
-    private volatile long endOffset = SegmentHeader.BYTES;
+    private volatile long endOffset = RaftSegmentHeader.BYTES;
 
     /** Odd while a truncation is in progress. */
     private final AtomicInteger truncationEpoch = new AtomicInteger();
 
-    Segment(SegmentHeader header, FileHandle file, long limitBytes) {
+    RaftSegment(RaftSegmentHeader header, FileHandle file, long limitBytes) {
         this.header = header;
         this.file = file;
         this.limitBytes = limitBytes;
@@ -50,7 +50,7 @@ final class Segment implements Closeable {
 
     /** Returns whether a record of this size fits at {@code offset}. The first record always fits. */
     boolean fits(long offset, long bytes) {
-        return offset + bytes <= limitBytes || offset == SegmentHeader.BYTES;
+        return offset + bytes <= limitBytes || offset == RaftSegmentHeader.BYTES;
     }
 
     /** Makes a durable record visible to readers. */
