@@ -12,10 +12,14 @@ import dev.nightjar.StartException;
 import dev.nightjar.Store;
 import dev.nightjar.api.etcdserverpb.ClusterGrpc;
 import dev.nightjar.api.etcdserverpb.MemberAddRequest;
-import dev.nightjar.api.etcdserverpb.MemberListRequest;
 import dev.nightjar.api.etcdserverpb.MemberRemoveRequest;
 import dev.nightjar.api.etcdserverpb.MemberUpdateRequest;
 import dev.nightjar.common.Supervisor;
+import dev.nightjar.rpc.CallbackThreads;
+import dev.nightjar.rpc.Credentials;
+import dev.nightjar.rpc.Errors;
+import dev.nightjar.rpc.Rpc;
+import dev.nightjar.rpc.store.RpcStore;
 import dev.nightjar.server.NightjarServer;
 import dev.nightjar.server.StartupException;
 import dev.nightjar.server.config.ConfigException;
@@ -33,7 +37,6 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -51,7 +54,7 @@ public final class EmbeddedServer implements Nightjar {
     private final boolean temporary;
     private final List<String> advertisedPeerUrls;
     private final Rpc rpc;
-    private final InProcessStore store;
+    private final RpcStore store;
     private final CompletableFuture<Void> stopped = new CompletableFuture<>();
 
     private final AtomicBoolean stopLogged = new AtomicBoolean();
@@ -64,12 +67,22 @@ public final class EmbeddedServer implements Nightjar {
         this.directory = config.member().dataDir();
         this.advertisedPeerUrls = ServerUrl.toStrings(config.peer().advertiseUrls());
         this.temporary = temporary;
-        rpc = new Rpc(() -> server, null, requestTimeout);
-        store = new InProcessStore(() -> server, null, requestTimeout);
+        rpc = new Rpc(
+                new InProcessRouter(() -> server, Credentials.NONE),
+                new CallbackThreads(Errors.SERVER_STOPPED),
+                requestTimeout);
+        store = new RpcStore(rpc);
     }
 
-    /** Implements {@link Nightjar.Builder#start}. */
-    public static Nightjar start(Map<String, String> flags, Duration startTimeout, Duration requestTimeout) {
+    /** The service through which {@link Nightjar.Builder} finds this class. */
+    public static final class Starter implements Nightjar.Provider {
+        @Override
+        public Nightjar start(Map<String, String> flags, Duration startTimeout, Duration requestTimeout) {
+            return EmbeddedServer.start(flags, startTimeout, requestTimeout);
+        }
+    }
+
+    private static Nightjar start(Map<String, String> flags, Duration startTimeout, Duration requestTimeout) {
         Path temporary = null;
         try {
             Map<String, String> all = new HashMap<>(flags);
@@ -148,8 +161,8 @@ public final class EmbeddedServer implements Nightjar {
 
     @Override
     public Store store(String user, String password) {
-        return store.as(new InProcessStore.Login(
-                Objects.requireNonNull(user, "user"), Objects.requireNonNull(password, "password")));
+        var router = new InProcessRouter(() -> server, new Credentials.Password(user, password));
+        return new RpcStore(new Rpc(router, rpc.threads(), rpc.timeout()));
     }
 
     @Override
@@ -164,8 +177,7 @@ public final class EmbeddedServer implements Nightjar {
 
     @Override
     public List<Member> members() {
-        var request = MemberListRequest.newBuilder().setLinearizable(true).build();
-        return convert(rpc.call(ClusterGrpc.getMemberListMethod(), request).getMembersList());
+        return store.members();
     }
 
     @Override
@@ -176,7 +188,8 @@ public final class EmbeddedServer implements Nightjar {
         updatePeerUrlsIfAlone();
         var request =
                 MemberAddRequest.newBuilder().addPeerURLs(peerUrl.toString()).build();
-        return convert(rpc.call(ClusterGrpc.getMemberAddMethod(), request).getMembersList());
+        return RpcStore.toMembers(
+                rpc.call(ClusterGrpc.getMemberAddMethod(), request).getMembersList());
     }
 
     /**
@@ -206,17 +219,6 @@ public final class EmbeddedServer implements Nightjar {
                 MemberRemoveRequest.newBuilder().setID(number).build());
     }
 
-    private static List<Member> convert(List<dev.nightjar.api.etcdserverpb.Member> members) {
-        return members.stream()
-                .map(member -> new Member(
-                        Long.toHexString(member.getID()),
-                        member.getName(),
-                        member.getPeerURLsList().stream().map(URI::create).toList(),
-                        member.getClientURLsList().stream().map(URI::create).toList(),
-                        member.getIsLearner()))
-                .toList();
-    }
-
     @Override
     public CompletionStage<Void> stopped() {
         return stopped.minimalCompletionStage();
@@ -228,7 +230,7 @@ public final class EmbeddedServer implements Nightjar {
             closedByHost = true;
         }
         Supervisor.runAll(
-                server::close, this::deleteIfTemporary, store::close, this::logStopped, this::completeStopped);
+                server::close, this::deleteIfTemporary, rpc.threads()::close, this::logStopped, this::completeStopped);
     }
 
     private void deleteIfTemporary() {

@@ -38,8 +38,10 @@ import dev.nightjar.api.etcdserverpb.StatusRequest;
 import dev.nightjar.api.etcdserverpb.StatusResponse;
 import dev.nightjar.api.etcdserverpb.TxnRequest;
 import dev.nightjar.api.mvccpb.KeyValue;
-import dev.nightjar.embedded.InProcessStore;
-import dev.nightjar.embedded.Rpc;
+import dev.nightjar.embedded.InProcessRouter;
+import dev.nightjar.rpc.CallbackThreads;
+import dev.nightjar.rpc.Credentials;
+import dev.nightjar.rpc.Rpc;
 import dev.nightjar.server.FaultHooks;
 import io.grpc.MethodDescriptor;
 import java.nio.charset.StandardCharsets;
@@ -49,7 +51,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Predicate;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Sends the in-process requests behind the fault controls, as {@code root}. Requests are retried after a leader change,
@@ -72,16 +73,17 @@ final class Admin {
     private static final int MAX_BATCH_BYTES = 256 * 1024;
 
     private final Members members;
-    private final InProcessStore.@Nullable Login login;
+    private final Credentials credentials;
     private final Rpc leader;
     private final List<Rpc> readers;
 
-    Admin(Members members, InProcessStore.@Nullable Login login) {
+    Admin(Members members, Credentials credentials, CallbackThreads threads) {
         this.members = members;
-        this.login = login;
-        this.leader = new Rpc(members::leaderServer, login, Poll.TIMEOUT);
+        this.credentials = credentials;
+        this.leader = new Rpc(new InProcessRouter(members::leaderServer, credentials), threads, Poll.TIMEOUT);
         this.readers = members.all().stream()
-                .map(index -> new Rpc(() -> members.server(index), login, READ_TIMEOUT))
+                .map(index ->
+                        new Rpc(new InProcessRouter(() -> members.server(index), credentials), threads, READ_TIMEOUT))
                 .toList();
     }
 
@@ -256,7 +258,7 @@ final class Admin {
         if (status.getDbSizeQuota() > 0 && status.getDbSize() > status.getDbSizeQuota() / 2) {
             compact();
             for (int index : members.quorum()) {
-                new Rpc(() -> members.server(index), login, Poll.TIMEOUT)
+                new Rpc(new InProcessRouter(() -> members.server(index), credentials), leader.threads(), Poll.TIMEOUT)
                         .call(MaintenanceGrpc.getDefragmentMethod(), DefragmentRequest.getDefaultInstance());
             }
             clearAlarms(type -> type == AlarmType.NOSPACE); // a client may have raised it again meanwhile

@@ -9,7 +9,12 @@ import dev.nightjar.StartException;
 import dev.nightjar.Store;
 import dev.nightjar.api.etcdserverpb.AlarmType;
 import dev.nightjar.common.tls.TlsFilesException;
-import dev.nightjar.embedded.InProcessStore;
+import dev.nightjar.embedded.InProcessRouter;
+import dev.nightjar.rpc.CallbackThreads;
+import dev.nightjar.rpc.Credentials;
+import dev.nightjar.rpc.Errors;
+import dev.nightjar.rpc.Rpc;
+import dev.nightjar.rpc.store.RpcStore;
 import dev.nightjar.server.FaultHooks;
 import dev.nightjar.server.StartupException;
 import dev.nightjar.server.security.tls.SelfSignedCertificates;
@@ -51,7 +56,8 @@ final class LocalBackend implements Backend {
     private final LogTail log = new LogTail();
     private final Members members;
     private final Admin admin;
-    private final InProcessStore store;
+    private final CallbackThreads threads = new CallbackThreads(Errors.SERVER_STOPPED);
+    private final Store store;
 
     /**
      * Deletes the files but leaves the servers running, because other shutdown hooks, such as Spring's, may need them.
@@ -64,9 +70,11 @@ final class LocalBackend implements Backend {
         this.ports = ports;
         this.members = new Members(cluster, log);
         String password = spec.rootPassword();
-        InProcessStore.Login login = password == null ? null : new InProcessStore.Login(ClusterSpec.ROOT, password);
-        this.admin = new Admin(members, login);
-        this.store = new InProcessStore(members::leaderServer, login, STORE_TIMEOUT);
+        Credentials credentials =
+                password == null ? Credentials.NONE : new Credentials.Password(ClusterSpec.ROOT, password);
+        this.admin = new Admin(members, credentials, threads);
+        this.store =
+                new RpcStore(new Rpc(new InProcessRouter(members::leaderServer, credentials), threads, STORE_TIMEOUT));
         this.shutdownHook = new Thread(() -> Directories.deleteOnExit(cluster.directory()), "nightjar-cleanup");
     }
 
@@ -385,7 +393,7 @@ final class LocalBackend implements Backend {
     public void close() {
         try {
             members.close();
-            store.close();
+            threads.close();
         } finally {
             ports.close();
         }

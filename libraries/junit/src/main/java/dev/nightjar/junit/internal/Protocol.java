@@ -9,6 +9,7 @@ import dev.nightjar.InvalidRequestException;
 import dev.nightjar.LeaseNotFoundException;
 import dev.nightjar.NightjarException;
 import dev.nightjar.NoSpaceException;
+import dev.nightjar.OutcomeUnknownException;
 import dev.nightjar.StartException;
 import dev.nightjar.UnavailableException;
 import java.io.ByteArrayInputStream;
@@ -63,6 +64,7 @@ final class Protocol {
                 case "LeaseNotFoundException" -> new LeaseNotFoundException(message);
                 case "NoSpaceException" -> new NoSpaceException(message);
                 case "StartException" -> new StartException(message, cause);
+                case "OutcomeUnknownException" -> new OutcomeUnknownException(message, cause);
                 case "UnavailableException" -> new UnavailableException(message, cause);
                 default -> new NightjarException(message, cause);
             };

@@ -1,0 +1,33 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.rpc;
+
+import io.grpc.Status;
+import org.jspecify.annotations.Nullable;
+
+/** The client side of a call: a bounded queue of responses, followed by a status. Thread-safe; no method blocks. */
+public interface Call {
+    /** Sets the listener for new responses and the status. It runs on an event loop and must not block. */
+    void onChange(Runnable listener);
+
+    /** Removes and returns the next response, or returns null if none is queued. */
+    byte @Nullable [] poll();
+
+    /** Returns the status, or null while the call is open. Read it before polling: no response arrives after it. */
+    @Nullable
+    Status status();
+
+    /** Returns false only if the call has ended and its request is known not to have left this client. */
+    boolean wasSent();
+
+    /** Asks for backpressure even though the queue is not full. */
+    default void setPaused(boolean paused) {}
+
+    /** Sends another request on a remote watch stream, unless the stream has ended or is not writable. */
+    default void offer(byte[] request) {}
+
+    /** Ends the call if it is open. */
+    void cancel();
+}

@@ -1,0 +1,162 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.rpc;
+
+import dev.nightjar.AuthException;
+import dev.nightjar.InvalidRequestException;
+import dev.nightjar.LeaseNotFoundException;
+import dev.nightjar.NightjarException;
+import dev.nightjar.NoSpaceException;
+import dev.nightjar.UnavailableException;
+import io.grpc.Status;
+import java.io.IOException;
+import java.util.Objects;
+import java.util.Set;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/**
+ * Classifies the errors of the etcd API, many of which differ only in their text, and converts them to the exceptions
+ * of the public API. Stateless.
+ */
+public final class Errors {
+    public static final Status SERVER_STOPPED = Status.UNAVAILABLE.withDescription("etcdserver: server stopped");
+    public static final Status CLIENT_CLOSED = Status.UNAVAILABLE.withDescription("the client is closed");
+    public static final String COMPACTED = "etcdserver: mvcc: required revision has been compacted";
+    public static final String FUTURE_REVISION = "etcdserver: mvcc: required revision is a future revision";
+    public static final String LEASE_NOT_FOUND = "etcdserver: requested lease not found";
+
+    static final String TIMEOUT = "etcdserver: request timed out";
+    static final String AUTH_NOT_ENABLED = "etcdserver: authentication is not enabled";
+
+    private static final String NO_SPACE = "etcdserver: mvcc: database space exceeded";
+    private static final String PERMISSION_DENIED = "etcdserver: permission denied";
+
+    /** Temporary conditions under which a request is rejected before it has any effect. */
+    private static final Set<String> TRY_AGAIN = Set.of(
+            "etcdserver: no leader",
+            "etcdserver: too many requests",
+            "etcdserver: rpc not supported for learner",
+            "etcdserver: not capable",
+            "etcdserver: unhealthy cluster",
+            "etcdserver: re-configuration failed due to not enough started members",
+            "raft proposal dropped");
+
+    private static final Set<String> STALE_TOKEN = Set.of(
+            "etcdserver: invalid auth token",
+            "etcdserver: revision of auth store is old",
+            "etcdserver: user name is empty");
+
+    private static final Pattern REQUEST_TOO_LARGE = Pattern.compile("received message larger than max");
+    private static final Pattern RESPONSE_TOO_LARGE =
+            Pattern.compile("send message larger than max|exceeds maximum size|does not fit into");
+
+    /** etcd passes on errors of Go's contexts and network calls, as between a follower and its leader, without a code. */
+    private static final Pattern UNTYPED_FAILURE =
+            Pattern.compile("context (canceled|deadline)|timed out|stopped|EOF|connection|lease: ");
+
+    private static final Pattern GO_STATUS = Pattern.compile("rpc error: code = (\\w+) desc = (.*)");
+
+    private Errors() {}
+
+    /** Returns the text of an error, which is never empty. */
+    public static String text(Status status) {
+        return Objects.requireNonNullElse(
+                status.getDescription(), status.getCode().name());
+    }
+
+    /** Returns whether the same request may succeed later, or on another member. */
+    public static boolean isTransient(Status status) {
+        String text = text(status);
+        return TRY_AGAIN.contains(text)
+                || switch (status.getCode()) {
+                    // OK: a server that shuts down may end a stream normally. INTERNAL: a stream was reset.
+                    case OK, UNAVAILABLE, DEADLINE_EXCEEDED, CANCELLED -> true;
+                    case INTERNAL ->
+                        status.getCause() != null
+                                || text.contains("RST_STREAM")
+                                || text.contains("end-of-stream")
+                                || text.contains("GOAWAY");
+                    case UNKNOWN ->
+                        status.getCause() instanceof IOException
+                                || UNTYPED_FAILURE.matcher(text).find();
+                    case RESOURCE_EXHAUSTED ->
+                        !text.equals(NO_SPACE) && !isRequestTooLarge(status) && !isResponseTooLarge(status);
+                    default -> false;
+                };
+    }
+
+    /** Returns whether the server has refused a request. Every other error may follow a write that was applied. */
+    static boolean isRefusal(Status status) {
+        return TRY_AGAIN.contains(text(status))
+                || switch (status.getCode()) {
+                    case INVALID_ARGUMENT,
+                            NOT_FOUND,
+                            FAILED_PRECONDITION,
+                            OUT_OF_RANGE,
+                            PERMISSION_DENIED,
+                            UNAUTHENTICATED,
+                            UNIMPLEMENTED -> true;
+                    case RESOURCE_EXHAUSTED -> text(status).equals(NO_SPACE) || isRequestTooLarge(status);
+                    default -> false;
+                };
+    }
+
+    private static boolean isRequestTooLarge(Status status) {
+        return REQUEST_TOO_LARGE.matcher(text(status)).find();
+    }
+
+    public static boolean isResponseTooLarge(Status status) {
+        return RESPONSE_TOO_LARGE.matcher(text(status)).find();
+    }
+
+    static boolean needsLogin(Status status, String token) {
+        return STALE_TOKEN.contains(text(status)) || (token.isEmpty() && PERMISSION_DENIED.equals(text(status)));
+    }
+
+    /** Returns whether an error is about credentials or permissions. */
+    public static boolean isAuthError(Status status) {
+        return needsLogin(status, "")
+                || text(status).contains("authentication failed")
+                || status.getCode() == Status.Code.UNAUTHENTICATED
+                || status.getCode() == Status.Code.PERMISSION_DENIED;
+    }
+
+    /** Returns whether an error only reports that the store was closed, which is not worth logging. */
+    public static boolean isStopped(Throwable error) {
+        return text(SERVER_STOPPED).equals(error.getMessage())
+                || text(CLIENT_CLOSED).equals(error.getMessage());
+    }
+
+    /** Converts the cancel reason of a watcher, which is an error text or a whole status in the format of grpc-go. */
+    public static Status ofCancelReason(String reason) {
+        Matcher status = GO_STATUS.matcher(reason);
+        if (status.matches()) {
+            for (Status.Code code : Status.Code.values()) {
+                if (code.name().replace("_", "").equalsIgnoreCase(status.group(1))) {
+                    return code.toStatus().withDescription(status.group(2));
+                }
+            }
+        }
+        return Status.INVALID_ARGUMENT.withDescription(reason);
+    }
+
+    /** Converts the error of a request that had no effect. */
+    public static NightjarException of(Status status) {
+        String text = text(status);
+        if (isAuthError(status)) {
+            return new AuthException(text);
+        }
+        if (isTransient(status) || isResponseTooLarge(status)) {
+            return new UnavailableException(text, status.getCause());
+        }
+        return switch (text) {
+            case LEASE_NOT_FOUND -> new LeaseNotFoundException(text);
+            case NO_SPACE -> new NoSpaceException(text);
+            default ->
+                isRefusal(status) ? new InvalidRequestException(text) : new NightjarException(text, status.getCause());
+        };
+    }
+}

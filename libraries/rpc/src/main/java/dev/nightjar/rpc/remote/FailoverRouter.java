@@ -1,0 +1,467 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.rpc.remote;
+
+import com.google.common.base.Throwables;
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.nightjar.api.etcdserverpb.ClusterGrpc;
+import dev.nightjar.api.etcdserverpb.MemberListRequest;
+import dev.nightjar.api.etcdserverpb.MemberListResponse;
+import dev.nightjar.common.Heap;
+import dev.nightjar.rpc.Backoff;
+import dev.nightjar.rpc.CallbackThreads;
+import dev.nightjar.rpc.Credentials;
+import dev.nightjar.rpc.Errors;
+import dev.nightjar.rpc.Request;
+import dev.nightjar.rpc.Router;
+import dev.nightjar.rpc.Rpc;
+import dev.nightjar.rpc.RpcException;
+import dev.nightjar.rpc.Transport;
+import io.grpc.Status;
+import io.netty.channel.EventLoopGroup;
+import io.netty.channel.MultiThreadIoEventLoopGroup;
+import io.netty.channel.nio.NioIoHandler;
+import io.netty.util.concurrent.DefaultThreadFactory;
+import java.net.InetAddress;
+import java.net.UnknownHostException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ArrayBlockingQueue;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.function.Consumer;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Routes all calls to one member of a cluster, and replaces it when it is dead, hung or cut off. Thread-safe.
+ *
+ * <p>The health check is a linearizable MemberList: it needs the connection, a quorum and the member's apply loop, and
+ * it returns the other members. When it fails or is late, a search starts that connects to every endpoint, one after the
+ * other but without waiting for the result. The first to pass a health check wins, and that may be the current
+ * connection: a member is left only for one that works. While none does, any that responds is used, because it can still
+ * serve serializable reads.
+ */
+public final class FailoverRouter implements Router, AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(FailoverRouter.class);
+    private static final long STAGGER_MILLIS = 200;
+    private static final long MIN_CHECK_INTERVAL_MILLIS = 100;
+
+    /** A late health check is given up after this many timeouts. */
+    private static final int MAX_TIMEOUTS = 4;
+
+    private static final Status NO_RESPONSE = Status.DEADLINE_EXCEEDED.withDescription("no response to a health check");
+    private static final Status LOST = Status.UNAVAILABLE.withDescription("the connection was lost");
+    private static final Status LEFT =
+            Status.UNAVAILABLE.withDescription("the member was unavailable, and the client has left it");
+    private static final Status LEADER_CHANGED = Status.UNAVAILABLE.withDescription("etcdserver: leader changed");
+    private static final Request HEALTH_CHECK = Request.of(
+            ClusterGrpc.getMemberListMethod(),
+            MemberListRequest.newBuilder().setLinearizable(true).build(),
+            Request.Kind.IDEMPOTENT,
+            true);
+
+    /**
+     * How to reach a cluster.
+     *
+     * @param endpoints in order of preference; not empty
+     * @param discovery whether the members' advertised client URLs are tried too
+     * @param timeout after which a health check is late; they are sent at half this interval
+     */
+    public record Options(
+            List<Endpoint> endpoints, TlsSource tls, Credentials credentials, boolean discovery, Duration timeout) {}
+
+    /** The result of a health check. A member that refuses it, as for a wrong password, is healthy but lists no members. */
+    private record Health(@Nullable Status error, MemberListResponse members) {
+        static Health of(@Nullable Status error) {
+            return new Health(error, MemberListResponse.getDefaultInstance());
+        }
+    }
+
+    private final Options options;
+    private final long timeoutNanos;
+    private final CallbackThreads threads;
+    private final Consumer<Boolean> stateListener;
+    private final EventLoopGroup eventLoop = new MultiThreadIoEventLoopGroup(
+            1, new DefaultThreadFactory("nightjar-client", true), NioIoHandler.newFactory());
+    private final BlockingQueue<Boolean> trouble = new ArrayBlockingQueue<>(1);
+    private final Set<MemberConnection> connections = ConcurrentHashMap.newKeySet();
+
+    // Written under the lock.
+    private volatile @Nullable MemberConnection current;
+    private volatile boolean connected;
+    private volatile boolean closed;
+    private volatile Status notConnected;
+
+    /** Released when the search ends. */
+    @GuardedBy("this")
+    private CountDownLatch search = new CountDownLatch(0);
+
+    /** The last error of each endpoint in this search. */
+    @GuardedBy("this")
+    private final Map<Endpoint, Status> errors = new LinkedHashMap<>();
+
+    @GuardedBy("this")
+    private MemberListResponse cluster = MemberListResponse.getDefaultInstance();
+
+    /**
+     * Starts connecting in the background.
+     *
+     * @param stateListener is told of each change of {@link #isConnected}, under a lock; must not block
+     */
+    public FailoverRouter(Options options, CallbackThreads threads, Consumer<Boolean> stateListener) {
+        this.options = options;
+        this.threads = threads;
+        this.stateListener = stateListener;
+        timeoutNanos = options.timeout().toNanos();
+        notConnected = Status.UNAVAILABLE.withDescription("not yet connected to " + options.endpoints());
+        startSearch();
+        threads.execute(this::monitor);
+    }
+
+    @Override
+    public MemberConnection route() {
+        MemberConnection connection = current;
+        if (connection == null || !connection.isOpen()) {
+            throw new RpcException(notConnected, false);
+        }
+        return connection;
+    }
+
+    @Override
+    public boolean failsOver() {
+        return true;
+    }
+
+    @Override
+    public boolean isConnected() {
+        return connected;
+    }
+
+    /** Returns the endpoint in use, while it is healthy. */
+    public Optional<Endpoint> endpoint() {
+        return Optional.ofNullable(connected ? current : null).map(MemberConnection::endpoint);
+    }
+
+    /**
+     * Waits for a healthy member.
+     *
+     * @throws RpcException with the error of each endpoint, if there is none in time
+     */
+    public synchronized void awaitConnected(Duration timeout) throws InterruptedException {
+        long start = System.nanoTime();
+        while (!connected) {
+            long remaining = TimeUnit.NANOSECONDS.convert(timeout) - (System.nanoTime() - start);
+            if (closed || remaining <= 0) {
+                throw new RpcException(notConnected, false);
+            }
+            TimeUnit.NANOSECONDS.timedWait(this, remaining);
+        }
+    }
+
+    private void monitor() {
+        try {
+            while (!threads.awaitClose(MIN_CHECK_INTERVAL_MILLIS) && !closed) {
+                long pauseNanos = timeoutNanos / 2 - TimeUnit.MILLISECONDS.toNanos(MIN_CHECK_INTERVAL_MILLIS);
+                try {
+                    if (connected) {
+                        var unused = trouble.poll(pauseNanos, TimeUnit.NANOSECONDS);
+                    }
+                    MemberConnection connection = current;
+                    if (connection != null) {
+                        checkCurrent(connection);
+                    }
+                } catch (RuntimeException | OutOfMemoryError e) {
+                    if (!Heap.awaitSpaceAfter(e)) {
+                        LOG.error("a health check could not be made", e);
+                    }
+                }
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt(); // the client is closing
+        }
+    }
+
+    private void checkCurrent(MemberConnection connection) throws InterruptedException {
+        if (!connection.isOpen()) {
+            onCurrentChecked(connection, Health.of(LOST));
+            return;
+        }
+        var unused = connection.takeProgress();
+        CompletableFuture<Health> check = check(connection);
+        Health health;
+        do {
+            health = await(check, timeoutNanos);
+            // On a slow link, the response may be queued behind other data.
+            if (!isTimeout(health.error()) || !connection.takeProgress()) {
+                onCurrentChecked(connection, health);
+            }
+        } while (isTimeout(health.error()) && !check.isDone());
+    }
+
+    private CompletableFuture<Health> check(MemberConnection connection) {
+        // A wrong password is not tried again for each health check: the server would hash it every time.
+        Transport member = connection.login().isRefused() ? connection.anonymous() : connection;
+        // Half a timeout less, so that it does not expire just after a wait has taken the progress.
+        Duration timeout = Duration.ofNanos(MAX_TIMEOUTS * timeoutNanos - timeoutNanos / 2);
+        return new Rpc(() -> member, threads, timeout)
+                .start(HEALTH_CHECK)
+                .thenApply(response -> new Health(null, Rpc.parse(MemberListResponse.parser(), response.message())))
+                .exceptionally(failure -> {
+                    Status status = RpcException.of(failure).status();
+                    boolean responsive = Errors.isAuthError(status)
+                            || status.getCode() == Status.Code.RESOURCE_EXHAUSTED
+                            || status.getCode() == Status.Code.UNIMPLEMENTED;
+                    return Health.of(responsive ? null : status);
+                });
+    }
+
+    private static Health await(CompletableFuture<Health> check, long nanos) throws InterruptedException {
+        try {
+            return check.get(nanos, TimeUnit.NANOSECONDS);
+        } catch (TimeoutException | ExecutionException e) {
+            return Health.of(NO_RESPONSE);
+        }
+    }
+
+    private static boolean isTimeout(@Nullable Status error) {
+        return error != null && error.getCode() == Status.Code.DEADLINE_EXCEEDED;
+    }
+
+    private synchronized void onCurrentChecked(MemberConnection connection, Health health) {
+        Status error = health.error();
+        if (closed || !connection.equals(current)) {
+            return;
+        }
+        if (error == null) {
+            onHealthy(connection, health.members());
+        } else if (connected) {
+            LOG.warn("{} is unavailable, trying all endpoints: {}", connection.endpoint(), describe(error));
+            recordError(connection.endpoint(), error);
+            startSearch();
+            connected = false;
+            stateListener.accept(false);
+        }
+    }
+
+    @GuardedBy("this")
+    private void onHealthy(MemberConnection connection, MemberListResponse members) {
+        if (members.hasHeader()) {
+            if (cluster.hasHeader() && !isSameCluster(members)) {
+                LOG.warn(
+                        "{} belongs to another cluster than before; it was restored, or the endpoints are wrong",
+                        connection.endpoint());
+            }
+            if (cluster.hasHeader()
+                    && members.getHeader().getRaftTerm() != cluster.getHeader().getRaftTerm()) {
+                // etcd lets requests that it has forwarded to the old leader wait for its own, much longer timeout.
+                List<RemoteCall> calls = connection.unaryCalls();
+                threads.schedule(() -> calls.forEach(call -> call.abort(LEADER_CHANGED)), timeoutNanos / 2);
+            }
+            cluster = members;
+        }
+        use(connection);
+        if (!connected) {
+            search.countDown();
+            errors.clear();
+            notConnected = LOST;
+            connected = true;
+            stateListener.accept(true);
+            notifyAll();
+            LOG.info("connected to {}", connection.endpoint());
+        }
+    }
+
+    @GuardedBy("this")
+    private boolean isSameCluster(MemberListResponse members) {
+        return members.getHeader().getClusterId() == cluster.getHeader().getClusterId();
+    }
+
+    /** Calls on the previous connection get a short time to complete, because aborting a write hides its outcome. */
+    @GuardedBy("this")
+    private void use(MemberConnection connection) {
+        MemberConnection previous = current;
+        current = connection;
+        if (previous != null && !previous.equals(connection)) {
+            threads.schedule(() -> discard(previous), timeoutNanos / 4);
+        }
+    }
+
+    private void discard(MemberConnection connection) {
+        connection.close(closed ? Errors.CLIENT_CLOSED : LEFT);
+        connections.remove(connection);
+    }
+
+    private synchronized void startSearch() {
+        Set<Endpoint> endpoints = new LinkedHashSet<>(options.endpoints());
+        endpoints.addAll(discovered());
+        MemberConnection failed = current;
+        if (failed != null && endpoints.remove(failed.endpoint())) {
+            endpoints.add(failed.endpoint()); // last; a new connection may reach another member behind a load balancer
+        }
+        CountDownLatch ended = new CountDownLatch(1);
+        search.countDown();
+        search = ended;
+        long position = failed != null && failed.isOpen() ? 1 : 0;
+        for (Endpoint endpoint : endpoints) {
+            long delayMillis = STAGGER_MILLIS * position++;
+            threads.execute(() -> connectUntil(ended, endpoint, delayMillis));
+        }
+    }
+
+    /**
+     * Returns the voters' endpoints. A single member has nothing to offer, and its default URL and cluster ID are those
+     * of any other server on the client's machine.
+     */
+    @GuardedBy("this")
+    private List<Endpoint> discovered() {
+        if (!options.discovery() || cluster.getMembersCount() < 2) {
+            return List.of();
+        }
+        boolean tls = options.endpoints().get(0).tls();
+        List<Endpoint> endpoints = cluster.getMembersList().stream()
+                .filter(member -> !member.getIsLearner())
+                .flatMap(member -> member.getClientURLsList().stream())
+                .flatMap(url -> Endpoint.tryParse(url, tls).stream())
+                .filter(endpoint -> endpoint.tls() == tls)
+                .collect(Collectors.toCollection(ArrayList::new));
+        Collections.shuffle(endpoints);
+        return endpoints;
+    }
+
+    private void connectUntil(CountDownLatch ended, Endpoint endpoint, long firstDelayMillis) {
+        Backoff backoff = new Backoff(50, 1000);
+        Set<InetAddress> tried = new HashSet<>();
+        Optional.ofNullable(current)
+                .filter(failed -> failed.endpoint().equals(endpoint))
+                .ifPresent(failed -> tried.add(failed.address()));
+        int timeouts = 1;
+        try {
+            for (long delay = firstDelayMillis;
+                    !ended.await(delay, TimeUnit.MILLISECONDS);
+                    delay = backoff.nextMillis()) {
+                try {
+                    if (isTimeout(connect(ended, endpoint, nextAddress(endpoint, tried), timeouts * timeoutNanos))) {
+                        timeouts = Math.min(timeouts + 1, MAX_TIMEOUTS);
+                    }
+                } catch (UnknownHostException | RuntimeException | OutOfMemoryError e) {
+                    if (!Heap.awaitSpaceAfter(e)) {
+                        recordError(
+                                endpoint,
+                                Status.UNAVAILABLE
+                                        .withDescription("cannot connect")
+                                        .withCause(e));
+                    }
+                }
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt(); // the client is closing
+        }
+    }
+
+    /** Resolves a name again, and returns its addresses in turn. */
+    private static InetAddress nextAddress(Endpoint endpoint, Set<InetAddress> tried) throws UnknownHostException {
+        List<InetAddress> addresses = List.of(InetAddress.getAllByName(endpoint.host()));
+        if (tried.containsAll(addresses)) {
+            tried.clear();
+        }
+        return addresses.stream().filter(tried::add).findFirst().orElseThrow();
+    }
+
+    /** Opens a connection and checks it. Returns the error, if any. */
+    private @Nullable Status connect(CountDownLatch ended, Endpoint endpoint, InetAddress address, long nanos)
+            throws InterruptedException {
+        var connection =
+                new MemberConnection(endpoint, address, options, eventLoop, threads, () -> trouble.offer(true));
+        connections.add(connection);
+        boolean used = false;
+        try {
+            Health health = closed ? Health.of(Errors.CLIENT_CLOSED) : await(check(connection), nanos);
+            used = onCandidateChecked(ended, connection, health);
+            return health.error();
+        } finally {
+            if (!used) {
+                discard(connection);
+            }
+        }
+    }
+
+    /** Returns whether the connection is now in use. */
+    private synchronized boolean onCandidateChecked(CountDownLatch ended, MemberConnection connection, Health health) {
+        if (ended.getCount() == 0) {
+            return false;
+        }
+        // An advertised URL may lead elsewhere from this machine, so it has to prove that it is the same cluster.
+        boolean trusted = options.endpoints().contains(connection.endpoint()) || isSameCluster(health.members());
+        Status error = health.error();
+        if (error == null && trusted) {
+            onHealthy(connection, health.members());
+            return true;
+        }
+        recordError(
+                connection.endpoint(),
+                error == null ? Status.UNAVAILABLE.withDescription("not a member of this cluster") : error);
+        MemberConnection previous = current;
+        boolean better = previous == null
+                || !previous.isOpen()
+                || (!isTimeout(error) && isTimeout(errors.get(previous.endpoint())));
+        if (trusted && better && connection.isOpen()) {
+            use(connection);
+            return true;
+        }
+        return false;
+    }
+
+    private synchronized void recordError(Endpoint endpoint, Status error) {
+        if (closed) {
+            return;
+        }
+        if (errors.put(endpoint, error) == null && !connected) {
+            LOG.info("{} is unavailable: {}", endpoint, describe(error));
+        }
+        String all = errors.entrySet().stream()
+                .map(entry -> entry.getKey() + " (" + describe(entry.getValue()) + ")")
+                .collect(Collectors.joining(", "));
+        notConnected = Status.UNAVAILABLE
+                .withDescription("no member is available: " + all)
+                .withCause(error.getCause());
+    }
+
+    private static String describe(Status error) {
+        String text = Errors.text(error).lines().findFirst().orElse("");
+        return error.getCause() == null ? text : text + ": " + Throwables.getRootCause(error.getCause());
+    }
+
+    /** Fails all calls and closes the connections. The caller then closes the threads. Idempotent. */
+    @Override
+    public void close() {
+        synchronized (this) {
+            closed = true;
+            connected = false;
+            notConnected = Errors.CLIENT_CLOSED;
+            search.countDown();
+            notifyAll();
+        }
+        threads.markClosed();
+        trouble.offer(true);
+        connections.forEach(this::discard);
+        var unused = eventLoop.shutdownGracefully(100, 2000, TimeUnit.MILLISECONDS);
+    }
+}

@@ -1,0 +1,185 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.rpc.remote;
+
+import dev.nightjar.rpc.Call;
+import dev.nightjar.rpc.Credentials;
+import dev.nightjar.rpc.Login;
+import dev.nightjar.rpc.Request;
+import dev.nightjar.rpc.Transport;
+import io.grpc.ConnectivityState;
+import io.grpc.ManagedChannel;
+import io.grpc.Metadata;
+import io.grpc.Status;
+import io.grpc.netty.NettyChannelBuilder;
+import io.netty.channel.EventLoopGroup;
+import io.netty.channel.socket.nio.NioSocketChannel;
+import io.netty.handler.ssl.ApplicationProtocolConfig;
+import io.netty.handler.ssl.ApplicationProtocolConfig.Protocol;
+import io.netty.handler.ssl.ApplicationProtocolConfig.SelectedListenerFailureBehavior;
+import io.netty.handler.ssl.ApplicationProtocolConfig.SelectorFailureBehavior;
+import io.netty.handler.ssl.ClientAuth;
+import io.netty.handler.ssl.IdentityCipherSuiteFilter;
+import io.netty.handler.ssl.JdkSslContext;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicLong;
+
+/**
+ * One connection to one address of a member. Once it is lost it is replaced, not used again. It has its own token,
+ * because the next connection may reach a member that has restarted or was restored. Thread-safe.
+ */
+public final class MemberConnection implements Transport {
+    /** Fixed, because gRPC's automatic tuning would let each stalled watch buffer 8 MiB. */
+    private static final int STREAM_WINDOW_BYTES = 1 << 20;
+
+    private static final int MIN_DATA_BYTES = 512;
+    private static final int MIN_PROGRESS_BYTES = 64 << 10;
+
+    private static final ApplicationProtocolConfig ALPN = new ApplicationProtocolConfig(
+            Protocol.ALPN, SelectorFailureBehavior.NO_ADVERTISE, SelectedListenerFailureBehavior.ACCEPT, "h2");
+
+    private final Endpoint endpoint;
+    private final InetAddress address;
+    private final ManagedChannel channel;
+    private final Login login;
+    private final Runnable onTrouble;
+    private final Set<RemoteCall> calls = ConcurrentHashMap.newKeySet();
+    private final AtomicLong progressBytes = new AtomicLong();
+    private volatile boolean lost;
+
+    /**
+     * Prepares a connection, which the first call opens.
+     *
+     * @param onTrouble runs when the connection is lost or a call finds the member unavailable; must not block
+     */
+    MemberConnection(
+            Endpoint endpoint,
+            InetAddress address,
+            FailoverRouter.Options options,
+            EventLoopGroup eventLoop,
+            Executor executor,
+            Runnable onTrouble) {
+        this.endpoint = endpoint;
+        this.address = address;
+        this.onTrouble = onTrouble;
+        login = new Login(options.credentials());
+        NettyChannelBuilder builder = NettyChannelBuilder.forAddress(new InetSocketAddress(address, endpoint.port()))
+                .overrideAuthority(endpoint.authority())
+                .eventLoopGroup(eventLoop)
+                .channelFactory(NioSocketChannel::new)
+                .directExecutor()
+                .offloadExecutor(executor)
+                .flowControlWindow(STREAM_WINDOW_BYTES)
+                .maxInboundMessageSize(Integer.MAX_VALUE)
+                .userAgent("nightjar-client");
+        if (endpoint.tls()) {
+            builder.sslContext(new JdkSslContext(
+                    options.tls().create(endpoint.host()),
+                    true,
+                    null,
+                    IdentityCipherSuiteFilter.INSTANCE,
+                    ALPN,
+                    ClientAuth.NONE,
+                    null,
+                    false));
+        } else {
+            builder.usePlaintext();
+        }
+        channel = builder.build();
+        observe(ConnectivityState.IDLE);
+    }
+
+    private void observe(ConnectivityState state) {
+        channel.notifyWhenStateChanged(state, () -> {
+            if (state == ConnectivityState.READY) {
+                lost = true;
+                onTrouble.run();
+            } else {
+                observe(channel.getState(false));
+            }
+        });
+    }
+
+    public Endpoint endpoint() {
+        return endpoint;
+    }
+
+    InetAddress address() {
+        return address;
+    }
+
+    @Override
+    public Login login() {
+        return login;
+    }
+
+    /** Returns a view that sends no token. */
+    Transport anonymous() {
+        return new Transport() {
+            @Override
+            public Call start(Request request, Map<String, String> headers) {
+                return MemberConnection.this.start(request, headers);
+            }
+
+            @Override
+            public Login login() {
+                return new Login(Credentials.NONE);
+            }
+        };
+    }
+
+    /** Returns whether the server has completed the HTTP/2 handshake, and the connection has not been lost since. */
+    boolean isOpen() {
+        return !lost && channel.getState(false) == ConnectivityState.READY;
+    }
+
+    /** Returns whether a write has succeeded or much data has arrived since the last call of this method. */
+    boolean takeProgress() {
+        return progressBytes.getAndSet(0) >= MIN_PROGRESS_BYTES;
+    }
+
+    @Override
+    public Call start(Request request, Map<String, String> headers) {
+        Metadata metadata = new Metadata();
+        headers.forEach((name, value) -> metadata.put(Metadata.Key.of(name, Metadata.ASCII_STRING_MARSHALLER), value));
+        RemoteCall call = new RemoteCall(channel, request, this::onBytes, this::onEnd);
+        calls.add(call);
+        call.start(request.message(), metadata);
+        return call;
+    }
+
+    /** Progress responses of thousands of idle watches add up, but do not show that the member works. */
+    private void onBytes(long bytes) {
+        if (bytes >= MIN_DATA_BYTES) {
+            progressBytes.addAndGet(bytes);
+        }
+    }
+
+    private void onEnd(RemoteCall call, Status status) {
+        calls.remove(call);
+        if (status.isOk() && call.kind() == Request.Kind.WRITE) {
+            progressBytes.addAndGet(MIN_PROGRESS_BYTES);
+        } else if (status.getCode() == Status.Code.UNAVAILABLE) {
+            onTrouble.run();
+        }
+    }
+
+    List<RemoteCall> unaryCalls() {
+        return calls.stream().filter(call -> call.kind().isUnary()).toList();
+    }
+
+    /** Ends all calls and closes the socket. Idempotent. */
+    void close(Status reason) {
+        channel.shutdown();
+        calls.forEach(call -> call.abort(reason));
+        channel.shutdownNow();
+    }
+}

@@ -1,0 +1,232 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.rpc.remote;
+
+import com.google.common.io.ByteStreams;
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.nightjar.rpc.Call;
+import dev.nightjar.rpc.Errors;
+import dev.nightjar.rpc.Request;
+import io.grpc.Attributes;
+import io.grpc.CallOptions;
+import io.grpc.Channel;
+import io.grpc.ClientCall;
+import io.grpc.ClientStreamTracer;
+import io.grpc.KnownLength;
+import io.grpc.Metadata;
+import io.grpc.MethodDescriptor;
+import io.grpc.MethodDescriptor.MethodType;
+import io.grpc.Status;
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.UncheckedIOException;
+import java.util.ArrayDeque;
+import java.util.Queue;
+import java.util.function.BiConsumer;
+import java.util.function.LongConsumer;
+import org.jspecify.annotations.Nullable;
+
+/** A call on a gRPC channel. It stops reading while its queue is full, so that flow control holds up the server. */
+final class RemoteCall implements Call {
+    private static final int MAX_QUEUED_BYTES = 32 << 10;
+
+    private static final MethodDescriptor.Marshaller<byte[]> BYTES = new MethodDescriptor.Marshaller<>() {
+        @Override
+        public InputStream stream(byte[] message) {
+            return new ByteArrayInputStream(message);
+        }
+
+        @Override
+        public byte[] parse(InputStream stream) {
+            try {
+                if (!(stream instanceof KnownLength)) {
+                    return stream.readAllBytes();
+                }
+                byte[] message = new byte[stream.available()];
+                ByteStreams.readFully(stream, message);
+                return message;
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+        }
+    };
+
+    private final Request.Kind kind;
+    private final BiConsumer<RemoteCall, Status> onEnd;
+
+    /** Also the lock for its own methods, of which only {@code request} is thread-safe. */
+    private final ClientCall<byte[], byte[]> call;
+
+    private volatile Runnable listener = () -> {};
+    private volatile boolean sent;
+
+    @GuardedBy("this")
+    private final Queue<byte[]> messages = new ArrayDeque<>(2);
+
+    @GuardedBy("this")
+    private long queuedBytes;
+
+    @GuardedBy("this")
+    private @Nullable Status status;
+
+    /** An aborted call may still be on its way to the socket. */
+    @GuardedBy("this")
+    private boolean aborted;
+
+    /** @param onBytes is told of received bytes, including those of incomplete messages */
+    RemoteCall(Channel channel, Request request, LongConsumer onBytes, BiConsumer<RemoteCall, Status> onEnd) {
+        this.kind = request.kind();
+        this.onEnd = onEnd;
+        var method = MethodDescriptor.newBuilder(BYTES, BYTES)
+                .setFullMethodName(request.method())
+                .setType(
+                        switch (kind) {
+                            case IDEMPOTENT, WRITE -> MethodType.UNARY;
+                            case STREAM -> MethodType.SERVER_STREAMING;
+                            case WATCH -> MethodType.BIDI_STREAMING;
+                        });
+        call = channel.newCall(
+                method.build(),
+                CallOptions.DEFAULT
+                        .withMaxInboundMessageSize(request.maxResponseBytes())
+                        .withStreamTracerFactory(new Tracers(onBytes)));
+    }
+
+    Request.Kind kind() {
+        return kind;
+    }
+
+    void start(byte[] request, Metadata headers) {
+        synchronized (call) {
+            if (status() != null) {
+                return;
+            }
+            call.start(new Responses(), headers);
+            call.request(1);
+            call.sendMessage(request);
+            if (kind != Request.Kind.WATCH) {
+                call.halfClose();
+            }
+        }
+    }
+
+    @Override
+    public void onChange(Runnable newListener) {
+        listener = newListener;
+    }
+
+    @Override
+    public byte @Nullable [] poll() {
+        byte[] message;
+        boolean resume;
+        synchronized (this) {
+            boolean wasFull = queuedBytes >= MAX_QUEUED_BYTES;
+            message = messages.poll();
+            queuedBytes -= message == null ? 0 : message.length;
+            resume = wasFull && queuedBytes < MAX_QUEUED_BYTES;
+        }
+        if (resume) {
+            call.request(1);
+        }
+        return message;
+    }
+
+    @Override
+    public synchronized @Nullable Status status() {
+        return status;
+    }
+
+    @Override
+    public synchronized boolean wasSent() {
+        return sent || aborted;
+    }
+
+    @Override
+    public void offer(byte[] request) {
+        synchronized (call) {
+            if (status() == null && call.isReady()) {
+                call.sendMessage(request);
+            }
+        }
+    }
+
+    @Override
+    public void cancel() {
+        abort(Status.CANCELLED);
+    }
+
+    /** Ends the call without waiting for the server. */
+    void abort(Status reason) {
+        if (end(reason, true)) {
+            synchronized (call) {
+                call.cancel(Errors.text(reason), null);
+            }
+        }
+    }
+
+    @CanIgnoreReturnValue
+    private boolean end(Status result, boolean abort) {
+        synchronized (this) {
+            if (status != null) {
+                return false;
+            }
+            status = result;
+            aborted = abort;
+        }
+        onEnd.accept(this, result);
+        listener.run();
+        return true;
+    }
+
+    private final class Responses extends ClientCall.Listener<byte[]> {
+        @Override
+        public void onMessage(byte[] message) {
+            boolean more;
+            synchronized (RemoteCall.this) {
+                if (status != null) {
+                    return;
+                }
+                messages.add(message);
+                queuedBytes += message.length;
+                more = queuedBytes < MAX_QUEUED_BYTES;
+            }
+            if (more) {
+                call.request(1);
+            }
+            listener.run();
+        }
+
+        @Override
+        public void onClose(Status result, Metadata trailers) {
+            end(result, false);
+        }
+    }
+
+    private final class Tracers extends ClientStreamTracer.Factory {
+        private final LongConsumer onBytes;
+
+        Tracers(LongConsumer onBytes) {
+            this.onBytes = onBytes;
+        }
+
+        @Override
+        public ClientStreamTracer newClientStreamTracer(ClientStreamTracer.StreamInfo info, Metadata headers) {
+            sent = false; // gRPC makes a second attempt only if the server has not processed the first
+            return new ClientStreamTracer() {
+                @Override
+                public void streamCreated(Attributes transport, Metadata sentHeaders) {
+                    sent = true;
+                }
+
+                @Override
+                public void inboundWireSize(long bytes) {
+                    onBytes.accept(bytes);
+                }
+            };
+        }
+    }
+}

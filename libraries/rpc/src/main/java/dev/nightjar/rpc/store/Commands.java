@@ -1,0 +1,191 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.rpc.store;
+
+import com.google.protobuf.Message;
+import com.google.protobuf.Parser;
+import dev.nightjar.Lease;
+import dev.nightjar.LeaseNotFoundException;
+import dev.nightjar.Member;
+import dev.nightjar.Op;
+import dev.nightjar.Result;
+import dev.nightjar.api.etcdserverpb.ClusterGrpc;
+import dev.nightjar.api.etcdserverpb.CompactionRequest;
+import dev.nightjar.api.etcdserverpb.CompactionResponse;
+import dev.nightjar.api.etcdserverpb.DeleteRangeResponse;
+import dev.nightjar.api.etcdserverpb.KVGrpc;
+import dev.nightjar.api.etcdserverpb.LeaseGrantRequest;
+import dev.nightjar.api.etcdserverpb.LeaseGrantResponse;
+import dev.nightjar.api.etcdserverpb.LeaseGrpc;
+import dev.nightjar.api.etcdserverpb.LeaseKeepAliveRequest;
+import dev.nightjar.api.etcdserverpb.LeaseKeepAliveResponse;
+import dev.nightjar.api.etcdserverpb.LeaseLeasesRequest;
+import dev.nightjar.api.etcdserverpb.LeaseLeasesResponse;
+import dev.nightjar.api.etcdserverpb.LeaseRevokeRequest;
+import dev.nightjar.api.etcdserverpb.LeaseRevokeResponse;
+import dev.nightjar.api.etcdserverpb.LeaseStatus;
+import dev.nightjar.api.etcdserverpb.LeaseTimeToLiveRequest;
+import dev.nightjar.api.etcdserverpb.LeaseTimeToLiveResponse;
+import dev.nightjar.api.etcdserverpb.MemberListRequest;
+import dev.nightjar.api.etcdserverpb.MemberListResponse;
+import dev.nightjar.api.etcdserverpb.PutResponse;
+import dev.nightjar.api.etcdserverpb.RangeRequest;
+import dev.nightjar.api.etcdserverpb.RangeResponse;
+import dev.nightjar.api.etcdserverpb.TxnResponse;
+import dev.nightjar.rpc.Errors;
+import dev.nightjar.rpc.Request;
+import dev.nightjar.rpc.Request.Kind;
+import dev.nightjar.rpc.Rpc;
+import io.grpc.MethodDescriptor;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Function;
+import java.util.stream.Stream;
+
+/**
+ * The unary requests of a store, for its blocking and its asynchronous methods alike.
+ *
+ * @param requireLeader whether a member without a leader should reject requests that need one, instead of waiting
+ */
+record Commands(Messages messages, boolean requireLeader) {
+    /** A request, and how to convert its response. */
+    record Command<T>(Request request, Function<byte[], T> decoder) {}
+
+    private <Q extends Message, R extends Message, T> Command<T> command(
+            MethodDescriptor<Q, R> method, Kind kind, Q message, Parser<R> parser, Function<R, T> converter) {
+        boolean local = message instanceof RangeRequest read && read.getSerializable();
+        return new Command<>(
+                Request.of(method, message, kind, requireLeader && !local),
+                response -> converter.apply(Rpc.parse(parser, response)));
+    }
+
+    Command<Result.Range> range(Op.Range read) {
+        return command(
+                KVGrpc.getRangeMethod(),
+                Kind.IDEMPOTENT,
+                messages.request(read),
+                RangeResponse.parser(),
+                response -> messages.result(response, response.getHeader().getRevision()));
+    }
+
+    Command<Result.Put> put(Op.Put write) {
+        return command(
+                KVGrpc.getPutMethod(),
+                Kind.WRITE,
+                messages.request(write),
+                PutResponse.parser(),
+                response -> messages.result(response, response.getHeader().getRevision()));
+    }
+
+    Command<Result.Delete> delete(Op.Delete deletion) {
+        return command(
+                KVGrpc.getDeleteRangeMethod(),
+                Kind.WRITE,
+                messages.request(deletion),
+                DeleteRangeResponse.parser(),
+                response -> messages.result(response, response.getHeader().getRevision()));
+    }
+
+    Command<Result.Txn> txn(Op.Txn transaction) {
+        return command(
+                KVGrpc.getTxnMethod(),
+                isReadOnly(transaction) ? Kind.IDEMPOTENT : Kind.WRITE,
+                messages.request(transaction),
+                TxnResponse.parser(),
+                response -> messages.result(response, response.getHeader().getRevision()));
+    }
+
+    private static boolean isReadOnly(Op op) {
+        return op instanceof Op.Txn txn
+                ? Stream.concat(txn.success().stream(), txn.failure().stream()).allMatch(Commands::isReadOnly)
+                : op instanceof Op.Range;
+    }
+
+    Command<CompactionResponse> compact(long revision) {
+        var request = CompactionRequest.newBuilder().setRevision(revision).build();
+        return command(
+                KVGrpc.getCompactMethod(), Kind.WRITE, request, CompactionResponse.parser(), Function.identity());
+    }
+
+    Command<Lease> grantLease(Duration ttl) {
+        if (ttl.isNegative() || ttl.isZero()) {
+            throw new IllegalArgumentException("the time to live is not positive: " + ttl);
+        }
+        long seconds = Math.max(ttl.getSeconds(), ttl.getSeconds() + Integer.signum(ttl.getNano())); // may overflow
+        var request = LeaseGrantRequest.newBuilder().setTTL(seconds).build();
+        return command(
+                LeaseGrpc.getLeaseGrantMethod(),
+                Kind.WRITE,
+                request,
+                LeaseGrantResponse.parser(),
+                response -> withFullTtl(response.getID(), response.getTTL()));
+    }
+
+    Command<Lease> renewLease(long id) {
+        var request = LeaseKeepAliveRequest.newBuilder().setID(id).build();
+        return command(
+                LeaseGrpc.getLeaseKeepAliveMethod(),
+                Kind.IDEMPOTENT,
+                request,
+                LeaseKeepAliveResponse.parser(),
+                response -> withFullTtl(id, response.getTTL()));
+    }
+
+    private static Lease withFullTtl(long id, long ttlSeconds) {
+        if (ttlSeconds <= 0) {
+            throw new LeaseNotFoundException(Errors.LEASE_NOT_FOUND);
+        }
+        return new Lease(id, Duration.ofSeconds(ttlSeconds), Duration.ofSeconds(ttlSeconds), List.of());
+    }
+
+    Command<LeaseRevokeResponse> revokeLease(long id) {
+        var request = LeaseRevokeRequest.newBuilder().setID(id).build();
+        return command(
+                LeaseGrpc.getLeaseRevokeMethod(),
+                Kind.WRITE,
+                request,
+                LeaseRevokeResponse.parser(),
+                Function.identity());
+    }
+
+    Command<Optional<Lease>> lease(long id) {
+        var request =
+                LeaseTimeToLiveRequest.newBuilder().setID(id).setKeys(true).build();
+        return command(
+                LeaseGrpc.getLeaseTimeToLiveMethod(),
+                Kind.IDEMPOTENT,
+                request,
+                LeaseTimeToLiveResponse.parser(),
+                response -> response.getGrantedTTL() == 0
+                        ? Optional.empty()
+                        : Optional.of(new Lease(
+                                id,
+                                Duration.ofSeconds(response.getGrantedTTL()),
+                                Duration.ofSeconds(Math.max(0, response.getTTL())),
+                                messages.keys(response.getKeysList()))));
+    }
+
+    Command<List<Long>> leaseIds() {
+        return command(
+                LeaseGrpc.getLeaseLeasesMethod(),
+                Kind.IDEMPOTENT,
+                LeaseLeasesRequest.getDefaultInstance(),
+                LeaseLeasesResponse.parser(),
+                response -> response.getLeasesList().stream()
+                        .map(LeaseStatus::getID)
+                        .toList());
+    }
+
+    Command<List<Member>> members() {
+        var request = MemberListRequest.newBuilder().setLinearizable(true).build();
+        return command(
+                ClusterGrpc.getMemberListMethod(),
+                Kind.IDEMPOTENT,
+                request,
+                MemberListResponse.parser(),
+                response -> RpcStore.toMembers(response.getMembersList()));
+    }
+}

@@ -1,0 +1,338 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.rpc.store;
+
+import com.google.common.hash.Hashing;
+import dev.nightjar.Bytes;
+import dev.nightjar.CompactedException;
+import dev.nightjar.Event;
+import dev.nightjar.InvalidRequestException;
+import dev.nightjar.KeyRange;
+import dev.nightjar.KeyValue;
+import dev.nightjar.Op;
+import dev.nightjar.Subscription;
+import dev.nightjar.SubscriptionMessage;
+import dev.nightjar.SubscriptionMessage.Bookmark;
+import dev.nightjar.SubscriptionMessage.Changes;
+import dev.nightjar.SubscriptionMessage.Reset;
+import dev.nightjar.SubscriptionMessage.SnapshotChunk;
+import dev.nightjar.SubscriptionMessage.Synced;
+import dev.nightjar.Watch;
+import dev.nightjar.WatchBatch;
+import dev.nightjar.api.etcdserverpb.KVGrpc;
+import dev.nightjar.api.etcdserverpb.RangeRequest;
+import dev.nightjar.api.etcdserverpb.RangeResponse;
+import dev.nightjar.rpc.Request;
+import dev.nightjar.rpc.Rpc;
+import dev.nightjar.rpc.RpcException;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Base64;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.Deque;
+import java.util.List;
+import java.util.OptionalLong;
+import java.util.Queue;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A subscription built from etcd's Range and Watch RPCs.
+ *
+ * <p>Each disjoint range has its own watcher, so that the user needs no permission for the keys between them. Events are
+ * held until all watchers have reached their revision, which keeps transactions whole. A watcher that is ahead is not
+ * read, and one that is behind is asked for its progress.
+ */
+final class ListAndWatch implements Source<SubscriptionMessage> {
+    /** Nightjar's own tokens contain no dot. */
+    static final String TOKEN_PREFIX = "etcd.";
+
+    /** etcd ignores a progress request while a watcher catches up, so it is repeated at this interval. */
+    private static final long MAX_TICK_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+
+    private static final int TOKEN_HEADER_BYTES = 4 * Long.BYTES + Integer.BYTES;
+
+    private final Rpc rpc;
+    private final Messages messages;
+    private final Subscription subscription;
+    private final List<KeyRange> ranges;
+
+    /** Identifies the namespace, the ranges and the options in a token. */
+    private final long fingerprint;
+
+    private final List<Input> inputs = new CopyOnWriteArrayList<>();
+    private final Queue<KeyRange> unlisted = new ArrayDeque<>();
+    private final Future<?> ticker;
+    private volatile Runnable listener = () -> {};
+    private volatile boolean closed;
+
+    /** Its revision is that of the snapshot, and then of the last message. */
+    private HistoryMark mark = new HistoryMark(0, 0, Bytes.EMPTY, 0, 0);
+
+    private @Nullable SubscriptionMessage first;
+    private @Nullable Page page;
+    private boolean listing;
+    private long lastMessageNanos;
+
+    private ListAndWatch(Rpc rpc, Messages messages, Subscription subscription) {
+        this.rpc = rpc;
+        this.messages = messages;
+        this.subscription = subscription;
+        ranges = disjoint(subscription.ranges());
+        var identity =
+                new Subscription(ranges, subscription.keysOnly(), subscription.previous(), "", Duration.ofHours(1));
+        fingerprint = Hashing.sha256()
+                .hashBytes(messages.subscribe(identity).toByteArray())
+                .asLong();
+        ticker = rpc.threads()
+                .repeat(
+                        this::tick,
+                        Math.min(MAX_TICK_NANOS, subscription.bookmarkInterval().toNanos()));
+    }
+
+    /** Returns once the server has accepted all ranges. */
+    static ListAndWatch open(Rpc rpc, Messages messages, Subscription subscription) {
+        var source = new ListAndWatch(rpc, messages, subscription);
+        try {
+            source.first = source.start(subscription.resumeToken());
+            return source;
+        } catch (RuntimeException e) {
+            source.close();
+            throw e instanceof RpcException failure ? rpc.convert(failure) : e;
+        }
+    }
+
+    private SubscriptionMessage start(String token) {
+        HistoryMark resumed = parse(token);
+        if (resumed != null) {
+            watchFrom(resumed);
+            if (Rpc.join(resumed.verify(rpc, messages))) {
+                return new Bookmark(mark.revision(), token);
+            }
+        }
+        return reset(token.isEmpty() ? Reset.Reason.INITIAL : Reset.Reason.DIVERGED);
+    }
+
+    private Reset reset(Reset.Reason reason) {
+        RangeRequest read =
+                messages.request(Op.range(KeyRange.of(ranges.get(0).key())).withCountOnly());
+        byte[] response = rpc.call(Request.of(KVGrpc.getRangeMethod(), read, Request.Kind.IDEMPOTENT, true))
+                .message();
+        watchFrom(HistoryMark.of(Rpc.parse(RangeResponse.parser(), response).getHeader(), ranges.get(0)));
+        unlisted.clear();
+        unlisted.addAll(ranges);
+        page = null;
+        listing = true;
+        return new Reset(reason);
+    }
+
+    private void watchFrom(HistoryMark start) {
+        mark = start;
+        inputs.forEach(input -> input.watcher.close());
+        inputs.clear();
+        for (KeyRange range : ranges) {
+            Watch watch = Watch.of(range).withStartRevision(start.revision() + 1);
+            var watcher = new WatchSource(rpc, messages, subscription.previous() ? watch.withPrevious() : watch, false);
+            watcher.onChange(() -> listener.run());
+            inputs.add(new Input(watcher));
+        }
+        if (closed) {
+            close();
+        }
+    }
+
+    private void tick() {
+        inputs.forEach(input -> input.progressRequested = false);
+        listener.run();
+    }
+
+    @Override
+    public void onChange(Runnable newListener) {
+        listener = newListener;
+    }
+
+    @Override
+    public @Nullable SubscriptionMessage poll() {
+        SubscriptionMessage message = first;
+        first = null;
+        try {
+            if (message == null) {
+                message = listing ? list() : merge();
+            }
+        } catch (CompactedException e) {
+            message = reset(Reset.Reason.COMPACTED);
+        }
+        if (message != null) {
+            lastMessageNanos = System.nanoTime();
+        }
+        return message;
+    }
+
+    private SubscriptionMessage list() {
+        while ((page != null && page.hasNext()) || !unlisted.isEmpty()) {
+            if (page != null && page.hasNext()) {
+                page = page.next();
+            } else {
+                Op.Range read = Op.range(unlisted.remove()).withRevision(mark.revision());
+                page = Page.first(rpc, messages, subscription.keysOnly() ? read.withKeysOnly() : read);
+            }
+            List<KeyValue> entries = page.entries();
+            if (!entries.isEmpty()) {
+                if (!subscription.keysOnly()) {
+                    mark = mark.with(Collections.max(entries, Comparator.comparingLong(KeyValue::modRevision)));
+                }
+                return new SnapshotChunk(entries);
+            }
+        }
+        page = null;
+        listing = false;
+        return new Synced(mark.revision(), token());
+    }
+
+    private @Nullable SubscriptionMessage merge() {
+        inputs.forEach(Input::fill);
+        long revision = inputs.stream()
+                .mapToLong(input -> input.watcher.revision())
+                .min()
+                .orElseThrow();
+        List<Event> events = new ArrayList<>();
+        for (Input input : inputs) {
+            while (!input.events.isEmpty() && input.events.element().revision() <= revision) {
+                events.add(input.events.remove());
+            }
+        }
+        events.sort(Comparator.comparingLong(Event::revision));
+        boolean advanced = revision > mark.revision();
+        mark = mark.advance(revision, events);
+        if (!events.isEmpty()) {
+            if (subscription.keysOnly()) {
+                events.replaceAll(event -> new Event(
+                        event.type(),
+                        withoutValue(event.entry()),
+                        event.previous().map(ListAndWatch::withoutValue)));
+            }
+            return new Changes(events, OptionalLong.of(revision), token());
+        }
+        boolean holding = inputs.stream().anyMatch(input -> !input.events.isEmpty());
+        boolean due = System.nanoTime() - lastMessageNanos
+                >= subscription.bookmarkInterval().toNanos();
+        if (holding || due) {
+            inputs.forEach(Input::requestProgress);
+        }
+        return due || (advanced && !holding) ? new Bookmark(revision, token()) : null;
+    }
+
+    private static KeyValue withoutValue(KeyValue entry) {
+        return new KeyValue(
+                entry.key(),
+                Bytes.EMPTY,
+                entry.createRevision(),
+                entry.modRevision(),
+                entry.version(),
+                entry.leaseId());
+    }
+
+    private String token() {
+        ByteBuffer token = ByteBuffer.allocate(TOKEN_HEADER_BYTES + mark.key().size())
+                .putLong(fingerprint)
+                .putLong(mark.clusterId())
+                .putLong(mark.revision())
+                .putLong(mark.keyRevision())
+                .putInt(mark.hash())
+                .put(mark.key().asByteBuffer());
+        return TOKEN_PREFIX + Base64.getUrlEncoder().withoutPadding().encodeToString(token.array());
+    }
+
+    /** Returns null unless the token is from this class, and for the same ranges and options. */
+    private @Nullable HistoryMark parse(String text) {
+        if (!text.startsWith(TOKEN_PREFIX)) {
+            return null;
+        }
+        try {
+            ByteBuffer token = ByteBuffer.wrap(Base64.getUrlDecoder().decode(text.substring(TOKEN_PREFIX.length())));
+            Bytes key = Bytes.of(token.duplicate().position(TOKEN_HEADER_BYTES));
+            return token.getLong() == fingerprint
+                    ? new HistoryMark(token.getLong(), token.getLong(), key, token.getLong(), token.getInt())
+                    : null;
+        } catch (IllegalArgumentException e) {
+            throw new InvalidRequestException("malformed resume token: " + e.getMessage());
+        }
+    }
+
+    /** Sorts ranges, and joins those that overlap. */
+    private static List<KeyRange> disjoint(List<KeyRange> ranges) {
+        Deque<KeyRange> result = new ArrayDeque<>();
+        for (KeyRange range :
+                ranges.stream().sorted(Comparator.comparing(KeyRange::key)).toList()) {
+            if (range.key().isEmpty() || !endsAfter(range, range.key())) {
+                throw new InvalidRequestException(
+                        "the range from \"" + range.key() + "\" to \"" + range.end() + "\" is empty or has no key");
+            }
+            if (result.isEmpty() || !endsAfter(result.getLast(), range.key())) {
+                result.add(range);
+            } else if (!Messages.isUnbounded(result.getLast()) && endsAfter(range, end(result.getLast()))) {
+                result.add(new KeyRange(result.removeLast().key(), range.end()));
+            }
+        }
+        return List.copyOf(result);
+    }
+
+    private static boolean endsAfter(KeyRange range, Bytes key) {
+        return Messages.isUnbounded(range) || end(range).compareTo(key) > 0;
+    }
+
+    private static Bytes end(KeyRange range) {
+        return range.end().isEmpty() ? Messages.successor(range.key()) : range.end();
+    }
+
+    @Override
+    public void checkOpen() {
+        inputs.forEach(input -> input.watcher.checkOpen());
+    }
+
+    @Override
+    public void close() {
+        closed = true;
+        ticker.cancel(false);
+        inputs.forEach(input -> input.watcher.close());
+    }
+
+    /** A watcher, and what is left of its last batch. */
+    private static final class Input {
+        private final WatchSource watcher;
+        private final Queue<Event> events = new ArrayDeque<>();
+        private volatile boolean progressRequested;
+
+        Input(WatchSource watcher) {
+            this.watcher = watcher;
+        }
+
+        void fill() {
+            while (events.isEmpty()) {
+                long before = watcher.revision();
+                WatchBatch batch = watcher.poll();
+                if (batch == null) {
+                    return;
+                }
+                events.addAll(batch.events());
+                if (batch.revision() > before) {
+                    progressRequested = false;
+                }
+            }
+        }
+
+        void requestProgress() {
+            if (events.isEmpty() && !progressRequested) {
+                progressRequested = true;
+                watcher.requestProgress();
+            }
+        }
+    }
+}

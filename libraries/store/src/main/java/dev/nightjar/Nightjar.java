@@ -1,0 +1,294 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar;
+
+import java.net.URI;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.ServiceLoader;
+import java.util.concurrent.CompletionStage;
+import java.util.stream.Collectors;
+
+/**
+ * An etcd-compatible server that runs in this JVM, alone or as a member of a cluster. Needs Java 25. Thread-safe.
+ *
+ * <pre>{@code
+ * try (Nightjar server = Nightjar.builder().start()) {
+ *     server.store().put("greeting", "hello");
+ *     List<URI> endpoints = server.endpoints(); // for any etcd client
+ * }
+ * }</pre>
+ *
+ * <p>Several servers can run in one JVM. Their threads are daemon threads.
+ */
+public interface Nightjar extends AutoCloseable {
+    /** Returns a builder whose defaults are a single member, a temporary directory and a free loopback port. */
+    static Builder builder() {
+        return new Builder();
+    }
+
+    /** Returns the URLs that clients connect to, with the ports that were bound; empty without a client port. */
+    List<URI> endpoints();
+
+    /** Returns the URLs on which this member listens for other members; empty if it does not. */
+    List<URI> peerEndpoints();
+
+    /** Returns the data directory. */
+    Path dataDirectory();
+
+    /** Returns the store, for requests without credentials. */
+    Store store();
+
+    /**
+     * Returns the store, for requests on behalf of a user. Authenticates on first use and again when the token expires.
+     * With wrong credentials, requests throw {@link AuthException}. Also works while authentication is disabled.
+     */
+    Store store(String user, String password);
+
+    /** Returns the id of this member, as in {@link Member#id}. */
+    String memberId();
+
+    /**
+     * Returns whether this member currently acts as the leader. The result may be stale, so do not use it as a lock.
+     */
+    boolean isLeader();
+
+    /**
+     * Returns the members of the cluster. The membership methods block and fail like those of {@link Store}. They send
+     * no credentials, so with authentication enabled use an etcd client instead.
+     */
+    List<Member> members();
+
+    /**
+     * Adds a voting member. Start it next with {@link Builder#join}: it counts towards the quorum from now on. If this
+     * is the only member, its own peer URLs are first updated to those that it was last started with.
+     *
+     * @return all members; the new one has an empty name
+     * @throws InvalidRequestException if the URL is malformed or taken, or this member has no peer port
+     * @throws UnavailableException if the cluster is not healthy enough for the change
+     */
+    List<Member> addMember(URI peerUrl);
+
+    /**
+     * Removes a member, which then stops.
+     *
+     * @param id see {@link Member#id}
+     * @throws InvalidRequestException if there is no such member
+     * @throws UnavailableException if the remaining members would have no quorum, or have been connected for less than
+     *     five seconds
+     */
+    void removeMember(String id);
+
+    /**
+     * Returns a stage that completes when the server has stopped: normally after {@link #close}, or exceptionally with
+     * a {@link NightjarException} after a disk error or removal from the cluster.
+     */
+    CompletionStage<Void> stopped();
+
+    /**
+     * Stops the server and waits for it to terminate. Calls, streams and caches of {@link #store} fail with
+     * {@link UnavailableException}, in-flight requests of network clients may finish, leadership is transferred, and a
+     * temporary data directory is deleted. Callbacks still running after two seconds are interrupted. Idempotent. May
+     * be called from a callback, in which case other callbacks are neither awaited nor interrupted.
+     */
+    @Override
+    void close();
+
+    /**
+     * Configures a server. Most setters map to command-line flags, and a later call overrides an earlier one.
+     * Environment variables are not read. Not thread-safe; may be reused.
+     */
+    final class Builder {
+        private static final int MIN_JAVA = 25;
+
+        private final Map<String, String> flags = new LinkedHashMap<>();
+        private Duration requestTimeout = Duration.ofSeconds(30);
+        private Duration startTimeout = Duration.ofMinutes(2);
+        private boolean secure;
+
+        private Builder() {}
+
+        /** Sets the name of the member, unique in its cluster. The default is {@code default}. */
+        public Builder name(String name) {
+            return flag("name", name);
+        }
+
+        /** Keeps the data in a directory, which is created if needed. Without this, the data is deleted on close. */
+        public Builder dataDirectory(Path directory) {
+            return flag("data-dir", directory.toString());
+        }
+
+        /** Serves clients on a loopback port. The default, 0, selects a free port. */
+        public Builder clientPort(int port) {
+            return clientUrls(URI.create("http://127.0.0.1:" + port));
+        }
+
+        /**
+         * Serves clients on these URLs, whose hosts are IP addresses or {@code localhost}. They are also advertised,
+         * unless {@link #advertiseClientUrls} is called.
+         */
+        public Builder clientUrls(URI... urls) {
+            return flag("listen-client-urls", join(urls));
+        }
+
+        /** Sets the client URLs that are published in the member list. */
+        public Builder advertiseClientUrls(URI... urls) {
+            return flag("advertise-client-urls", join(urls));
+        }
+
+        /** Opens no client port, so that the data is reachable only through {@link Nightjar#store}. */
+        public Builder withoutClientPort() {
+            return clientUrls();
+        }
+
+        /**
+         * Listens for peers on these URLs, whose hosts are IP addresses or {@code localhost}. They are also advertised,
+         * unless {@link #advertisePeerUrls} is called. Defaults to this member's URL in {@link #cluster} or
+         * {@link #join}, or else to no peer port. Port 0 selects a free port, which is suitable only for a temporary
+         * member.
+         */
+        public Builder peerUrls(URI... urls) {
+            return flag("listen-peer-urls", join(urls));
+        }
+
+        /** Sets the URLs that other members connect to. Read at the first start, and when a second member is added. */
+        public Builder advertisePeerUrls(URI... urls) {
+            return flag("initial-advertise-peer-urls", join(urls));
+        }
+
+        /**
+         * Bootstraps a new cluster. Each member waits for a quorum in {@link #start}, so start them concurrently.
+         * Ignored once the data directory has data.
+         *
+         * @param members the peer URL of every member, including this one, by name
+         */
+        public Builder cluster(Map<String, URI> members) {
+            return initialCluster(members, "new");
+        }
+
+        /**
+         * Joins a running cluster, to which this member has been {@linkplain Nightjar#addMember added}. Ignored once
+         * the data directory has data.
+         *
+         * @param members the peer URL of every member, including this one, by name
+         */
+        public Builder join(Map<String, URI> members) {
+            return initialCluster(members, "existing");
+        }
+
+        private Builder initialCluster(Map<String, URI> members, String state) {
+            String list = members.entrySet().stream()
+                    .map(member -> member.getKey() + "=" + member.getValue())
+                    .collect(Collectors.joining(","));
+            return flag("initial-cluster", list).flag("initial-cluster-state", state);
+        }
+
+        /**
+         * Serves clients over TLS. Client URLs with the scheme {@code http} become {@code https}.
+         *
+         * @param certificate a PEM file with the certificate chain
+         * @param key a PEM file with the private key
+         */
+        public Builder tls(Path certificate, Path key) {
+            secure = true;
+            return flag("cert-file", certificate.toString()).flag("key-file", key.toString());
+        }
+
+        /** Sets the size of the store, in bytes, at which writes fail with {@link NoSpaceException}. Default 2 GiB. */
+        public Builder quotaBytes(long bytes) {
+            return flag("quota-backend-bytes", Long.toString(bytes));
+        }
+
+        /**
+         * Sets how much of the heap the server divides among its memory limits, in bytes: from 40 MiB to the maximum
+         * heap size, which is the default. Network buffers and the key index each get half as much outside the heap.
+         */
+        public Builder memoryBudgetBytes(long bytes) {
+            return flag("memory-budget-bytes", Long.toString(bytes));
+        }
+
+        /** Compacts history that is older than this. By default history is kept until {@link Store#compact}. */
+        public Builder historyRetention(Duration retention) {
+            return flag("auto-compaction-mode", "periodic")
+                    .flag("auto-compaction-retention", positive(retention).toNanos() + "ns");
+        }
+
+        /** Sets whether writes wait for fsync. Default true. Without fsync, a power loss can destroy the data. */
+        public Builder fsync(boolean enabled) {
+            return flag("unsafe-no-fsync", Boolean.toString(!enabled));
+        }
+
+        /** Sets the timeout for {@link Store} calls. Default 30 seconds; the server may time out earlier. */
+        public Builder requestTimeout(Duration timeout) {
+            requestTimeout = positive(timeout);
+            return this;
+        }
+
+        /** Sets how long {@link #start} waits, for example for the other members. Default 2 minutes. */
+        public Builder startTimeout(Duration timeout) {
+            startTimeout = positive(timeout);
+            return this;
+        }
+
+        /**
+         * Sets any command-line flag, such as {@code flag("max-txn-ops", "1024")}. Names and values are etcd's, and are
+         * validated by {@link #start}. Log output flags have no effect, because the application configures logging.
+         *
+         * @param name with or without leading dashes
+         */
+        public Builder flag(String name, String value) {
+            flags.put(name.replaceFirst("^--?", ""), Objects.requireNonNull(value, "value"));
+            return this;
+        }
+
+        /**
+         * Starts a server and waits until it serves requests.
+         *
+         * @throws StartException for an unknown flag or a bad value, a port or directory that is in use, a timeout, an
+         *     interrupt, or a JVM older than Java 25
+         */
+        public Nightjar start() {
+            int java = Runtime.version().feature();
+            if (java < MIN_JAVA) {
+                throw new StartException(
+                        "An embedded Nightjar needs Java " + MIN_JAVA + ", and this is Java " + java
+                                + ". For tests, dev.nightjar:nightjar-junit works on Java 17 and later.",
+                        null);
+            }
+            Map<String, String> all = new LinkedHashMap<>(flags);
+            if (secure) {
+                String urls = all.getOrDefault("listen-client-urls", "http://127.0.0.1:0");
+                all.put("listen-client-urls", urls.replace("http://", "https://"));
+            }
+            return ServiceLoader.load(Provider.class, Nightjar.class.getClassLoader())
+                    .findFirst()
+                    .orElseThrow(() -> new StartException(
+                            "An embedded Nightjar needs the dependency dev.nightjar:nightjar-embedded.", null))
+                    .start(all, startTimeout, requestTimeout);
+        }
+
+        private static String join(URI[] urls) {
+            return Arrays.stream(urls).map(URI::toString).collect(Collectors.joining(","));
+        }
+
+        private static Duration positive(Duration duration) {
+            if (duration.isNegative() || duration.isZero()) {
+                throw new IllegalArgumentException("not positive: " + duration);
+            }
+            return duration;
+        }
+    }
+
+    /** The service that {@code nightjar-embedded} provides. Applications use {@link Builder} instead. */
+    interface Provider {
+        /** Implements {@link Builder#start}, given the server's flags by name. */
+        Nightjar start(Map<String, String> flags, Duration startTimeout, Duration requestTimeout);
+    }
+}
