@@ -23,7 +23,7 @@ import java.util.function.LongSupplier;
 public final class ChunkedResponse implements ChunkSender.Source {
 
     public static final Status TOO_SLOW = Status.RESOURCE_EXHAUSTED.withDescription(
-            "etcdserver: the answer was read too slowly, a compaction waits for the end of it");
+            "etcdserver: the response was read too slowly, a compaction waits for the end of it");
 
     /** The bytes per period that a client must read while its response blocks other work, such as a compaction. */
     public record MinReadRate(long periodNanos, long bytes) {
