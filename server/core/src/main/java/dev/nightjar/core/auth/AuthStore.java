@@ -279,7 +279,7 @@ public final class AuthStore {
             return ApiError.PERMISSION_NOT_GIVEN;
         }
         Permission permission = request.getPerm();
-        if (!KeyRanges.isValid(permission.getKey(), permission.getRangeEnd())) {
+        if (permission.getKey().isEmpty() || AuthUser.range(permission) == null) {
             return ApiError.INVALID_AUTH_MANAGEMENT;
         }
         Role role = roles.get(request.getName());

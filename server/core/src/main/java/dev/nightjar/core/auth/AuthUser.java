@@ -7,8 +7,11 @@ package dev.nightjar.core.auth;
 import dev.nightjar.api.authpb.Permission;
 import dev.nightjar.api.authpb.Role;
 import dev.nightjar.api.authpb.User;
+import dev.nightjar.core.range.KeyRange;
+import dev.nightjar.core.range.KeyRangeSet;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -26,7 +29,7 @@ final class AuthUser {
     private volatile @Nullable Grants grants;
 
     /** The ranges computed for one version of the role table. */
-    private record Grants(NameTable<Role> roles, KeyRanges read, KeyRanges write) {}
+    private record Grants(NameTable<Role> roles, KeyRangeSet read, KeyRangeSet write) {}
 
     AuthUser(User stored, long minTokenRevision) {
         this.stored = stored;
@@ -48,7 +51,7 @@ final class AuthUser {
     }
 
     /** Returns the keys that the user can access under the given role table. */
-    KeyRanges grantedRanges(Access access, NameTable<Role> roles) {
+    KeyRangeSet grantedRanges(Access access, NameTable<Role> roles) {
         Grants cached = grants;
         if (cached == null || cached.roles != roles) {
             cached = new Grants(roles, computeRanges(Access.READ, roles), computeRanges(Access.WRITE, roles));
@@ -57,7 +60,7 @@ final class AuthUser {
         return access == Access.READ ? cached.read : cached.write;
     }
 
-    private KeyRanges computeRanges(Access access, NameTable<Role> roles) {
+    private KeyRangeSet computeRanges(Access access, NameTable<Role> roles) {
         Permission.Type exactType = access == Access.READ ? Permission.Type.READ : Permission.Type.WRITE;
         List<Permission> granted = new ArrayList<>();
         for (String name : stored.getRolesList()) {
@@ -71,6 +74,21 @@ final class AuthUser {
                 }
             }
         }
-        return KeyRanges.of(granted);
+        return union(granted);
+    }
+
+    /** Ignores grants without any key, which only data imported from etcd can have. */
+    static KeyRangeSet union(List<Permission> grants) {
+        return KeyRangeSet.of(grants.stream()
+                .filter(grant ->
+                        !grant.getKey().isEmpty() || !grant.getRangeEnd().isEmpty())
+                .map(AuthUser::range)
+                .filter(Objects::nonNull)
+                .toList());
+    }
+
+    /** Returns the range of a grant, or null if it is empty. */
+    static @Nullable KeyRange range(Permission grant) {
+        return KeyRange.of(grant.getKey().toByteArray(), grant.getRangeEnd().toByteArray());
     }
 }

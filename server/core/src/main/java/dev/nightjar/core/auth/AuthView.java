@@ -8,6 +8,7 @@ import com.google.protobuf.ByteString;
 import dev.nightjar.api.authpb.Permission;
 import dev.nightjar.api.authpb.Role;
 import dev.nightjar.core.ApiError;
+import dev.nightjar.core.range.KeyRangeSet;
 import java.util.List;
 import java.util.NavigableSet;
 import java.util.function.Predicate;
@@ -88,7 +89,7 @@ public final class AuthView {
         return checkKeys(caller, access, granted -> granted.covers(keys));
     }
 
-    private @Nullable ApiError checkKeys(Caller caller, Access access, Predicate<KeyRanges> isCovered) {
+    private @Nullable ApiError checkKeys(Caller caller, Access access, Predicate<KeyRangeSet> isCovered) {
         if (!enabled) {
             return null;
         }

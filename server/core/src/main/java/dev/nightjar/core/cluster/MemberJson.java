@@ -4,10 +4,11 @@
  */
 package dev.nightjar.core.cluster;
 
+import com.google.gson.JsonArray;
+import com.google.gson.JsonObject;
 import dev.nightjar.api.etcdserverpb.Member;
-import dev.nightjar.core.JsonString;
+import java.math.BigInteger;
 import java.util.List;
-import java.util.stream.Collectors;
 
 /** Encodes members in the JSON format of etcd's database and peer API. */
 public final class MemberJson {
@@ -16,41 +17,43 @@ public final class MemberJson {
 
     /** Encodes one member. Empty and false fields are omitted, except for the peer URLs. */
     public static String of(Member member) {
-        StringBuilder json = new StringBuilder("{\"id\":").append(Long.toUnsignedString(member.getID()));
-        json.append(",\"peerURLs\":").append(list(member.getPeerURLsList()));
+        JsonObject json = new JsonObject();
+        json.addProperty("id", id(member));
+        json.add("peerURLs", array(member.getPeerURLsList()));
         if (member.getIsLearner()) {
-            json.append(",\"isLearner\":true");
+            json.addProperty("isLearner", true);
         }
         if (!member.getName().isEmpty()) {
-            json.append(",\"name\":").append(quoted(member.getName()));
+            json.addProperty("name", member.getName());
         }
         if (!member.getClientURLsList().isEmpty()) {
-            json.append(",\"clientURLs\":").append(list(member.getClientURLsList()));
+            json.add("clientURLs", array(member.getClientURLsList()));
         }
-        return json.append('}').toString();
+        // Gson's HTML-safe mode escapes more characters than Go does.
+        return json.toString().replace("<", "\\u003c").replace(">", "\\u003e").replace("&", "\\u0026");
     }
 
     /** Encodes the voters and learners as etcd's {@code raftpb.ConfState}. */
     public static String configuration(List<Member> members) {
-        return "{\"voters\":[" + ids(members, false) + "]"
-                + (members.stream().anyMatch(Member::getIsLearner) ? ",\"learners\":[" + ids(members, true) + "]" : "")
-                + ",\"auto_leave\":false}";
+        JsonArray voters = new JsonArray();
+        JsonArray learners = new JsonArray();
+        members.forEach(member -> (member.getIsLearner() ? learners : voters).add(id(member)));
+        JsonObject json = new JsonObject();
+        json.add("voters", voters);
+        if (!learners.isEmpty()) {
+            json.add("learners", learners);
+        }
+        json.addProperty("auto_leave", false);
+        return json.toString();
     }
 
-    private static String ids(List<Member> members, boolean learners) {
-        return members.stream()
-                .filter(member -> member.getIsLearner() == learners)
-                .map(member -> Long.toUnsignedString(member.getID()))
-                .collect(Collectors.joining(","));
+    private static BigInteger id(Member member) {
+        return new BigInteger(Long.toUnsignedString(member.getID()));
     }
 
-    private static String list(List<String> texts) {
-        return texts.stream().map(MemberJson::quoted).collect(Collectors.joining(",", "[", "]"));
-    }
-
-    private static String quoted(String text) {
-        StringBuilder quoted = new StringBuilder();
-        JsonString.append(quoted, text);
-        return quoted.toString();
+    private static JsonArray array(List<String> texts) {
+        JsonArray array = new JsonArray();
+        texts.forEach(array::add);
+        return array;
     }
 }

@@ -4,8 +4,8 @@
  */
 package dev.nightjar.core.watch;
 
+import dev.nightjar.core.range.KeyRangeSet;
 import dev.nightjar.core.watch.match.OpenHashTable;
-import dev.nightjar.core.watch.model.KeyRangeSet;
 import dev.nightjar.core.watch.model.WatchLimits;
 import dev.nightjar.core.watch.stats.WatchStats.StreamInfo;
 import java.util.LinkedHashSet;

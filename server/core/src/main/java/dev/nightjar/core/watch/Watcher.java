@@ -4,8 +4,8 @@
  */
 package dev.nightjar.core.watch;
 
+import dev.nightjar.core.range.KeyRangeSet;
 import dev.nightjar.core.watch.match.WatchedRange;
-import dev.nightjar.core.watch.model.KeyRangeSet;
 import dev.nightjar.core.watch.model.WatchOptions;
 import dev.nightjar.core.watch.model.WatcherState;
 import org.jspecify.annotations.Nullable;

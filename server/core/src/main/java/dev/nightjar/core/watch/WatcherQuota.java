@@ -4,7 +4,7 @@
  */
 package dev.nightjar.core.watch;
 
-import dev.nightjar.core.watch.model.KeyRangeSet;
+import dev.nightjar.core.range.KeyRangeSet;
 
 /**
  * Limits the watchers of one connection over all its streams. A watcher counts once for each of its ranges. Confined to

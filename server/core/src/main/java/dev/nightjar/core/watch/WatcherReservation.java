@@ -4,7 +4,7 @@
  */
 package dev.nightjar.core.watch;
 
-import dev.nightjar.core.watch.model.KeyRangeSet;
+import dev.nightjar.core.range.KeyRangeSet;
 import dev.nightjar.core.watch.stats.ClientInfo;
 import java.util.concurrent.Executor;
 import java.util.function.Supplier;

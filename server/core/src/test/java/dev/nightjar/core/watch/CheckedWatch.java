@@ -8,8 +8,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import dev.nightjar.core.mvcc.Change;
+import dev.nightjar.core.range.KeyRange;
 import dev.nightjar.core.watch.model.EventBatch;
-import dev.nightjar.core.watch.model.KeyRange;
 import dev.nightjar.core.watch.model.WatchCreate;
 import java.util.Arrays;
 import java.util.List;

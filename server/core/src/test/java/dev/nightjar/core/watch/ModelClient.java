@@ -6,8 +6,8 @@ package dev.nightjar.core.watch;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.core.watch.model.KeyRange;
-import dev.nightjar.core.watch.model.KeyRangeSet;
+import dev.nightjar.core.range.KeyRange;
+import dev.nightjar.core.range.KeyRangeSet;
 import dev.nightjar.core.watch.model.WatchCreate;
 import dev.nightjar.core.watch.model.WatchOptions;
 import java.util.ArrayList;

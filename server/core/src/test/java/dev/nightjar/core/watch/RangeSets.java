@@ -4,8 +4,8 @@
  */
 package dev.nightjar.core.watch;
 
-import dev.nightjar.core.watch.model.KeyRange;
-import dev.nightjar.core.watch.model.KeyRangeSet;
+import dev.nightjar.core.range.KeyRange;
+import dev.nightjar.core.range.KeyRangeSet;
 import java.util.Arrays;
 import java.util.Objects;
 

@@ -9,7 +9,6 @@ import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.classic.spi.IThrowableProxy;
 import ch.qos.logback.classic.spi.ThrowableProxyUtil;
 import ch.qos.logback.core.encoder.EncoderBase;
-import dev.nightjar.core.JsonString;
 import dev.nightjar.server.config.LogLevel;
 import dev.nightjar.server.config.ServerConfig.LogFormat;
 import dev.nightjar.server.logging.JsonValues;
@@ -71,9 +70,9 @@ final class LineEncoder extends EncoderBase<ILoggingEvent> {
         line.append("{\"level\":\"").append(level(event).text()).append("\",\"ts\":\"");
         line.append(formatTime(event.getInstant()));
         line.append("\",\"caller\":");
-        JsonString.append(line, caller(event));
+        JsonValues.appendValue(line, caller(event));
         line.append(",\"msg\":");
-        JsonString.append(line, message(event));
+        JsonValues.appendValue(line, message(event));
         String fields = fields(event);
         if (!fields.isEmpty()) {
             line.append(',').append(fields);
@@ -126,7 +125,7 @@ final class LineEncoder extends EncoderBase<ILoggingEvent> {
         if (!out.isEmpty()) {
             out.append(',');
         }
-        JsonString.append(out, key);
+        JsonValues.appendValue(out, key);
         out.append(':');
         if (value instanceof Instant time) {
             out.append('"').append(formatTime(time)).append('"');

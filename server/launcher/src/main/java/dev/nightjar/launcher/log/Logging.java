@@ -32,6 +32,7 @@ import org.slf4j.ILoggerFactory;
 import org.slf4j.IMarkerFactory;
 import org.slf4j.LoggerFactory;
 import org.slf4j.Marker;
+import org.slf4j.bridge.SLF4JBridgeHandler;
 import org.slf4j.helpers.BasicMarkerFactory;
 import org.slf4j.spi.MDCAdapter;
 import org.slf4j.spi.SLF4JServiceProvider;
@@ -51,13 +52,7 @@ public final class Logging {
 
     /** Stack frames with these class name prefixes only forward log calls, and are skipped to find the caller. */
     private static final List<String> FORWARDING_CLASSES = List.of(
-            "org.slf4j.",
-            "io.netty.util.internal.logging.",
-            "java.",
-            "jdk.",
-            "sun.",
-            JulBridge.class.getName(),
-            PrintRedirector.class.getName());
+            "org.slf4j.", "io.netty.util.internal.logging.", "java.", "jdk.", "sun.", PrintRedirector.class.getName());
 
     /** How long a thread waits for its line to be written; well below the default election timeout. */
     private static final Duration WRITE_TIMEOUT = Duration.ofMillis(400);
@@ -79,7 +74,7 @@ public final class Logging {
     public static void start(ServerConfig.Log config) throws IOException {
         System.setProperty("slf4j.provider", LogProvider.class.getName());
         System.setProperty("slf4j.internal.verbosity", "ERROR");
-        System.setProperty("java.util.logging.config.class", JulBridge.class.getName());
+        System.setProperty("java.util.logging.config.class", JulConfiguration.class.getName());
         if (!(LoggerFactory.getILoggerFactory() instanceof LoggerContext context)) {
             throw new IllegalStateException("another SLF4J provider is already bound: "
                     + LoggerFactory.getILoggerFactory().getClass().getName());
@@ -182,6 +177,13 @@ public final class Logging {
             case WARN -> Level.WARN;
             case ERROR, PANIC, FATAL -> Level.ERROR;
         };
+    }
+
+    /** Instantiated by {@code java.util.logging} on its first use, instead of reading a configuration file. */
+    public static final class JulConfiguration {
+        public JulConfiguration() {
+            SLF4JBridgeHandler.install();
+        }
     }
 
     /** Converts printed text to log lines. Thread-safe. */

@@ -95,13 +95,13 @@ class LoggingTest {
         Map<String, Object> fields = new LinkedHashMap<>();
         fields.put("a", null);
         fields.put("b", Double.NaN);
-        fields.put("c", "\u0000\t\u001f\u2028é😀");
+        fields.put("c", "\b\f\\b\u0000\t\u001f\u2028é😀");
 
         log.atInfo().addKeyValue("map", fields).log("new\r\nline \\ {}");
 
         assertThat(lines().getFirst())
                 .endsWith("\"msg\":\"new\\r\\nline \\\\ {}\",\"map\":{\"a\":null,\"b\":\"NaN\","
-                        + "\"c\":\"\\u0000\\t\\u001f\u2028é😀\"}}");
+                        + "\"c\":\"\\u0008\\u000c\\\\b\\u0000\\t\\u001f\u2028é😀\"}}");
     }
 
     @Test

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.config;
 
+import dev.nightjar.common.GoDuration;
 import dev.nightjar.server.budget.ResourceBudget;
 import dev.nightjar.server.config.ServerConfig.CompactionMode;
 import dev.nightjar.server.config.StartRequest.Notice;
@@ -356,8 +357,8 @@ final class ConfigReader {
         long nanos;
         try {
             nanos = GoDuration.parse(text).toNanos();
-        } catch (ConfigException e) {
-            throw new ConfigException("error parsing CompactionRetention: " + GoDuration.describeParseError(text));
+        } catch (IllegalArgumentException e) {
+            throw new ConfigException("error parsing CompactionRetention: " + e.getMessage());
         }
         if (nanos < 0) {
             throw new ConfigException("--auto-compaction-retention must not be negative (set to " + text + ")");

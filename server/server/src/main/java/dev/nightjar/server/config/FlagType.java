@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.config;
 
+import dev.nightjar.common.GoDuration;
 import java.math.BigInteger;
 import java.time.Duration;
 import java.util.List;
@@ -15,7 +16,7 @@ import org.jspecify.annotations.Nullable;
 final class FlagType<T> {
     static final FlagType<String> STRING = new FlagType<>("string", text -> text);
     static final FlagType<Boolean> BOOL = new FlagType<>("bool", FlagType::parseBool);
-    static final FlagType<Duration> DURATION = new FlagType<>("duration", GoDuration::parse);
+    static final FlagType<Duration> DURATION = new FlagType<>("duration", FlagType::parseDuration);
     static final FlagType<List<ServerUrl>> URLS =
             new FlagType<>("URL list", text -> text.isEmpty() ? List.of() : ServerUrl.parseList(text));
     static final FlagType<List<String>> LIST =
@@ -136,5 +137,13 @@ final class FlagType<T> {
     @FunctionalInterface
     private interface Parser<T> {
         T parse(String text) throws ConfigException;
+    }
+
+    private static Duration parseDuration(String text) throws ConfigException {
+        try {
+            return GoDuration.parse(text);
+        } catch (IllegalArgumentException e) {
+            throw new ConfigException("parse error");
+        }
     }
 }

@@ -29,6 +29,7 @@ import static dev.nightjar.server.config.FlagType.UINT;
 import static dev.nightjar.server.config.FlagType.UINT32;
 import static dev.nightjar.server.config.FlagType.URLS;
 
+import dev.nightjar.common.GoDuration;
 import dev.nightjar.common.Throttle;
 import java.time.Duration;
 import java.util.ArrayList;

@@ -4,43 +4,61 @@
  */
 package dev.nightjar.server.logging;
 
-import dev.nightjar.core.JsonString;
-import dev.nightjar.server.config.GoDuration;
+import com.google.gson.stream.JsonWriter;
+import dev.nightjar.common.GoDuration;
+import java.io.IOException;
+import java.io.StringWriter;
+import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.Map;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /** Writes Java values as JSON. */
 public final class JsonValues {
+    private static final Pattern ESCAPE = Pattern.compile("\\\\(u202[89]|[bf\\\\])");
+
+    /** Replacements for the escapes in which Gson differs from etcd's logger. */
+    private static final Map<String, String> ZAP_ESCAPES =
+            Map.of("b", "\\\\u0008", "f", "\\\\u000c", "u2028", "\u2028", "u2029", "\u2029");
+
     private JsonValues() {}
 
     /** Appends any value. Durations are written in Go syntax, and types without a JSON equivalent as strings. */
     public static void appendValue(StringBuilder out, @Nullable Object value) {
-        // Strings are the most common case. A pattern switch would generate a class on first use and slow down startup.
-        if (value instanceof String text) {
-            JsonString.append(out, text);
-        } else if (value == null || value instanceof Boolean) {
-            out.append(value);
-        } else if (value instanceof Double || value instanceof Float) {
-            double number = ((Number) value).doubleValue();
-            if (Double.isFinite(number)) {
-                out.append(number);
-            } else {
-                JsonString.append(out, Double.toString(number));
-            }
-        } else if (value instanceof Number) {
-            out.append(value);
+        StringWriter json = new StringWriter();
+        try {
+            write(new JsonWriter(json), value);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+        out.append(
+                ESCAPE.matcher(json.toString()).replaceAll(escape -> ZAP_ESCAPES.getOrDefault(escape.group(1), "$0")));
+    }
+
+    private static void write(JsonWriter out, @Nullable Object value) throws IOException {
+        // A pattern switch would generate a class on first use and slow down startup.
+        if (value == null
+                || value instanceof Boolean
+                || (value instanceof Number number && Double.isFinite(number.doubleValue()))) {
+            out.jsonValue(String.valueOf(value));
         } else if (value instanceof Duration duration) {
-            JsonString.append(out, GoDuration.format(duration));
-        } else if (value instanceof Throwable failure) {
-            JsonString.append(out, describe(failure));
+            out.value(GoDuration.format(duration));
         } else if (value instanceof Map<?, ?> map) {
-            appendMap(out, map);
+            out.beginObject();
+            for (Map.Entry<?, ?> entry : map.entrySet()) {
+                write(out.name(String.valueOf(entry.getKey())), entry.getValue());
+            }
+            out.endObject();
         } else if (value instanceof Collection<?> items) {
-            appendItems(out, items);
+            out.beginArray();
+            for (Object item : items) {
+                write(out, item);
+            }
+            out.endArray();
         } else {
-            JsonString.append(out, value.toString());
+            out.value(value instanceof Throwable failure ? describe(failure) : value.toString());
         }
     }
 
@@ -48,29 +66,5 @@ public final class JsonValues {
     public static String describe(Throwable failure) {
         String message = failure.getMessage();
         return message == null || message.isEmpty() ? failure.getClass().getName() : message;
-    }
-
-    private static void appendMap(StringBuilder out, Map<?, ?> map) {
-        out.append('{');
-        String comma = "";
-        for (Map.Entry<?, ?> entry : map.entrySet()) {
-            out.append(comma);
-            JsonString.append(out, String.valueOf(entry.getKey()));
-            out.append(':');
-            appendValue(out, entry.getValue());
-            comma = ",";
-        }
-        out.append('}');
-    }
-
-    private static void appendItems(StringBuilder out, Collection<?> items) {
-        out.append('[');
-        String comma = "";
-        for (Object item : items) {
-            out.append(comma);
-            appendValue(out, item);
-            comma = ",";
-        }
-        out.append(']');
     }
 }

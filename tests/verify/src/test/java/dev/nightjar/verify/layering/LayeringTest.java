@@ -86,7 +86,7 @@ class LayeringTest {
         "common, javax.security.auth.x500.. org.slf4j.. com.google.errorprone.annotations..",
         "wire, jdk.net.. io.netty.. io.grpc.. org.slf4j.. com.google.errorprone.annotations..",
         "consensus, com.alipay.sofa.jraft.. com.google.protobuf.. org.slf4j.. com.google.errorprone.annotations..",
-        "core, com.google.protobuf.. org.slf4j.. dev.nightjar.api.. com.google.errorprone.annotations.."
+        "core, com.google.protobuf.. com.google.gson.. org.slf4j.. dev.nightjar.api.. com.google.errorprone.annotations.."
     })
     void module_uses_only_allowed_libraries(String module, String libraries) {
         String[] allowed = (libraries + " java.. javax.net.ssl.. org.jspecify.annotations.. dev.nightjar.common.. "
@@ -125,11 +125,12 @@ class LayeringTest {
         "core, core.bbolt, ''",
         "core, core.backup, core core.bbolt core.storage core.mvcc core.lease core.auth core.cluster core.apply",
         "core, core.mvcc, core.storage",
-        "core, core.watch, core.mvcc",
+        "core, core.range, ''",
+        "core, core.watch, core.mvcc core.range",
         "core, core.cluster, core core.mvcc",
         "core, core.apply, core core.mvcc core.watch core.cluster core.lease core.auth",
         "core, core.lease, core core.mvcc",
-        "core, core.auth, core core.mvcc",
+        "core, core.auth, core core.mvcc core.range",
         "consensus, consensus.log, consensus",
         "server, server.budget, ''",
         "server, server.config, server.budget",

@@ -6,8 +6,8 @@ package dev.nightjar.ctl.command;
 
 import dev.nightjar.cli.HelpLayout;
 import dev.nightjar.cli.UsageErrors;
+import dev.nightjar.common.GoDuration;
 import dev.nightjar.ctl.client.CtlException;
-import dev.nightjar.ctl.client.Durations;
 import dev.nightjar.ctl.client.ExitCode;
 import java.time.Duration;
 import java.util.List;
@@ -21,7 +21,7 @@ public final class CommandLines {
 
     /** Applies ctl's parsing rules and help layout to {@code line} and returns it. */
     public static CommandLine configure(CommandLine line) {
-        line.registerConverter(Duration.class, Durations::parse)
+        line.registerConverter(Duration.class, CommandLines::parseDuration)
                 .setOverwrittenOptionsAllowed(true)
                 .setExpandAtFiles(false);
         HelpLayout.install(line);
@@ -39,6 +39,18 @@ public final class CommandLines {
             return command;
         } catch (ParameterException e) {
             throw new CtlException(exitCode, UsageErrors.message(e), e);
+        }
+    }
+
+    private static Duration parseDuration(String text) {
+        String expected = "expected a duration such as 5s or 1m30s";
+        if (text.startsWith("-") || text.startsWith("+")) {
+            throw new IllegalArgumentException(expected);
+        }
+        try {
+            return GoDuration.parse(text);
+        } catch (IllegalArgumentException e) {
+            throw new IllegalArgumentException(expected, e);
         }
     }
 }

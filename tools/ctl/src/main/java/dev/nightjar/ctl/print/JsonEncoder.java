@@ -4,6 +4,7 @@
  */
 package dev.nightjar.ctl.print;
 
+import com.google.gson.JsonPrimitive;
 import com.google.gson.stream.JsonWriter;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.Descriptors.EnumValueDescriptor;
@@ -79,23 +80,10 @@ final class JsonEncoder {
         writer.value(Base64.getEncoder().encodeToString(bytes.toByteArray()));
     }
 
-    /** Writes a string with Go's HTML-safe escaping. */
+    /** Writes a string with Go's HTML-safe escaping, which affects fewer characters than Gson's. */
     void text(String text) throws IOException {
-        StringBuilder json = new StringBuilder(text.length() + 2).append('"');
-        for (int i = 0; i < text.length(); i++) {
-            char c = text.charAt(i);
-            switch (c) {
-                case '"', '\\' -> json.append('\\').append(c);
-                case '\b' -> json.append("\\b");
-                case '\f' -> json.append("\\f");
-                case '\n' -> json.append("\\n");
-                case '\r' -> json.append("\\r");
-                case '\t' -> json.append("\\t");
-                case '<', '>', '&', '\u2028', '\u2029' -> json.append("\\u%04x".formatted((int) c));
-                default -> json.append(c < ' ' ? "\\u%04x".formatted((int) c) : Character.toString(c));
-            }
-        }
-        writer.jsonValue(json.append('"').toString());
+        String json = new JsonPrimitive(text).toString();
+        writer.jsonValue(json.replace("<", "\\u003c").replace(">", "\\u003e").replace("&", "\\u0026"));
     }
 
     private void property(FieldDescriptor field, Object value) throws IOException {

@@ -7,7 +7,7 @@ package dev.nightjar.ctl.print;
 import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.api.etcdserverpb.MemberListResponse;
 import dev.nightjar.api.etcdserverpb.StatusResponse;
-import dev.nightjar.ctl.client.Durations;
+import dev.nightjar.common.GoDuration;
 import dev.nightjar.ctl.print.Printer.EndpointHashKv;
 import dev.nightjar.ctl.print.Printer.EndpointHealth;
 import dev.nightjar.ctl.print.Printer.EndpointStatus;
@@ -127,7 +127,7 @@ final class Rows {
     }
 
     static String took(EndpointHealth endpoint) {
-        return Durations.format(endpoint.tookNanos());
+        return GoDuration.format(endpoint.tookNanos());
     }
 
     private static String notInUse(StatusResponse status) {

@@ -4,7 +4,7 @@
  */
 package dev.nightjar.core.watch.match;
 
-import dev.nightjar.core.watch.model.KeyRange;
+import dev.nightjar.core.range.KeyRange;
 import java.util.Arrays;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;

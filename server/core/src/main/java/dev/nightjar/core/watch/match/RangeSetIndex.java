@@ -4,8 +4,8 @@
  */
 package dev.nightjar.core.watch.match;
 
+import dev.nightjar.core.range.KeyRangeSet;
 import dev.nightjar.core.watch.match.WatchedRangeSet.Part;
-import dev.nightjar.core.watch.model.KeyRangeSet;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;

@@ -4,6 +4,8 @@
  */
 package dev.nightjar.core.watch.model;
 
+import dev.nightjar.core.range.KeyRange;
+import dev.nightjar.core.range.KeyRangeSet;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -7,10 +7,10 @@ package dev.nightjar.core.watch.match;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.nightjar.core.range.KeyRange;
+import dev.nightjar.core.range.KeyRangeSet;
 import dev.nightjar.core.watch.MemoryStore;
 import dev.nightjar.core.watch.Seeds;
-import dev.nightjar.core.watch.model.KeyRange;
-import dev.nightjar.core.watch.model.KeyRangeSet;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.HashSet;

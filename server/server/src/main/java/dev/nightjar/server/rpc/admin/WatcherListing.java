@@ -10,7 +10,7 @@ import dev.nightjar.api.v1.ListWatchersResponse;
 import dev.nightjar.api.v1.StreamInfo;
 import dev.nightjar.api.v1.WatcherInfo;
 import dev.nightjar.api.v1.WatcherTotals;
-import dev.nightjar.core.watch.model.KeyRange;
+import dev.nightjar.core.range.KeyRange;
 import dev.nightjar.core.watch.model.WatchCreate;
 import dev.nightjar.core.watch.model.WatchOptions;
 import dev.nightjar.core.watch.model.WatcherState;

@@ -8,7 +8,7 @@ import dev.nightjar.common.fs.DiskReads;
 import dev.nightjar.core.mvcc.KvView;
 import dev.nightjar.core.mvcc.RangeQuery;
 import dev.nightjar.core.mvcc.ReadView;
-import dev.nightjar.core.watch.model.KeyRange;
+import dev.nightjar.core.range.KeyRange;
 import dev.nightjar.server.rpc.ChunkSender;
 import dev.nightjar.server.rpc.ProtoEncoding;
 import dev.nightjar.wire.CallConnection;

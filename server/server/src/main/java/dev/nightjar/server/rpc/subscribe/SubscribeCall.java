@@ -9,10 +9,10 @@ import dev.nightjar.api.v1.SubscribeRequest;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.ProtoParser.TooManyElementsException;
 import dev.nightjar.core.auth.AuthView;
+import dev.nightjar.core.range.KeyRangeSet;
 import dev.nightjar.core.watch.WatchShard;
 import dev.nightjar.core.watch.WatcherQuota;
 import dev.nightjar.core.watch.WatcherReservation;
-import dev.nightjar.core.watch.model.KeyRangeSet;
 import dev.nightjar.core.watch.stats.ClientInfo;
 import dev.nightjar.server.rpc.Authorization;
 import dev.nightjar.server.rpc.ServerStreamCall;
@@ -41,7 +41,7 @@ final class SubscribeCall extends ServerStreamCall<SubscribeRequest> {
     protected Status malformed(InvalidProtocolBufferException cause) {
         return Status.INVALID_ARGUMENT.withDescription(
                 cause instanceof TooManyElementsException
-                        ? "ranges: must have from 1 to " + KeyRangeSet.MAX_RANGES + " elements"
+                        ? "ranges: must have from 1 to " + SubscribeOptions.MAX_RANGES + " elements"
                         : "request: not a valid SubscribeRequest: " + cause.getMessage());
     }
 

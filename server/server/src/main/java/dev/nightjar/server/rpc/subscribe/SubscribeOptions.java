@@ -9,8 +9,8 @@ import dev.nightjar.core.ApiError;
 import dev.nightjar.core.auth.Access;
 import dev.nightjar.core.auth.AuthView;
 import dev.nightjar.core.auth.Caller;
-import dev.nightjar.core.watch.model.KeyRange;
-import dev.nightjar.core.watch.model.KeyRangeSet;
+import dev.nightjar.core.range.KeyRange;
+import dev.nightjar.core.range.KeyRangeSet;
 import io.grpc.Status;
 import io.grpc.StatusException;
 import java.nio.ByteBuffer;
@@ -29,6 +29,9 @@ record SubscribeOptions(
         long bookmarkIntervalNanos,
         long changesAfter,
         @Nullable ResumeToken resumeToken) {
+    /** The largest number of ranges in a request. */
+    static final int MAX_RANGES = 128;
+
     private static final long MIN_BOOKMARK_MILLIS = 10;
     private static final long MAX_BOOKMARK_MILLIS = 3_600_000;
     private static final long DEFAULT_BOOKMARK_MILLIS = 10_000;
@@ -65,8 +68,8 @@ record SubscribeOptions(
 
     private static KeyRangeSet parseRanges(SubscribeRequest request, int maxKeyBytes) throws StatusException {
         int count = request.getRangesCount();
-        if (count == 0 || count > KeyRangeSet.MAX_RANGES) {
-            throw invalid("ranges", "must have from 1 to " + KeyRangeSet.MAX_RANGES + " elements, got " + count);
+        if (count == 0 || count > MAX_RANGES) {
+            throw invalid("ranges", "must have from 1 to " + MAX_RANGES + " elements, got " + count);
         }
         List<KeyRange> ranges = new ArrayList<>(count);
         long keyBytes = 0;

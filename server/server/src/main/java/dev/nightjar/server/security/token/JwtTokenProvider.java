@@ -12,10 +12,10 @@ import com.nimbusds.jose.JWSHeader;
 import com.nimbusds.jose.util.Base64URL;
 import com.nimbusds.jwt.JWTClaimsSet;
 import com.nimbusds.jwt.SignedJWT;
+import dev.nightjar.common.GoDuration;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.auth.Caller;
 import dev.nightjar.server.config.ConfigException;
-import dev.nightjar.server.config.GoDuration;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.text.ParseException;
@@ -105,8 +105,8 @@ final class JwtTokenProvider implements TokenProvider {
     private static Duration parseTtl(String text) throws ConfigException {
         try {
             return text.isEmpty() ? DEFAULT_TTL : GoDuration.parse(text);
-        } catch (ConfigException e) {
-            throw invalidOptions("ttl: " + e.getMessage());
+        } catch (IllegalArgumentException e) {
+            throw invalidOptions("ttl: parse error");
         }
     }
 

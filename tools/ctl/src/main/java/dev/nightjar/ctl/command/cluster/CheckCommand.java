@@ -5,9 +5,9 @@
 package dev.nightjar.ctl.command.cluster;
 
 import dev.nightjar.cli.ProgressBar;
+import dev.nightjar.common.GoDuration;
 import dev.nightjar.ctl.client.ConnectionOptions;
 import dev.nightjar.ctl.client.CtlException;
-import dev.nightjar.ctl.client.Durations;
 import dev.nightjar.ctl.client.ExitCode;
 import dev.nightjar.ctl.client.MemberHttpClient;
 import dev.nightjar.ctl.command.CommandGroup;
@@ -56,7 +56,7 @@ public final class CheckCommand extends CommandGroup {
         try (LoadGenerator generator = new LoadGenerator(console, context().connectionOptions(), prefix)) {
             console.err()
                     .print("Writing " + load.putsPerSecond() + " keys per second for "
-                            + Durations.format(duration.toNanos()) + "\n");
+                            + GoDuration.format(duration.toNanos()) + "\n");
             RateLimiter limiter = new RateLimiter(console, load.putsPerSecond(), duration);
             try (ProgressBar progress = ProgressBar.ofDuration(console.err(), "Writing", duration)) {
                 stats = generator.put(load.clients(), PERF_KEY_BYTES, PERF_VALUE_BYTES, () -> {

@@ -5,10 +5,10 @@
 package dev.nightjar.ctl.command.cluster;
 
 import dev.nightjar.api.etcdserverpb.DefragmentRequest;
+import dev.nightjar.common.GoDuration;
 import dev.nightjar.ctl.client.Connection;
 import dev.nightjar.ctl.client.ConnectionOptions;
 import dev.nightjar.ctl.client.CtlException;
-import dev.nightjar.ctl.client.Durations;
 import dev.nightjar.ctl.client.Endpoint;
 import dev.nightjar.ctl.client.ExitCode;
 import dev.nightjar.ctl.client.RpcErrors;
@@ -38,7 +38,7 @@ public final class DefragCommand extends CtlCommand {
         for (Endpoint endpoint : options.endpoints()) {
             long start = context.console().nanoTime().getAsLong();
             String error = defragment(options.withEndpoint(endpoint));
-            String took = Durations.format(context.console().nanoTime().getAsLong() - start);
+            String took = GoDuration.format(context.console().nanoTime().getAsLong() - start);
             if (error.isEmpty()) {
                 context.console()
                         .out()

@@ -2,7 +2,7 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.server.config;
+package dev.nightjar.common;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -58,7 +58,7 @@ class GoDurationTest {
         "-9223372036854775807ns, -9223372036854775807",
         "1h0.25m3.000000001s, 3618000000001",
     })
-    void parse_matches_go(String text, long nanos) throws ConfigException {
+    void parse_matches_go(String text, long nanos) {
         long tolerance = text.length() > 20 ? 1 : 0; // Go also rounds long fractions
 
         assertThat(GoDuration.parse(text).toNanos()).isBetween(nanos - tolerance, nanos);
@@ -85,11 +85,13 @@ class GoDurationTest {
                 "2562047h48m"
             })
     void parse_rejects_the_same_input_as_go(String text) {
-        assertThatThrownBy(() -> GoDuration.parse(text)).hasMessage("parse error");
+        assertThatThrownBy(() -> GoDuration.parse(text))
+                .isInstanceOf(IllegalArgumentException.class)
+                .hasMessageStartingWith("time: ");
     }
 
     @Test
-    void format_and_parse_round_trip() throws ConfigException {
+    void format_and_parse_round_trip() {
         long seed = Long.getLong("nightjar.seed", 1);
         Random random = new Random(seed);
         for (int i = 0; i < 10_000; i++) {

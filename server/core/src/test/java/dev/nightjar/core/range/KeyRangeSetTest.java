@@ -2,15 +2,13 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.core.watch.model;
+package dev.nightjar.core.range;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
 import dev.nightjar.core.watch.MemoryStore;
 import dev.nightjar.core.watch.RangeSets;
-import java.util.Collections;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -49,16 +47,6 @@ class KeyRangeSetTest {
         assertThat(Stream.of("a", "b", "b1", "c", "d", "d1", "e", "g", "h", "i", "k", "l", "m", "z")
                         .filter(key -> set.contains(MemoryStore.bytes(key).toByteArray())))
                 .containsExactly("b", "d", "d1", "g", "h", "k", "m", "z");
-    }
-
-    @Test
-    void number_of_ranges_is_limited() {
-        KeyRange range = RangeSets.parse("a").span();
-        assertThat(KeyRangeSet.of(Collections.nCopies(KeyRangeSet.MAX_RANGES, range))
-                        .size())
-                .isOne();
-        assertThatThrownBy(() -> KeyRangeSet.of(Collections.nCopies(KeyRangeSet.MAX_RANGES + 1, range)))
-                .isInstanceOf(IllegalArgumentException.class);
     }
 
     private static String text(KeyRange range) {

@@ -2,12 +2,13 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.core.watch.model;
+package dev.nightjar.core.range;
 
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.List;
+import java.util.NavigableSet;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -19,9 +20,6 @@ import org.jspecify.annotations.Nullable;
  * </pre>
  */
 public final class KeyRangeSet implements Comparable<KeyRangeSet> {
-    /** The largest number of ranges from which a set can be built. */
-    public static final int MAX_RANGES = 128;
-
     /** The set without keys, which cannot be watched. */
     public static final KeyRangeSet EMPTY = new KeyRangeSet(List.of());
 
@@ -37,15 +35,8 @@ public final class KeyRangeSet implements Comparable<KeyRangeSet> {
         return new KeyRangeSet(List.of(new KeyRange(range)));
     }
 
-    /**
-     * Returns the union of ranges, which may overlap and be in any order.
-     *
-     * @throws IllegalArgumentException if there are more than {@link #MAX_RANGES}
-     */
+    /** Returns the union of ranges, which may overlap and be in any order. */
     public static KeyRangeSet of(Collection<KeyRange> ranges) {
-        if (ranges.size() > MAX_RANGES) {
-            throw new IllegalArgumentException("at most " + MAX_RANGES + " ranges are allowed, got " + ranges.size());
-        }
         List<KeyRange> merged = new ArrayList<>();
         for (KeyRange range : ranges.stream().sorted(KeyRange::compare).toList()) {
             if (merged.isEmpty() || compareBounds(merged.getLast().upperBound(), range.key()) < 0) {
@@ -84,13 +75,41 @@ public final class KeyRangeSet implements Comparable<KeyRangeSet> {
     }
 
     public boolean contains(byte[] key) {
+        return find(key) != null;
+    }
+
+    /** Returns whether this set has every key of a request's range. For an empty range, it must have the first key. */
+    public boolean covers(byte[] key, byte[] rangeEnd) {
+        KeyRange wanted = KeyRange.of(key, rangeEnd);
+        if (wanted == null) {
+            return contains(key);
+        }
+        KeyRange range = find(wanted.key());
+        return range != null && (rangeEnd.length == 0 || compareBounds(range.upperBound(), wanted.upperBound()) >= 0);
+    }
+
+    /** Returns whether this set has all the keys. Costs one search per range touched, however many keys there are. */
+    public boolean covers(NavigableSet<byte[]> keys) {
+        byte[] key = keys.ceiling(new byte[0]);
+        while (key != null) {
+            KeyRange range = find(key);
+            if (range == null) {
+                return false;
+            }
+            byte[] end = range.upperBound();
+            key = end == null ? null : keys.ceiling(end);
+        }
+        return true;
+    }
+
+    private @Nullable KeyRange find(byte[] key) {
         int low = 0;
         int high = ranges.size() - 1;
         while (low <= high) {
             int middle = (low + high) >>> 1;
             KeyRange range = ranges.get(middle);
             if (range.contains(key)) {
-                return true;
+                return range;
             }
             if (Arrays.compareUnsigned(key, range.key()) < 0) {
                 high = middle - 1;
@@ -98,7 +117,7 @@ public final class KeyRangeSet implements Comparable<KeyRangeSet> {
                 low = middle + 1;
             }
         }
-        return false;
+        return null;
     }
 
     /** Returns the total length of the retained arrays. */

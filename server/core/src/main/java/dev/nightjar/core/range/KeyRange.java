@@ -2,7 +2,7 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.core.watch.model;
+package dev.nightjar.core.range;
 
 import java.util.Arrays;
 import java.util.Objects;

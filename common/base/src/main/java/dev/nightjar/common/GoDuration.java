@@ -2,7 +2,7 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.server.config;
+package dev.nightjar.common;
 
 import java.time.Duration;
 import java.util.regex.Matcher;
@@ -26,14 +26,18 @@ public final class GoDuration {
 
     private GoDuration() {}
 
-    /** Parses a duration. Only {@code 0} may omit the unit. */
-    public static Duration parse(String text) throws ConfigException {
+    /**
+     * Parses a duration. Only {@code 0} may omit the unit.
+     *
+     * @throws IllegalArgumentException with Go's error text, if the text is malformed or out of range
+     */
+    public static Duration parse(String text) {
         String unsigned = text.startsWith("-") || text.startsWith("+") ? text.substring(1) : text;
         if (unsigned.equals("0")) {
             return Duration.ZERO;
         }
         if (!DURATION.matcher(text).matches()) {
-            throw new ConfigException("parse error");
+            throw new IllegalArgumentException(describeParseError(text));
         }
         long nanos = 0;
         Matcher part = COMPONENT.matcher(unsigned);
@@ -42,13 +46,13 @@ public final class GoDuration {
                 nanos = Math.addExact(nanos, nanos(part.group(1), unitNanos(part.group(2))));
             }
         } catch (ArithmeticException e) {
-            throw new ConfigException("parse error");
+            throw new IllegalArgumentException(describeParseError(text), e);
         }
         return Duration.ofNanos(text.startsWith("-") ? -nanos : nanos);
     }
 
     /** Returns the error text of Go's {@code time.ParseDuration} for input that {@link #parse} rejects. */
-    static String describeParseError(String text) {
+    private static String describeParseError(String text) {
         String number = "[+-]?(?:\\d+\\.?\\d*|\\.\\d+)";
         Matcher unit = Pattern.compile(number + "([^\\d.]+).*").matcher(text);
         String reason;
@@ -133,7 +137,7 @@ public final class GoDuration {
             return;
         }
         String text = Long.toString(fraction);
-        out.append('.').repeat('0', digits - text.length());
+        out.append('.').append("0".repeat(digits - text.length()));
         int end = text.length();
         while (text.charAt(end - 1) == '0') {
             end--;

@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import dev.nightjar.api.authpb.Permission;
+import dev.nightjar.core.range.KeyRangeSet;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HexFormat;
@@ -23,7 +24,7 @@ import org.junit.jupiter.api.Test;
  * <p>Bounds have up to two bytes, each 0 or 1. A gap between grants starts at a bound or right after a single key, so
  * it contains a key of up to three bytes, and checking those keys is exhaustive.
  */
-class KeyRangesTest {
+class GrantedRangesTest {
     private static final List<byte[]> BOUNDS = keys(2);
     private static final List<byte[]> KEYS = keys(3);
 
@@ -36,12 +37,9 @@ class KeyRangesTest {
         for (int round = 0; round < 20_000; round++) {
             List<Permission> grants = new ArrayList<>();
             while (random.nextInt(5) > 0) {
-                Permission grant = range();
-                if (KeyRanges.isValid(grant.getKey(), grant.getRangeEnd())) {
-                    grants.add(grant);
-                }
+                grants.add(range());
             }
-            KeyRanges ranges = KeyRanges.of(grants);
+            KeyRangeSet ranges = AuthUser.union(grants);
             NavigableSet<byte[]> keySet = new TreeSet<>(Arrays::compareUnsigned);
             KEYS.stream().filter(key -> random.nextInt(5) == 0).forEach(keySet::add);
             assertThat(ranges.covers(keySet))
@@ -101,7 +99,7 @@ class KeyRangesTest {
     }
 
     private static List<String> text(List<Permission> grants) {
-        return grants.stream().map(KeyRangesTest::text).toList();
+        return grants.stream().map(GrantedRangesTest::text).toList();
     }
 
     private static String text(Permission range) {
