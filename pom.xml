@@ -28,6 +28,9 @@
     <module>server/launcher</module>
     <module>tests/testkit</module>
     <module>build-support/published</module>
+    <module>libraries/store</module>
+    <module>libraries/rpc</module>
+    <module>libraries/client</module>
     <module>libraries/embedded</module>
     <module>libraries/junit</module>
     <module>tools/ctl</module>
@@ -39,6 +42,7 @@
     <!-- Pass -Dspotless.goal=apply to reformat the sources instead of failing the build. -->
     <spotless.goal>check</spotless.goal>
     <maven.compiler.release>25</maven.compiler.release>
+    <maven.compiler.testRelease>25</maven.compiler.testRelease>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <project.build.outputTimestamp>2026-12-26T00:00:00Z</project.build.outputTimestamp>
 
@@ -170,6 +174,21 @@
       <dependency>
         <groupId>dev.nightjar</groupId>
         <artifactId>nightjar-testkit</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.nightjar</groupId>
+        <artifactId>nightjar-store</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.nightjar</groupId>
+        <artifactId>nightjar-rpc</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.nightjar</groupId>
+        <artifactId>nightjar-client</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>

@@ -11,7 +11,7 @@ java=$jdk/bin/java
 jar=$root/bench/target/dist/nightjar-bench.jar
 
 jar_is_current() {
-  local sources=("$root"/{common/*,server/{consensus,core},tools/cli-support,bench}/{pom.xml,src/main})
+  local sources=("$root"/{common/*,server/{consensus,core},libraries/{store,rpc,client},tools/cli-support,bench}/{pom.xml,src/main})
   [ -e "$jar" ] && [ -z "$(find "$root/pom.xml" "${sources[@]}" -newer "$jar" -print -quit)" ]
 }
 
@@ -20,7 +20,7 @@ build_jar() {
   mkdir -p "${log%/*}"
   printf 'bench: building; this takes a few minutes (log: %s)\n' "$log" >&2
   if ! (cd "$root" && JAVA_HOME=$jdk ./mvnw -B -Pdist -Dmaven.test.skip=true -Dspotless.skip=true \
-    -Dcheckstyle.skip=true -pl bench -am package) >"$log" 2>&1 </dev/null; then
+    -Dcheckstyle.skip=true -Dmaven.javadoc.skip=true -pl bench -am package) >"$log" 2>&1 </dev/null; then
     rm -f "$jar"
     printf 'bench: the build failed:\n' >&2
     grep -m 20 '^\[ERROR\] ' "$log" >&2 || tail -n 20 "$log" >&2

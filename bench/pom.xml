@@ -39,6 +39,14 @@
       <artifactId>nightjar-core</artifactId>
     </dependency>
     <dependency>
+      <groupId>dev.nightjar</groupId>
+      <artifactId>nightjar-client</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.etcd</groupId>
+      <artifactId>jetcd-core</artifactId>
+    </dependency>
+    <dependency>
       <groupId>io.grpc</groupId>
       <artifactId>grpc-netty</artifactId>
     </dependency>

@@ -13,7 +13,7 @@
   <artifactId>nightjar-published</artifactId>
   <packaging>pom</packaging>
   <name>Nightjar published parent</name>
-  <description>Shared build configuration of the two published artifacts. See docs/internals/embedding.md.</description>
+  <description>Shared build configuration of the published artifacts. See docs/internals/embedding.md.</description>
 
   <developers>
     <developer>
@@ -22,8 +22,11 @@
   </developers>
 
   <properties>
-    <!-- Lets Java 17 and 21 load the API. The server itself requires Java 25. -->
+    <!-- Only the embedded server requires Java 25. -->
     <maven.compiler.release>17</maven.compiler.release>
+    <!-- Where the bundled classes go. Each module also sets nightjar.package, which becomes its module name. -->
+    <nightjar.relocated>dev.nightjar.internal</nightjar.relocated>
+    <nightjar.relocated.slf4j>${nightjar.relocated}.org.slf4j</nightjar.relocated.slf4j>
   </properties>
 
   <build>
@@ -68,95 +71,99 @@
                   </relocation>
                   <relocation>
                     <pattern>dev.nightjar.api.</pattern>
-                    <shadedPattern>dev.nightjar.internal.api.</shadedPattern>
+                    <shadedPattern>${nightjar.relocated}.api.</shadedPattern>
                   </relocation>
                   <relocation>
                     <pattern>dev.nightjar.common.</pattern>
-                    <shadedPattern>dev.nightjar.internal.common.</shadedPattern>
+                    <shadedPattern>${nightjar.relocated}.common.</shadedPattern>
+                  </relocation>
+                  <relocation>
+                    <pattern>dev.nightjar.rpc.</pattern>
+                    <shadedPattern>${nightjar.relocated}.rpc.</shadedPattern>
                   </relocation>
                   <relocation>
                     <pattern>dev.nightjar.wire.</pattern>
-                    <shadedPattern>dev.nightjar.internal.wire.</shadedPattern>
+                    <shadedPattern>${nightjar.relocated}.wire.</shadedPattern>
                   </relocation>
                   <relocation>
                     <pattern>dev.nightjar.consensus.</pattern>
-                    <shadedPattern>dev.nightjar.internal.consensus.</shadedPattern>
+                    <shadedPattern>${nightjar.relocated}.consensus.</shadedPattern>
                   </relocation>
                   <relocation>
                     <pattern>dev.nightjar.core.</pattern>
-                    <shadedPattern>dev.nightjar.internal.core.</shadedPattern>
+                    <shadedPattern>${nightjar.relocated}.core.</shadedPattern>
                   </relocation>
                   <relocation>
                     <pattern>dev.nightjar.server.</pattern>
-                    <shadedPattern>dev.nightjar.internal.server.</shadedPattern>
+                    <shadedPattern>${nightjar.relocated}.server.</shadedPattern>
                   </relocation>
                   <relocation>
                     <pattern>dev.nightjar.embedded.</pattern>
-                    <shadedPattern>dev.nightjar.internal.embedded.</shadedPattern>
+                    <shadedPattern>${nightjar.relocated}.embedded.</shadedPattern>
                   </relocation>
                   <relocation>
                     <pattern>dev.nightjar.testkit.</pattern>
-                    <shadedPattern>dev.nightjar.internal.testkit.</shadedPattern>
+                    <shadedPattern>${nightjar.relocated}.testkit.</shadedPattern>
                   </relocation>
                   <relocation>
                     <pattern>at.favre</pattern>
-                    <shadedPattern>dev.nightjar.internal.at.favre</shadedPattern>
+                    <shadedPattern>${nightjar.relocated}.at.favre</shadedPattern>
                   </relocation>
                   <relocation>
                     <pattern>com.alipay</pattern>
-                    <shadedPattern>dev.nightjar.internal.com.alipay</shadedPattern>
+                    <shadedPattern>${nightjar.relocated}.com.alipay</shadedPattern>
                   </relocation>
                   <relocation>
                     <pattern>com.codahale</pattern>
-                    <shadedPattern>dev.nightjar.internal.com.codahale</shadedPattern>
+                    <shadedPattern>${nightjar.relocated}.com.codahale</shadedPattern>
                   </relocation>
                   <relocation>
                     <pattern>com.google</pattern>
-                    <shadedPattern>dev.nightjar.internal.com.google</shadedPattern>
+                    <shadedPattern>${nightjar.relocated}.com.google</shadedPattern>
                   </relocation>
                   <relocation>
                     <pattern>com.lmax</pattern>
-                    <shadedPattern>dev.nightjar.internal.com.lmax</shadedPattern>
+                    <shadedPattern>${nightjar.relocated}.com.lmax</shadedPattern>
                   </relocation>
                   <relocation>
                     <pattern>com.nimbusds</pattern>
-                    <shadedPattern>dev.nightjar.internal.com.nimbusds</shadedPattern>
+                    <shadedPattern>${nightjar.relocated}.com.nimbusds</shadedPattern>
                   </relocation>
                   <relocation>
                     <pattern>io.grpc</pattern>
-                    <shadedPattern>dev.nightjar.internal.io.grpc</shadedPattern>
+                    <shadedPattern>${nightjar.relocated}.io.grpc</shadedPattern>
                   </relocation>
                   <relocation>
                     <pattern>io.netty</pattern>
-                    <shadedPattern>dev.nightjar.internal.io.netty</shadedPattern>
+                    <shadedPattern>${nightjar.relocated}.io.netty</shadedPattern>
                   </relocation>
                   <relocation>
                     <pattern>io.opentelemetry</pattern>
-                    <shadedPattern>dev.nightjar.internal.io.opentelemetry</shadedPattern>
+                    <shadedPattern>${nightjar.relocated}.io.opentelemetry</shadedPattern>
                   </relocation>
                   <relocation>
                     <pattern>io.perfmark</pattern>
-                    <shadedPattern>dev.nightjar.internal.io.perfmark</shadedPattern>
+                    <shadedPattern>${nightjar.relocated}.io.perfmark</shadedPattern>
                   </relocation>
                   <relocation>
                     <pattern>io.prometheus</pattern>
-                    <shadedPattern>dev.nightjar.internal.io.prometheus</shadedPattern>
+                    <shadedPattern>${nightjar.relocated}.io.prometheus</shadedPattern>
                   </relocation>
                   <relocation>
                     <pattern>org.apache.commons</pattern>
-                    <shadedPattern>dev.nightjar.internal.org.apache.commons</shadedPattern>
+                    <shadedPattern>${nightjar.relocated}.org.apache.commons</shadedPattern>
                   </relocation>
                   <relocation>
                     <pattern>org.pcollections</pattern>
-                    <shadedPattern>dev.nightjar.internal.org.pcollections</shadedPattern>
+                    <shadedPattern>${nightjar.relocated}.org.pcollections</shadedPattern>
                   </relocation>
                   <relocation>
                     <pattern>org.slf4j</pattern>
-                    <shadedPattern>dev.nightjar.internal.org.slf4j</shadedPattern>
+                    <shadedPattern>${nightjar.relocated.slf4j}</shadedPattern>
                   </relocation>
                   <relocation>
                     <pattern>org.snakeyaml</pattern>
-                    <shadedPattern>dev.nightjar.internal.org.snakeyaml</shadedPattern>
+                    <shadedPattern>${nightjar.relocated}.org.snakeyaml</shadedPattern>
                   </relocation>
                 </relocations>
                 <filters>
@@ -167,6 +174,7 @@
                       <include>**/*.class</include>
                       <include>dev/nightjar/**</include>
                       <include>META-INF/services/com.alipay.sofa.jraft.*Factory</include>
+                      <include>META-INF/services/dev.nightjar.*</include>
                       <include>META-INF/services/io.grpc.*</include>
                       <include>META-INF/services/io.opentelemetry.sdk.common.*</include>
                       <include>META-INF/services/org.junit.*</include>
@@ -180,13 +188,7 @@
                 </filters>
                 <transformers>
                   <transformer implementation="org.apache.maven.plugins.shade.resource.ServicesResourceTransformer"/>
-                  <transformer implementation="org.apache.maven.plugins.shade.resource.ManifestResourceTransformer">
-                    <manifestEntries>
-                      <Automatic-Module-Name>${nightjar.package}</Automatic-Module-Name>
-                      <Implementation-Title>${project.artifactId}</Implementation-Title>
-                      <Implementation-Version>${project.version}</Implementation-Version>
-                    </manifestEntries>
-                  </transformer>
+                  <transformer implementation="org.apache.maven.plugins.shade.resource.ManifestResourceTransformer"/>
                   <transformer implementation="org.apache.maven.plugins.shade.resource.IncludeResourceTransformer">
                     <resource>META-INF/LICENSE</resource>
                     <file>${project.basedir}/../../LICENSE</file>
@@ -205,6 +207,14 @@
         <configuration>
           <!-- Otherwise a second build would shade the shaded jar. -->
           <forceCreation>true</forceCreation>
+          <archive>
+            <addMavenDescriptor>false</addMavenDescriptor>
+            <manifestEntries>
+              <Automatic-Module-Name>${nightjar.package}</Automatic-Module-Name>
+              <Implementation-Title>${project.artifactId}</Implementation-Title>
+              <Implementation-Version>${project.version}</Implementation-Version>
+            </manifestEntries>
+          </archive>
         </configuration>
       </plugin>
       <plugin>
@@ -249,7 +259,7 @@
         <artifactId>maven-javadoc-plugin</artifactId>
         <version>3.12.0</version>
         <configuration>
-          <excludePackageNames>dev.nightjar.embedded:dev.nightjar.internal.*:dev.nightjar.junit.*</excludePackageNames>
+          <excludePackageNames>dev.nightjar.internal.*:dev.nightjar.junit.*</excludePackageNames>
           <doclint>all,-missing</doclint>
           <failOnWarnings>true</failOnWarnings>
           <legacyMode>true</legacyMode>

@@ -14,6 +14,11 @@
   <name>Nightjar base</name>
   <description>Building blocks shared by the other modules: executors, throttling and certificate handling.</description>
 
+  <properties>
+    <!-- Bundled into the client. -->
+    <maven.compiler.release>17</maven.compiler.release>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>org.slf4j</groupId>

@@ -14,6 +14,11 @@
   <name>Nightjar protocol</name>
   <description>The messages and services of the etcd v3 API, and the code generated from them.</description>
 
+  <properties>
+    <!-- Bundled into the client. -->
+    <maven.compiler.release>17</maven.compiler.release>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>com.google.protobuf</groupId>

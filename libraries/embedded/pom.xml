@@ -15,10 +15,14 @@
   <description>An etcd-compatible server and watchable key-value store that runs inside your JVM.</description>
 
   <properties>
-    <nightjar.package>dev.nightjar</nightjar.package>
+    <nightjar.package>dev.nightjar.embedded</nightjar.package>
   </properties>
 
   <dependencies>
+    <dependency>
+      <groupId>dev.nightjar</groupId>
+      <artifactId>nightjar-store</artifactId>
+    </dependency>
     <dependency>
       <groupId>org.slf4j</groupId>
       <artifactId>slf4j-api</artifactId>
@@ -64,6 +68,7 @@
               <minimizeJar>true</minimizeJar>
               <artifactSet>
                 <excludes>
+                  <exclude>dev.nightjar:nightjar-store</exclude>
                   <!-- Native code -->
                   <exclude>io.netty:netty-tcnative-*</exclude>
                   <exclude>io.netty:netty-transport-*-epoll</exclude>
@@ -82,13 +87,6 @@
                 </excludes>
               </artifactSet>
               <filters combine.children="append">
-                <filter>
-                  <!-- Added below, without relocation. -->
-                  <artifact>dev.nightjar:nightjar-embedded</artifact>
-                  <excludes>
-                    <exclude>dev/nightjar/internal/**</exclude>
-                  </excludes>
-                </filter>
                 <filter>
                   <artifact>com.alipay.sofa:jraft-core</artifact>
                   <excludes>
@@ -125,15 +123,6 @@
                 </filter>
               </filters>
               <transformers combine.children="append">
-                <!-- These two refer to the host's org.slf4j and to the real java.util.logging.Logger. -->
-                <transformer implementation="org.apache.maven.plugins.shade.resource.IncludeResourceTransformer">
-                  <resource>dev/nightjar/internal/log/HostLogger.class</resource>
-                  <file>${project.build.outputDirectory}/dev/nightjar/internal/log/HostLogger.class</file>
-                </transformer>
-                <transformer implementation="org.apache.maven.plugins.shade.resource.IncludeResourceTransformer">
-                  <resource>dev/nightjar/internal/log/JulLogger.class</resource>
-                  <file>${project.build.outputDirectory}/dev/nightjar/internal/log/JulLogger.class</file>
-                </transformer>
                 <transformer implementation="org.apache.maven.plugins.shade.resource.IncludeResourceTransformer">
                   <resource>META-INF/services/dev.nightjar.internal.org.slf4j.spi.SLF4JServiceProvider</resource>
                   <file>${project.basedir}/src/main/shade/slf4j-provider</file>
@@ -165,8 +154,8 @@
           <artifactId>nightjar-server</artifactId>
         </dependency>
         <dependency>
-          <groupId>org.pcollections</groupId>
-          <artifactId>pcollections</artifactId>
+          <groupId>dev.nightjar</groupId>
+          <artifactId>nightjar-rpc</artifactId>
         </dependency>
       </dependencies>
     </profile>

@@ -16,12 +16,18 @@
 
   <properties>
     <nightjar.package>dev.nightjar.junit</nightjar.package>
+    <maven.compiler.testRelease>17</maven.compiler.testRelease>
   </properties>
 
   <dependencies>
     <dependency>
       <groupId>dev.nightjar</groupId>
       <artifactId>nightjar-embedded</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>dev.nightjar</groupId>
+      <artifactId>nightjar-client</artifactId>
+      <scope>test</scope>
     </dependency>
     <dependency>
       <groupId>ch.qos.logback</groupId>
@@ -63,7 +69,7 @@
         <artifactId>maven-surefire-plugin</artifactId>
         <executions>
           <execution>
-            <!-- Runs the tests as a user would: against the two shaded jars, without JVM flags. -->
+            <!-- Runs the tests as a user would: against the published jars, without JVM flags. -->
             <id>default-test</id>
             <phase>integration-test</phase>
             <configuration>
@@ -77,6 +83,7 @@
                 <exclude>dev.nightjar:nightjar-consensus</exclude>
                 <exclude>dev.nightjar:nightjar-core</exclude>
                 <exclude>dev.nightjar:nightjar-server</exclude>
+                <exclude>dev.nightjar:nightjar-rpc</exclude>
                 <exclude>dev.nightjar:nightjar-testkit</exclude>
                 <exclude>dev.nightjar:nightjar-embedded:jar:unshaded:*</exclude>
               </classpathDependencyExcludes>

@@ -54,6 +54,13 @@
     </dependency>
     <dependency>
       <groupId>dev.nightjar</groupId>
+      <artifactId>nightjar-client</artifactId>
+      <version>${project.version}</version>
+      <classifier>unshaded</classifier>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>dev.nightjar</groupId>
       <artifactId>nightjar-ctl</artifactId>
       <scope>test</scope>
     </dependency>
@@ -181,6 +188,8 @@
                 <include>dev/nightjar/verify/SmokeTest.java</include>
                 <include>dev/nightjar/verify/check/*Test.java</include>
                 <include>dev/nightjar/verify/layering/*Test.java</include>
+                <include>dev/nightjar/verify/recipes/*Test.java</include>
+                <include>dev/nightjar/verify/store/*Test.java</include>
                 <include>dev/nightjar/verify/subscribe/SubscribeModelTest.java</include>
               </includes>
             </configuration>

@@ -21,6 +21,10 @@
     </dependency>
     <dependency>
       <groupId>dev.nightjar</groupId>
+      <artifactId>nightjar-rpc</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>dev.nightjar</groupId>
       <artifactId>nightjar-cli-support</artifactId>
     </dependency>
     <dependency>

@@ -92,7 +92,7 @@ public final class ThreadTracker {
                     thread.join(JOIN_POLL_MILLIS); // join(Duration) throws for a thread that is just starting
                 }
                 if (thread.isAlive()) {
-                    LOG.atWarn().addKeyValue("thread", thread.getName()).log("a thread did not stop in time");
+                    LOG.warn("a thread did not stop in time: {}", thread.getName());
                     break;
                 }
             } catch (InterruptedException e) {

@@ -11,6 +11,7 @@ import dev.nightjar.UnavailableException;
 import dev.nightjar.junit.internal.Protocol.Failure;
 import dev.nightjar.junit.internal.Protocol.Request;
 import dev.nightjar.junit.internal.Protocol.Response;
+import dev.nightjar.embedded.EmbeddedServer;
 import java.io.BufferedReader;
 import java.io.File;
 import java.io.IOException;
@@ -117,7 +118,7 @@ final class ChildProcess {
         Class<?> hostSlf4j = Class.forName(
                 String.join(".", "org", "slf4j", "LoggerFactory"), false, Nightjar.class.getClassLoader());
         Set<String> entries = new LinkedHashSet<>();
-        for (Class<?> type : List.of(ChildMain.class, Nightjar.class, hostSlf4j)) {
+        for (Class<?> type : List.of(ChildMain.class, Nightjar.class, EmbeddedServer.class, hostSlf4j)) {
             entries.add(location(type).toString());
         }
         if (Files.isDirectory(location(Nightjar.class))) {

@@ -11,7 +11,7 @@ import java.util.logging.SimpleFormatter;
 
 /**
  * Replaces {@link Logger} in the bundled libraries (gRPC, OpenTelemetry, protobuf), so that they neither print nor
- * register loggers in the host's java.util.logging. The server reports their failures itself, so their lines of level
+ * register loggers in the host's java.util.logging. Nightjar reports their failures itself, so their lines of level
  * INFO and above go to SLF4J at TRACE. Thread-safe.
  */
 public final class JulLogger extends Logger {
