@@ -181,6 +181,9 @@ public interface Store {
      */
     LocalCache cache(Subscription subscription);
 
+    /** Returns whether the client or embedded server has been closed, after which every request fails. */
+    boolean isClosed();
+
     /** Returns a view whose requests do not block. */
     AsyncStore async();
 

@@ -189,6 +189,11 @@ public final class RpcStore implements Store {
     }
 
     @Override
+    public boolean isClosed() {
+        return rpc.threads().isClosed();
+    }
+
+    @Override
     public AsyncStore async() {
         return new Async();
     }

@@ -1,0 +1,230 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.recipes;
+
+import dev.nightjar.Bytes;
+import dev.nightjar.KeyValue;
+import dev.nightjar.LeaseNotFoundException;
+import dev.nightjar.NightjarException;
+import dev.nightjar.Op;
+import dev.nightjar.OutcomeUnknownException;
+import dev.nightjar.Result;
+import dev.nightjar.Store;
+import dev.nightjar.UnavailableException;
+import dev.nightjar.WatchListener;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * One attempt to acquire a lock or leadership, from creating its key to deleting it. Thread-safe.
+ *
+ * <p>All requests are made in sequence by the contender's own thread. The caller waits only for signals, so a timeout,
+ * an interrupt or the end of the session takes effect at once, and does not make the outcome of a write unknown. The
+ * thread watches its own key and that of its predecessor, so a release wakes one waiter.
+ */
+final class Contender {
+    private static final Logger LOG = LoggerFactory.getLogger(Contender.class);
+
+    private final Session session;
+    private final Store store;
+    private final QueueLayout layout;
+    private final Bytes key;
+    private final Bytes value;
+
+    /** It is known whether the contender has to wait, or it has ended. */
+    private final Signal checked = new Signal();
+
+    /** The contender is first in the queue, or has ended. */
+    private final Signal decided = new Signal();
+
+    private final Signal ended = new Signal();
+    private final Signal lost = new Signal();
+    private final Signal cleanedUp = new Signal();
+
+    /** The create revision of the key; 0 while there is none. Constant once acquired. */
+    private volatile long revision;
+
+    private volatile boolean acquired;
+    private volatile @Nullable RuntimeException failure;
+
+    private Contender(Session session, QueueLayout layout, Bytes value) {
+        this.session = session;
+        this.layout = layout;
+        this.value = value;
+        store = session.store();
+        key = layout.key(session.leaseId());
+    }
+
+    static Contender start(Session session, QueueLayout layout, Bytes value) {
+        Contender contender = new Contender(session, layout, value);
+        Threads.create("lock", contender::run).start();
+        return contender;
+    }
+
+    /** Waits to be first, and otherwise leaves the queue. Returns false after the timeout or {@link #cancel}. */
+    boolean acquire(long timeoutNanos) throws InterruptedException {
+        long graceEnd;
+        try {
+            decided.await(timeoutNanos);
+            graceEnd = System.nanoTime() + Session.GRACE_NANOS;
+            checked.await(Session.GRACE_NANOS);
+        } catch (InterruptedException e) {
+            cancel();
+            throw e;
+        }
+        boolean responded = checked.hasFired();
+        if (acquired && session.isValid()) {
+            return true;
+        }
+        cancel();
+        if (!session.isValid()) {
+            throw session.lostException();
+        }
+        RuntimeException error = failure;
+        if (error != null) {
+            throw error;
+        }
+        if (!responded) {
+            throw new UnavailableException("timed out before the store told who holds \"" + layout.name() + "\"", null);
+        }
+        cleanedUp.await(graceEnd - System.nanoTime());
+        return false;
+    }
+
+    Session session() {
+        return session;
+    }
+
+    Bytes key() {
+        return key;
+    }
+
+    long revision() {
+        return revision;
+    }
+
+    Signal decided() {
+        return decided;
+    }
+
+    Signal lost() {
+        return lost;
+    }
+
+    Signal ended() {
+        return ended;
+    }
+
+    void cancel() {
+        ended.fire();
+        decided.fire();
+        checked.fire();
+    }
+
+    void release() {
+        cancel();
+        cleanedUp.awaitUninterruptibly(Session.GRACE_NANOS);
+    }
+
+    void lose() {
+        if (!ended.hasFired()) {
+            cancel();
+            lost.fire();
+        }
+    }
+
+    private void run() {
+        WatchListener.Registration sessionListener = session.ended().onFire(this::lose);
+        LockKeys.Claim claim = new LockKeys.Claim(key, new Signal(), ended);
+        if (session.lockKeys().add(claim)) {
+            checked.fire();
+        }
+        try {
+            Signal.awaitAny(claim.granted(), ended);
+            while (!ended.hasFired()) {
+                step();
+            }
+        } catch (LeaseNotFoundException e) {
+            session.lose("its lease was revoked or has expired");
+        } catch (RuntimeException e) {
+            failure = e;
+        } finally {
+            lose();
+            sessionListener.close();
+            deleteKey();
+            session.lockKeys().remove(claim);
+            cleanedUp.fire();
+        }
+    }
+
+    private void step() {
+        Op.Range read = Op.range(layout.range()).withKeysOnly();
+        try {
+            follow(revision == 0 ? enqueue(read) : store.range(read));
+        } catch (NightjarException e) {
+            if (e instanceof OutcomeUnknownException) {
+                suspectKey();
+            } else if (!acquired && !(e instanceof UnavailableException)) {
+                throw e; // a holder keeps the lock even if it cannot watch its key
+            }
+            LOG.debug("retrying a request for \"{}\"", key, e);
+            ended.awaitUninterruptibly(Session.RETRY_NANOS);
+        }
+    }
+
+    private Result.Range enqueue(Op.Range read) {
+        Result.Txn result = store.txn(Op.when(LockKeys.createdAt(key, 0))
+                .then(Op.put(key, value).withLease(session.leaseId()), read)
+                .orElse(read));
+        if (result.succeeded()) {
+            revision = result.revision();
+        }
+        return (Result.Range) result.results().get(result.results().size() - 1);
+    }
+
+    /** Acts on the state of the queue, and returns when it has to be read again. */
+    private void follow(Result.Range state) {
+        List<KeyValue> queue = layout.contenders(state.entries());
+        int position = queue.stream().map(KeyValue::key).toList().indexOf(key);
+        if (position < 0 || queue.get(position).createRevision() != revision) {
+            if (acquired) {
+                lose();
+                return;
+            }
+            revision = 0;
+            if (position >= 0) { // left by an earlier write; a deletion of it may be in flight
+                store.txn(LockKeys.deletion(key, queue.get(position).createRevision()));
+            }
+        } else if (position == 0) {
+            acquired = true;
+            decided.fire();
+            checked.fire();
+            DeletionWatch.await(store, List.of(key), state.revision(), ended);
+        } else {
+            checked.fire();
+            DeletionWatch.await(store, List.of(queue.get(position - 1).key(), key), state.revision(), ended);
+        }
+    }
+
+    /** The key of a lost session is left to its lease, which gives the holder time to stop. */
+    private void deleteKey() {
+        if (revision != 0 && session.isValid()) {
+            try {
+                store.txn(LockKeys.deletion(key, revision));
+            } catch (NightjarException e) {
+                LOG.debug("cannot delete \"{}\"; the session tries again", key, e);
+                suspectKey();
+            }
+        }
+    }
+
+    private void suspectKey() {
+        if (!session.lockKeys().suspect(key)) {
+            session.lose("too many writes of lock keys had an unknown outcome");
+        }
+    }
+}

@@ -1,0 +1,176 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.recipes;
+
+import dev.nightjar.Bytes;
+import dev.nightjar.KeyValue;
+import dev.nightjar.Store;
+import dev.nightjar.UnavailableException;
+import dev.nightjar.WatchListener;
+import java.time.Duration;
+import java.util.Collection;
+import java.util.Objects;
+import java.util.Optional;
+
+/**
+ * Elects the candidate that has waited longest. Compatible with {@code etcdctl elect} and etcd's Election service. A
+ * service normally {@linkplain #join joins} once. Each campaign has a {@link Session} of its own. Thread-safe.
+ *
+ * <p><b>Suspended connection.</b> The leader stays in office, and candidates keep their positions.
+ *
+ * <p><b>Lost session.</b> The leader is {@linkplain Ownership#onLost notified}, and {@link #campaign} throws. A
+ * candidate that has joined queues again with a new session.
+ */
+public final class LeaderElection {
+    private final Store store;
+    private final QueueLayout layout;
+    private final Duration ttl;
+
+    /**
+     * A leader as others see it.
+     *
+     * @param key its {@linkplain Ownership#key key}
+     * @param value what it campaigned with or last proclaimed, such as its address
+     * @param token its {@linkplain Ownership#token fencing token}
+     */
+    public record Leader(Bytes key, String value, long token) {}
+
+    /** The callbacks of a candidate. They alternate, do not overlap, and may use the store. */
+    public interface Listener {
+        /**
+         * Begins a term, which continues after this returns. It may instead do the leader's work until its thread is
+         * interrupted, at the end of the term. If it throws, the term ends.
+         *
+         * @throws InterruptedException if it was interrupted
+         */
+        void onElected(Leadership leadership) throws InterruptedException;
+
+        /** Ends a term, for whatever reason, once {@link #onElected} has returned. Stop the leader's work here. */
+        void onRevoked();
+    }
+
+    /** Like {@link #LeaderElection(Store, String, Duration)}, with {@link Session#DEFAULT_TTL}. */
+    public LeaderElection(Store store, String name) {
+        this(store, name, Session.DEFAULT_TTL);
+    }
+
+    /**
+     * Creates a handle, without a request.
+     *
+     * @param name the keys directly under {@code name/} are reserved for the election
+     * @param ttl the time to live of a candidate's session
+     * @throws IllegalArgumentException if the name is empty or {@code ttl} is not positive
+     */
+    public LeaderElection(Store store, String name, Duration ttl) {
+        this.store = Objects.requireNonNull(store, "store");
+        this.ttl = SessionLoop.checkTtl(ttl);
+        layout = new QueueLayout(name);
+    }
+
+    /**
+     * Waits to be elected for one term.
+     *
+     * @throws InterruptedException if the thread is interrupted; the candidate is withdrawn
+     * @throws UnavailableException if no session can be opened
+     * @throws SessionLostException if the session is lost first
+     */
+    public Leadership campaign(String value) throws InterruptedException {
+        Bytes bytes = Bytes.of(value);
+        Session session = openSession();
+        boolean elected = false;
+        try {
+            Contender contender = Contender.start(session, layout, bytes);
+            elected = contender.acquire(Long.MAX_VALUE);
+            if (!elected) {
+                throw session.lostException();
+            }
+            return new Leadership(contender);
+        } finally {
+            if (!elected) {
+                session.close();
+            }
+        }
+    }
+
+    private Session openSession() throws InterruptedException {
+        try {
+            return Session.open(store, ttl);
+        } catch (UnavailableException e) {
+            if (Thread.interrupted()) {
+                throw new InterruptedException("interrupted while opening a session");
+            }
+            throw e;
+        }
+    }
+
+    /**
+     * Campaigns in the background, and again a second after each term or failure, until the handle or the store is
+     * closed. Does not wait for the store; failures are logged.
+     *
+     * @return a handle that withdraws the candidate. A leader resigns after {@link Listener#onRevoked} has returned;
+     *     closing waits up to ten seconds for that, unless a callback does it
+     */
+    public WatchListener.Registration join(String value, Listener listener) {
+        Objects.requireNonNull(listener, "listener");
+        Bytes bytes = Bytes.of(value);
+        SessionLoop loop = new SessionLoop();
+        loop.start("candidate", store, ttl, null, session -> {
+            Contender contender = Contender.start(session, layout, bytes);
+            Signal.awaitAny(contender.decided(), loop.stopSignal());
+            if (!loop.stopSignal().hasFired() && contender.acquire(0)) {
+                lead(contender, listener, loop);
+            }
+        });
+        return loop;
+    }
+
+    private static void lead(Contender contender, Listener listener, SessionLoop loop) {
+        Signal failed = new Signal();
+        Signal returned = new Signal();
+        Runnable elected = () -> {
+            boolean succeeded = false;
+            try {
+                listener.onElected(new Leadership(contender));
+                succeeded = true;
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
+            } finally {
+                if (!succeeded) {
+                    failed.fire();
+                }
+            }
+        };
+        Thread leader = loop.fork("leader", elected, returned);
+        Signal.awaitAny(contender.ended(), failed, loop.stopSignal());
+        leader.interrupt();
+        Signal.awaitAny(returned);
+        listener.onRevoked();
+    }
+
+    /**
+     * Reads the current leader, or an empty optional if there is no candidate.
+     *
+     * @throws UnavailableException if the connection is suspended for the request timeout
+     */
+    public Optional<Leader> leader() {
+        return leaderOf(store.range(layout.range()).entries());
+    }
+
+    /**
+     * Follows the leader and its value. An observer may be behind; only {@link Leadership} entitles to act as leader.
+     *
+     * @return a handle that stops observing
+     * @throws UnavailableException if the first read times out
+     */
+    public WatchListener.Registration observe(Observer<Optional<Leader>> observer) {
+        return RangeView.observe(store, layout.range(), this::leaderOf, observer);
+    }
+
+    private Optional<Leader> leaderOf(Collection<KeyValue> entries) {
+        return layout.contenders(entries).stream()
+                .findFirst()
+                .map(entry -> new Leader(entry.key(), entry.value().toString(), entry.createRevision()));
+    }
+}

@@ -1,0 +1,39 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.recipes;
+
+import dev.nightjar.Bytes;
+import dev.nightjar.Op;
+import dev.nightjar.UnavailableException;
+
+/** One term of the leader of a {@link LeaderElection}. Close it even if it was lost. Thread-safe. */
+public final class Leadership extends Ownership {
+    Leadership(Contender contender) {
+        super(contender);
+    }
+
+    /**
+     * Changes the leader's value without an election.
+     *
+     * @return false if the term has ended, in which case nothing was written
+     * @throws UnavailableException if the connection is suspended for the request timeout
+     */
+    public boolean proclaim(String value) {
+        Op.Put put = Op.put(key(), Bytes.of(value)).withLease(session().leaseId());
+        return isHeld() && session().store().txn(Op.when(guard()).then(put)).succeeded();
+    }
+
+    /** Ends the term and {@linkplain Session#close closes} its session, so that the next candidate leads. Idempotent. */
+    public void resign() {
+        contender.cancel();
+        session().close();
+    }
+
+    /** Same as {@link #resign}. */
+    @Override
+    public void close() {
+        resign();
+    }
+}

@@ -1,0 +1,77 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.recipes;
+
+import dev.nightjar.WatchListener;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+
+/** An event that happens once. Unlike those of a future, its listeners can be removed. Thread-safe. */
+final class Signal {
+    private final CountDownLatch fired = new CountDownLatch(1);
+    private final Map<Object, Runnable> listeners = new ConcurrentHashMap<>();
+
+    void fire() {
+        fired.countDown();
+        listeners.keySet().forEach(this::call);
+    }
+
+    boolean hasFired() {
+        return fired.getCount() == 0;
+    }
+
+    /** Adds a listener that must not block. It runs at once if the signal has fired. */
+    WatchListener.Registration onFire(Runnable listener) {
+        Object id = new Object();
+        listeners.put(id, listener);
+        if (hasFired()) {
+            call(id);
+        }
+        return () -> listeners.remove(id);
+    }
+
+    private void call(Object id) {
+        Runnable listener = listeners.remove(id);
+        if (listener != null) {
+            listener.run();
+        }
+    }
+
+    boolean await(long timeoutNanos) throws InterruptedException {
+        return fired.await(timeoutNanos, TimeUnit.NANOSECONDS);
+    }
+
+    /** Waits for the signal or the timeout, and preserves the thread's interrupt status. */
+    void awaitUninterruptibly(long timeoutNanos) {
+        long start = System.nanoTime();
+        boolean interrupted = false;
+        while (true) {
+            try {
+                await(timeoutNanos - (System.nanoTime() - start));
+                break;
+            } catch (InterruptedException e) {
+                interrupted = true;
+            }
+        }
+        if (interrupted) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    /** Waits, uninterruptibly, for the first of several signals. */
+    static void awaitAny(Signal... signals) {
+        Signal any = new Signal();
+        List<WatchListener.Registration> registrations = new ArrayList<>();
+        for (Signal signal : signals) {
+            registrations.add(signal.onFire(any::fire));
+        }
+        any.awaitUninterruptibly(Long.MAX_VALUE);
+        registrations.forEach(WatchListener.Registration::close);
+    }
+}
