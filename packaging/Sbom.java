@@ -35,7 +35,7 @@ public final class Sbom {
     private static final String USAGE = """
             Usage: Sbom archive VERSION ARCHIVE SERVER_JAR LAUNCHER_BUILD_DIR CTL_JAR CTL_BUILD_DIR
                    Sbom library JAR BUILD_DIR""";
-    private static final String RELOCATION_PREFIX = "dev/nightjar/internal/";
+    private static final List<String> PREFIXES = List.of("", "dev/nightjar/internal/", "dev/nightjar/client/internal/");
     private static final Pattern CODE = Pattern.compile("(?!.*module-info).*\\.(class|so|js)");
     private static final Pattern ARTIFACT_ID = Pattern.compile("<artifactId>(.+)</artifactId>");
 
@@ -142,8 +142,7 @@ public final class Sbom {
             return original.stream()
                     .map(ZipEntry::getName)
                     .filter(CODE.asMatchPredicate())
-                    .anyMatch(name ->
-                            shipped.getEntry(name) != null || shipped.getEntry(RELOCATION_PREFIX + name) != null);
+                    .anyMatch(name -> PREFIXES.stream().anyMatch(prefix -> shipped.getEntry(prefix + name) != null));
         }
     }
 

@@ -136,6 +136,14 @@
           </execution>
         </executions>
       </plugin>
+      <plugin>
+        <!-- This module's API is in the store module. -->
+        <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-javadoc-plugin</artifactId>
+        <configuration>
+          <sourcepath>${project.basedir}/../store/src/main/java</sourcepath>
+        </configuration>
+      </plugin>
     </plugins>
   </build>
 

@@ -10,12 +10,13 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 
-/** The class names and string literals of a class file. This module is compiled for Java 17, which has no API for it. */
-record ConstantPool(List<String> classes, List<String> strings) {
+/** The Java version, class names and string literals of a class file. Java 17 has no API that reads them. */
+record ConstantPool(int javaVersion, List<String> classes, List<String> strings) {
     /** See section 4.4 of the JVM specification. */
     static ConstantPool parse(byte[] classFile) throws IOException {
         DataInputStream in = new DataInputStream(new ByteArrayInputStream(classFile));
-        in.skipNBytes(8);
+        in.skipNBytes(6);
+        int javaVersion = in.readUnsignedShort() - 44;
         String[] texts = new String[in.readUnsignedShort()];
         List<Integer> classes = new ArrayList<>();
         List<Integer> strings = new ArrayList<>();
@@ -34,6 +35,7 @@ record ConstantPool(List<String> classes, List<String> strings) {
             index += tag == 5 || tag == 6 ? 2 : 1;
         }
         return new ConstantPool(
+                javaVersion,
                 classes.stream().map(i -> texts[i]).toList(),
                 strings.stream().map(i -> texts[i]).toList());
     }

@@ -7,6 +7,7 @@ package dev.nightjar.packaging;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.Nightjar;
+import dev.nightjar.client.NightjarClient;
 import dev.nightjar.junit.NightjarTest;
 import java.io.IOException;
 import java.lang.module.ModuleFinder;
@@ -17,6 +18,7 @@ import java.nio.file.Path;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
+import java.util.ServiceLoader;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -28,14 +30,21 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Nothing in the published jars may collide with a host's libraries or depend on them. */
 class JarContentsTest {
     private static final String INTERNAL = "dev/nightjar/internal/";
-    private static final Path EMBEDDED = jarOf(Nightjar.class);
+    private static final String CLIENT_INTERNAL = "dev/nightjar/client/internal/";
+    private static final Path STORE = jarOf(Nightjar.class);
+    private static final Path CLIENT = jarOf(NightjarClient.class);
+    private static final Path EMBEDDED = jarOf(ServiceLoader.load(Nightjar.Provider.class)
+            .findFirst()
+            .orElseThrow()
+            .getClass());
     private static final Path JUNIT = jarOf(NightjarTest.class);
 
-    /** The constant pools of both jars, by class name. */
+    /** The constant pools of all jars, by class name. */
     private static final Map<String, ConstantPool> CLASSES = new TreeMap<>();
 
     private static Path jarOf(Class<?> type) {
@@ -45,7 +54,7 @@ class JarContentsTest {
 
     @BeforeAll
     static void readClasses() throws IOException {
-        for (Path jar : List.of(EMBEDDED, JUNIT)) {
+        for (Path jar : List.of(STORE, CLIENT, EMBEDDED, JUNIT)) {
             try (ZipFile zip = new ZipFile(jar.toFile())) {
                 for (ZipEntry entry : Collections.list(zip.entries())) {
                     if (entry.getName().endsWith(".class")) {
@@ -76,11 +85,39 @@ class JarContentsTest {
     }
 
     @Test
-    void embedded_jar_has_one_public_package_and_no_foreign_names() throws IOException {
-        assertThat(files(EMBEDDED))
-                .filteredOn(name -> !name.matches("dev/nightjar/(internal/.*|[^/]*)\\.class"))
-                .filteredOn(name -> !name.startsWith("META-INF/services/dev.nightjar.internal."))
+    void store_jar_bundles_nothing() throws IOException {
+        assertThat(files(STORE))
+                .filteredOn(name -> !name.matches("dev/nightjar/(recipes/|internal/log/)?[^/]*\\.class"))
+                .containsExactlyInAnyOrder("META-INF/MANIFEST.MF", "META-INF/LICENSE");
+    }
+
+    @Test
+    void client_jar_has_one_public_package_and_no_foreign_names() throws IOException {
+        assertThat(files(CLIENT))
+                .filteredOn(name -> !name.matches("dev/nightjar/client/(internal/.*|[^/]*)\\.class"))
+                .filteredOn(name -> !name.startsWith("META-INF/services/dev.nightjar.client.internal."))
                 .containsExactlyInAnyOrder("META-INF/MANIFEST.MF", "META-INF/LICENSE", "META-INF/NOTICE");
+    }
+
+    @Test
+    void only_the_server_and_the_test_kit_need_a_java_newer_than_17() {
+        assertThat(CLASSES.entrySet())
+                .filteredOn(entry -> entry.getValue().javaVersion() > 17)
+                .extracting(Map.Entry::getKey)
+                .isNotEmpty()
+                .allMatch(name -> name.matches(INTERNAL + "(?!log/).*"));
+    }
+
+    @Test
+    void embedded_jar_has_no_foreign_names() throws IOException {
+        assertThat(files(EMBEDDED))
+                .filteredOn(name -> !name.matches("dev/nightjar/internal/.*\\.class"))
+                .filteredOn(name -> !name.startsWith("META-INF/services/dev.nightjar.internal."))
+                .containsExactlyInAnyOrder(
+                        "META-INF/MANIFEST.MF",
+                        "META-INF/LICENSE",
+                        "META-INF/NOTICE",
+                        "META-INF/services/dev.nightjar.Nightjar$Provider");
         assertThat(files(EMBEDDED))
                 .filteredOn(name -> name.matches(".*/(testkit|launcher|junit|logback|epoll|tcnative)/.*"))
                 .isEmpty();
@@ -117,18 +154,21 @@ class JarContentsTest {
     /**
      * The original libraries are on the class path, which distinguishes a dropped class from one that never existed.
      */
-    @Test
-    void no_class_that_is_linked_or_loaded_by_name_was_dropped() {
+    @ParameterizedTest
+    @ValueSource(strings = {INTERNAL, CLIENT_INTERNAL})
+    void no_class_that_is_linked_or_loaded_by_name_was_dropped(String prefix) {
         Set<String> dropped = new TreeSet<>();
         for (ConstantPool pool : CLASSES.values()) {
             Stream.concat(pool.classes().stream(), pool.strings().stream().map(text -> text.replace('.', '/')))
-                    .filter(type -> type.startsWith(INTERNAL) && !CLASSES.containsKey(type))
-                    .map(type -> type.substring(INTERNAL.length()))
+                    .filter(type -> type.startsWith(prefix) && !CLASSES.containsKey(type))
+                    .map(type -> type.substring(prefix.length()))
                     .filter(type -> ClassLoader.getSystemResource(type + ".class") != null)
                     .forEach(dropped::add);
         }
         assertThat(dropped)
                 .filteredOn(type -> !type.matches(".*/(epoll|tcnative|annotations)/.*"))
+                // See libraries/client/pom.xml.
+                .filteredOn(type -> !(prefix.equals(CLIENT_INTERNAL) && type.endsWith("/Slf4JLoggerFactory")))
                 // The libraries work without these.
                 .filteredOn(type ->
                         !type.matches(".*/(JavaTimeTypeAdapters|JndiResourceResolverFactory|VarHandleStringEncoder)"))
@@ -137,14 +177,19 @@ class JarContentsTest {
 
     @Test
     void notice_names_every_library() throws IOException {
+        assertNoticeIsComplete(EMBEDDED, INTERNAL);
+        assertNoticeIsComplete(CLIENT, CLIENT_INTERNAL);
+    }
+
+    private static void assertNoticeIsComplete(Path jar, String prefix) throws IOException {
         List<String> named = Pattern.compile("\\[([a-z0-9.]+)]")
-                .matcher(text(EMBEDDED, "META-INF/NOTICE"))
+                .matcher(text(jar, "META-INF/NOTICE"))
                 .results()
-                .map(found -> INTERNAL + found.group(1).replace('.', '/') + "/")
+                .map(found -> prefix + found.group(1).replace('.', '/') + "/")
                 .toList();
         assertThat(CLASSES.keySet())
                 .filteredOn(name ->
-                        name.matches(INTERNAL + "(?!api|common|wire|consensus|core|server|embedded|log|testkit).*"))
+                        name.matches(prefix + "(?!api|rpc|common|wire|consensus|core|server|embedded|log|testkit).*"))
                 .isNotEmpty()
                 .filteredOn(name -> named.stream().noneMatch(name::startsWith))
                 .isEmpty();
@@ -152,15 +197,25 @@ class JarContentsTest {
 
     /** Deriving a module also checks that each service provider is in the jar. */
     @Test
-    void jars_are_automatic_modules() {
-        assertThat(ModuleFinder.of(EMBEDDED, JUNIT).findAll())
+    void jars_are_automatic_modules_that_share_no_package() {
+        var modules = ModuleFinder.of(STORE, CLIENT, EMBEDDED, JUNIT).findAll();
+
+        assertThat(modules)
                 .extracting(module -> module.descriptor().name())
-                .containsExactlyInAnyOrder("dev.nightjar", "dev.nightjar.junit");
+                .containsExactlyInAnyOrder(
+                        "dev.nightjar", "dev.nightjar.client", "dev.nightjar.embedded", "dev.nightjar.junit");
+        assertThat(modules.stream().flatMap(module -> module.descriptor().packages().stream()))
+                .doesNotHaveDuplicates();
     }
 
     @ParameterizedTest
-    @CsvSource({"embedded, slf4j-api", "junit, nightjar-embedded"})
-    void published_pom_has_one_dependency_and_describes_the_project(String module, String dependency)
+    @CsvSource({
+        "store, slf4j-api",
+        "client, nightjar-store slf4j-api",
+        "embedded, nightjar-store slf4j-api",
+        "junit, nightjar-embedded"
+    })
+    void published_pom_omits_bundled_dependencies_and_describes_the_project(String module, String dependencies)
             throws IOException {
         String pom = Files.readString(Path.of("..", module, "target", "published-pom.xml"));
 
@@ -168,7 +223,7 @@ class JarContentsTest {
                         .matcher(pom)
                         .results()
                         .map(found -> found.group(1)))
-                .containsExactly("nightjar-" + module, dependency);
+                .containsExactly(("nightjar-" + module + " " + dependencies).split(" "));
         assertThat(pom)
                 .contains("<name>", "<description>", "<license>", "<developer>")
                 .doesNotContain("<parent>", "<classifier>", "${");

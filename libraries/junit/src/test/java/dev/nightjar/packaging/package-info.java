@@ -1,4 +1,4 @@
-/** Inspects the two published jars, which are on the class path of this module's tests. */
+/** Inspects the published jars, which are on the class path of this module's tests. */
 @NullMarked
 package dev.nightjar.packaging;
 

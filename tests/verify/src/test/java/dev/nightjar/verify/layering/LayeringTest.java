@@ -28,6 +28,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -37,10 +38,23 @@ import org.junit.jupiter.params.provider.CsvSource;
 class LayeringTest {
     private static final String ROOT = "dev.nightjar.";
 
+    private static final Pattern STORE_CLASS = Pattern.compile(".*/dev/nightjar/(recipes/)?[^/]+\\.class");
+
     private static final int MAX_TYPES_PER_PACKAGE = 32;
 
-    private static final List<String> MODULES =
-            List.of("api", "common", "wire", "consensus", "core", "server", "cli", "launcher", "testkit", "ctl");
+    private static final List<String> MODULES = List.of(
+            "api",
+            "common",
+            "wire",
+            "consensus",
+            "core",
+            "server",
+            "cli",
+            "launcher",
+            "testkit",
+            "ctl",
+            "rpc",
+            "client");
 
     private static final JavaClasses ALL = new ClassFileImporter()
             .withImportOption(ImportOption.Predefined.DO_NOT_INCLUDE_TESTS)
@@ -61,11 +75,13 @@ class LayeringTest {
         "wire, api consensus core server launcher testkit ctl",
         "consensus, api wire core server launcher testkit ctl",
         "core, wire consensus server launcher testkit ctl",
-        "server, launcher testkit ctl",
+        "server, launcher testkit ctl rpc client",
         "cli, api common wire consensus core server launcher testkit ctl",
         "launcher, testkit ctl",
         "testkit, launcher ctl",
-        "ctl, wire consensus core server launcher testkit"
+        "ctl, wire consensus core server launcher testkit",
+        "rpc, wire consensus core server launcher testkit ctl client embedded",
+        "client, wire consensus core server launcher testkit ctl embedded"
     })
     void module_does_not_depend_on_forbidden_modules(String module, String others) {
         String[] forbidden = Arrays.stream(others.split(" "))
@@ -99,6 +115,18 @@ class LayeringTest {
                 .onlyDependOnClassesThat()
                 .resideInAnyPackage(allowed)
                 .check(ALL);
+    }
+
+    /** The recipes are in another package than the API, so the compiler limits them to its public part. */
+    @Test
+    void store_api_and_recipes_depend_on_no_implementation() {
+        classes()
+                .should()
+                .onlyDependOnClassesThat()
+                .resideInAnyPackage("dev.nightjar", "dev.nightjar.recipes", "java..", "org.slf4j", "..annotations..")
+                .check(new ClassFileImporter()
+                        .withImportOption(location -> location.matches(STORE_CLASS))
+                        .importPackages("dev.nightjar"));
     }
 
     @Test
@@ -151,6 +179,8 @@ class LayeringTest {
         "ctl, ctl.client, ''",
         "ctl, ctl.print, ctl.client",
         "ctl, ctl.command, ctl.client ctl.print",
+        "rpc, rpc.remote, rpc",
+        "rpc, rpc.store, rpc rpc.cache",
         "ctl, ctl.training, ''"
     })
     void package_uses_only_allowed_packages_of_its_module(String module, String name, String others) {

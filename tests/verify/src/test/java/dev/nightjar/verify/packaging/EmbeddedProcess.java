@@ -4,7 +4,6 @@
  */
 package dev.nightjar.verify.packaging;
 
-import dev.nightjar.verify.driver.NightjarProcess;
 import dev.nightjar.verify.driver.ServerUnderTest;
 import dev.nightjar.verify.driver.ToolCache;
 import java.io.File;
@@ -12,12 +11,10 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.OptionalLong;
-import java.util.spi.ToolProvider;
-import java.util.stream.Collectors;
 
 /**
- * A server run from the shaded jar by a host application whose module path holds only that jar, SLF4J and an
- * unconfigured Logback. Not thread-safe.
+ * A server run from the shaded jar by a host application whose module path holds only that jar, the API, SLF4J
+ * and an unconfigured Logback. Not thread-safe.
  */
 public final class EmbeddedProcess extends ServerUnderTest {
     private static final Path SOURCES = ToolCache.module().resolve("src/test/resources/host");
@@ -28,13 +25,10 @@ public final class EmbeddedProcess extends ServerUnderTest {
 
     @Override
     protected List<String> program() {
-        String libraries = NightjarProcess.classPath().stream()
-                .filter(jar -> jar.getFileName().toString().matches("(slf4j-api|logback-core|logback-classic)-.*"))
-                .map(Path::toString)
-                .collect(Collectors.joining(
-                        File.pathSeparator, PublishedArtifacts.jar("embedded") + File.pathSeparator, ""));
+        String libraries = HostApplications.path(HostApplications.LOGGING, "store", "embedded");
         List<Path> sources = List.of(SOURCES.resolve("module-info.java"), SOURCES.resolve("host/Host.java"));
-        Path host = ToolCache.get("host", sources, classes -> compile(sources, libraries, classes));
+        Path host = ToolCache.get(
+                "host", sources, classes -> HostApplications.compile(sources, "--module-path=" + libraries, classes));
 
         List<String> command = new ArrayList<>();
         command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
@@ -42,15 +36,6 @@ public final class EmbeddedProcess extends ServerUnderTest {
         command.addAll(javaOptions());
         command.addAll(List.of("-p", host + File.pathSeparator + libraries, "-m", "host/host.Host"));
         return command;
-    }
-
-    private static void compile(List<Path> sources, String modulePath, Path classes) {
-        List<String> arguments = new ArrayList<>(List.of("-p", modulePath, "-d", classes.toString()));
-        sources.forEach(source -> arguments.add(source.toString()));
-        ToolProvider javac = ToolProvider.findFirst("javac").orElseThrow();
-        if (javac.run(System.out, System.err, arguments.toArray(String[]::new)) != 0) {
-            throw new AssertionError("cannot compile " + sources);
-        }
     }
 
     @Override

@@ -52,8 +52,9 @@ class ExamplesTest {
     @BeforeAll
     @Timeout(value = 20, unit = TimeUnit.MINUTES)
     static void build() throws IOException {
-        install("embedded");
-        install("junit");
+        for (String module : PublishedArtifacts.MODULES) {
+            install(module);
+        }
         StringBuilder modules = new StringBuilder();
         for (String example : examples()) {
             copy(ROOT.resolve("examples").resolve(example), copies.resolve(example));
@@ -71,9 +72,7 @@ class ExamplesTest {
 
         String java25 = System.getProperty("java.home");
         maven(java25, "--threads=2", "--projects=!" + OLDER_JAVA);
-        String older =
-                Commands.run(ROOT, BUILD_TIMEOUT, List.of("bash", "-c", ". build-support/find-jdk && find_older_jdk"));
-        maven(older.strip(), "--projects=" + OLDER_JAVA, "-Dnightjar.java.home=" + java25);
+        maven(HostApplications.olderJdk(), "--projects=" + OLDER_JAVA, "-Dnightjar.java.home=" + java25);
     }
 
     static List<String> examples() throws IOException {

@@ -6,6 +6,7 @@ package dev.nightjar.verify.packaging;
 
 import dev.nightjar.verify.driver.ToolCache;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Objects;
 
 /**
@@ -15,18 +16,21 @@ import java.util.Objects;
 public final class PublishedArtifacts {
     public static final String TAG = "packaged";
 
+    /** The published modules, by their directories in {@code libraries}. */
+    static final List<String> MODULES = List.of("store", "client", "embedded", "junit");
+
     private PublishedArtifacts() {}
 
     public static String version() {
         return Objects.requireNonNull(System.getProperty("nightjar.version"), "run this test with ./mvnw verify");
     }
 
-    /** Returns the published jar of the module {@code embedded} or {@code junit}. */
+    /** Returns the published jar of one of the {@link #MODULES}. */
     public static Path jar(String module) {
         return target(module).resolve("nightjar-" + module + "-" + version() + ".jar");
     }
 
-    /** Returns the published POM of the module {@code embedded} or {@code junit}. */
+    /** Returns the published POM of one of the {@link #MODULES}. */
     public static Path pom(String module) {
         return target(module).resolve("published-pom.xml");
     }
