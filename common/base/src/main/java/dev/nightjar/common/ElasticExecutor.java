@@ -75,7 +75,7 @@ public final class ElasticExecutor implements Executor, AutoCloseable {
                 unclaimed++;
                 next = closed ? null : starter;
             } else {
-                Worker worker = idle.removeLast();
+                Worker worker = idle.remove(idle.size() - 1);
                 worker.isIdle = false;
                 next = worker.thread;
             }
@@ -104,7 +104,7 @@ public final class ElasticExecutor implements Executor, AutoCloseable {
                     return;
                 }
             }
-            var _ = Thread.interrupted();
+            Thread.interrupted();
             if (!needed) {
                 LockSupport.park(this);
                 continue;
@@ -190,7 +190,7 @@ public final class ElasticExecutor implements Executor, AutoCloseable {
             } catch (Throwable e) {
                 try {
                     thread.getUncaughtExceptionHandler().uncaughtException(thread, e);
-                } catch (Throwable _) {
+                } catch (Throwable ignored) {
                     // The JVM also ignores what a handler throws. The worker must survive, as it may be the last.
                 }
             }
@@ -205,7 +205,7 @@ public final class ElasticExecutor implements Executor, AutoCloseable {
         private @Nullable Task take(boolean claimed) {
             long deadline = System.nanoTime() + KEEP_ALIVE_NANOS;
             for (boolean counted = claimed; ; counted = true) {
-                var _ = Thread.interrupted();
+                Thread.interrupted();
                 long remainingNanos = deadline - System.nanoTime();
                 synchronized (ElasticExecutor.this) {
                     if (!isIdle) {

@@ -31,7 +31,7 @@ public final class Heap {
 
     /** Loads and links this class, which would fail once the heap is full. */
     static void preload() {
-        var _ = isExhausted(new OutOfMemoryError(MESSAGES[0]));
+        var unused = isExhausted(new OutOfMemoryError(MESSAGES[0]));
         LockSupport.parkNanos(0);
     }
 

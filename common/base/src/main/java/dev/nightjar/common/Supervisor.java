@@ -49,7 +49,7 @@ public final class Supervisor implements Thread.UncaughtExceptionHandler, AutoCl
         // The first use of a class allocates, so it must not be left to the first failure.
         Heap.preload();
         reportIfError(new Exception());
-        var _ = ofCurrentThread();
+        var unused = ofCurrentThread();
     }
 
     private final Thread thread = new Thread(this::runHandlers, "nightjar-supervisor");
@@ -116,7 +116,7 @@ public final class Supervisor implements Thread.UncaughtExceptionHandler, AutoCl
 
     /** Reports an error in a stage whose result nobody reads. The stage must complete on one of the server's threads. */
     public static void observe(CompletionStage<?> stage) {
-        var _ = stage.whenComplete((_, thrown) -> reportIfError(thrown));
+        var unused = stage.whenComplete((result, thrown) -> reportIfError(thrown));
     }
 
     /** Wraps a task for an executor that swallows errors. */
@@ -199,7 +199,7 @@ public final class Supervisor implements Thread.UncaughtExceptionHandler, AutoCl
         if (cause == null) {
             return;
         }
-        var _ = Heap.awaitSpaceAfter(cause);
+        var unused = Heap.awaitSpaceAfter(cause);
         Throwable thrown = null;
         for (; handler != null; handler = takeHandler()) {
             try {
@@ -221,11 +221,11 @@ public final class Supervisor implements Thread.UncaughtExceptionHandler, AutoCl
             }
             try {
                 wait();
-            } catch (InterruptedException _) {
+            } catch (InterruptedException ignored) {
                 // Only close() ends the supervision.
             }
         }
-        return handlers.removeFirst();
+        return handlers.remove(0);
     }
 
     /**

@@ -70,7 +70,7 @@ public final class TaskRunner implements Executor, AutoCloseable {
     /** Runs a task after a delay on another executor, whose {@code execute} must not block. Occupies no worker. */
     public void executeAfter(long millis, Executor executor, Runnable task) {
         try {
-            var _ = scheduleOnTimer(() -> executor.execute(task), TimeUnit.MILLISECONDS.toNanos(millis));
+            var unused = scheduleOnTimer(() -> executor.execute(task), TimeUnit.MILLISECONDS.toNanos(millis));
         } catch (RejectedExecutionException e) {
             executor.execute(task);
         }
@@ -95,7 +95,7 @@ public final class TaskRunner implements Executor, AutoCloseable {
             try {
                 // Thousands of timeouts may expire at once, so they do not get a worker each.
                 Future<?> scheduled = scheduleOnTimer(expire, timeout.toNanos());
-                var _ = future.whenComplete((_, _) -> scheduled.cancel(false));
+                var unused = future.whenComplete((result, thrown) -> scheduled.cancel(false));
             } catch (RejectedExecutionException e) {
                 expire.run();
             }

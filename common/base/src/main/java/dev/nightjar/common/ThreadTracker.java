@@ -55,6 +55,7 @@ public final class ThreadTracker {
         threads.removeIf(thread -> thread.getState() == Thread.State.TERMINATED);
         Thread thread = new Thread(task, name) {
             @Override
+            @SuppressWarnings("UnsynchronizedOverridesSynchronized") // super.start() takes the lock
             public void start() {
                 try {
                     super.start();

@@ -5,6 +5,7 @@
 package dev.nightjar.common.tls;
 
 import java.net.InetAddress;
+import java.net.UnknownHostException;
 import java.security.cert.X509Certificate;
 import java.util.List;
 import java.util.Locale;
@@ -45,7 +46,7 @@ public record AlternativeNames(List<String> dnsNames, List<String> ipAddresses) 
     public boolean matches(String host) {
         InetAddress address = address(host);
         if (address != null) {
-            return ipAddresses.stream().map(InetAddress::ofLiteral).anyMatch(address::equals);
+            return ipAddresses.stream().map(AlternativeNames::address).anyMatch(address::equals);
         }
         String normalized = (host.endsWith(".") ? host.substring(0, host.length() - 1) : host).toLowerCase(Locale.ROOT);
         String wildcard = "*" + normalized.substring(Math.max(0, normalized.indexOf('.')));
@@ -56,10 +57,12 @@ public record AlternativeNames(List<String> dnsNames, List<String> ipAddresses) 
                         || (normalized.indexOf('.') > 0 && listed.equals(wildcard)));
     }
 
+    /** Parses an IP literal. The JDK never looks up text in brackets, and converts an IPv4-mapped address to IPv4. */
     private static @Nullable InetAddress address(String text) {
+        String ipv6 = text.matches("\\d+(\\.\\d+){3}") ? "::ffff:" + text : text;
         try {
-            return InetAddress.ofLiteral(text);
-        } catch (IllegalArgumentException e) {
+            return InetAddress.getByName(ipv6.startsWith("[") ? ipv6 : "[" + ipv6 + "]");
+        } catch (UnknownHostException e) {
             return null;
         }
     }

@@ -144,7 +144,7 @@ final class ChainVerifier {
     /** Returns candidate paths from the leaf to an anchor, shortest first. */
     private List<List<X509Certificate>> paths(List<X509Certificate> presented) {
         List<X509Certificate> leaf = presented.subList(0, 1);
-        if (anchors.contains(leaf.getFirst())) {
+        if (anchors.contains(leaf.get(0))) {
             return List.of(leaf);
         }
         var intermediates = bySubject(presented.subList(1, presented.size()));
@@ -160,8 +160,8 @@ final class ChainVerifier {
 
     private static List<List<X509Certificate>> extend(
             List<X509Certificate> path, Map<ByteBuffer, List<X509Certificate>> issuers, int limit) {
-        ByteBuffer name =
-                ByteBuffer.wrap(path.getLast().getIssuerX500Principal().getEncoded());
+        ByteBuffer name = ByteBuffer.wrap(
+                path.get(path.size() - 1).getIssuerX500Principal().getEncoded());
         return issuers.getOrDefault(name, List.of()).stream()
                 .filter(issuer -> path.stream().noneMatch(member -> sameEntity(member, issuer)))
                 .limit(limit)
@@ -203,7 +203,7 @@ final class ChainVerifier {
             checkPurpose(path.get(i), purpose);
             NameConstraints.check(path.get(i), path.subList(0, i));
         }
-        checkPolicies(path.subList(0, anchor), path.getLast(), now);
+        checkPolicies(path.subList(0, anchor), path.get(path.size() - 1), now);
     }
 
     private static void checkIssuer(X509Certificate issuer, boolean isAnchor, int intermediatesBelow)
@@ -316,7 +316,7 @@ final class ChainVerifier {
             parameters.setDate(Date.from(now));
             parameters.setRevocationEnabled(false);
             parameters.setPolicyQualifiersRejected(false);
-            var _ = CertPathValidator.getInstance("PKIX")
+            CertPathValidator.getInstance("PKIX")
                     .validate(CertificateFactory.getInstance("X.509").generateCertPath(issued), parameters);
         } catch (GeneralSecurityException e) {
             throw new CertificateException("x509: no valid chains built: " + e.getMessage(), e);

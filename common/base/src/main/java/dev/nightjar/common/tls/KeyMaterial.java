@@ -44,7 +44,7 @@ public final class KeyMaterial extends X509ExtendedKeyManager {
     public static KeyMaterial load(Path certificateFile, Path keyFile) throws TlsFilesException {
         List<X509Certificate> chain = TlsFiles.certificates(certificateFile);
         PrivateKey key = TlsFiles.privateKey(keyFile);
-        if (!belongsTo(key, chain.getFirst())) {
+        if (!belongsTo(key, chain.get(0))) {
             boolean isLater = chain.stream().skip(1).anyMatch(certificate -> belongsTo(key, certificate));
             throw new TlsFilesException("tls: private key does not match public key"
                     + (isLater ? "; move the key's certificate to the start of " + certificateFile : ""));
@@ -75,7 +75,7 @@ public final class KeyMaterial extends X509ExtendedKeyManager {
 
     /** Returns the certificate of the key. */
     public X509Certificate certificate() {
-        return chain.getFirst();
+        return chain.get(0);
     }
 
     private @Nullable String aliasFor(String... keyTypes) {
