@@ -63,7 +63,7 @@ public final class FaultHooks {
     public CompletableFuture<Boolean> hasDispatched(long revision) {
         return loops.stream()
                 .map(eventLoop -> CompletableFuture.supplyAsync(
-                        () -> node.watchShard(eventLoop).hasDispatched(revision), eventLoop))
+                        () -> node.watchShards().get(eventLoop).hasDispatched(revision), eventLoop))
                 .reduce((first, second) -> first.thenCombine(second, Boolean::logicalAnd))
                 .orElseThrow();
     }
@@ -75,7 +75,7 @@ public final class FaultHooks {
     public CompletableFuture<Void> cancelWatchersAsCompacted() {
         return CompletableFuture.allOf(loops.stream()
                 .map(eventLoop ->
-                        CompletableFuture.runAsync(node.watchShard(eventLoop)::cancelAllAsCompacted, eventLoop))
+                        CompletableFuture.runAsync(node.watchShards().get(eventLoop)::cancelAllAsCompacted, eventLoop))
                 .toArray(CompletableFuture[]::new));
     }
 }

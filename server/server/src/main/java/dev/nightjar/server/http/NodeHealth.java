@@ -76,7 +76,7 @@ public final class NodeHealth implements HealthSource {
             return CompletableFuture.completedFuture(node.hasLeader() ? lastReadError : ApiError.NO_LEADER.text());
         }
         CompletableFuture<@Nullable String> barrier = new CompletableFuture<>();
-        node.afterReadBarrier(Runnable::run, error -> barrier.complete(errorText(error)));
+        node.reads().barrier().await(Runnable::run, error -> barrier.complete(errorText(error)));
         return barrier.thenCombine(node.checkCommits(), (readError, commitError) -> {
             String error = readError == null ? commitError : readError;
             lastReadError = error;

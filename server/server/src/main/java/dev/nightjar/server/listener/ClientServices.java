@@ -15,11 +15,15 @@ import dev.nightjar.api.v1.AdminGrpc;
 import dev.nightjar.api.v1.SubscriptionGrpc;
 import dev.nightjar.api.v3electionpb.ElectionGrpc;
 import dev.nightjar.api.v3lockpb.LockGrpc;
+import dev.nightjar.core.apply.Registries;
+import dev.nightjar.core.auth.AuthView;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.gateway.Gateway;
 import dev.nightjar.server.metrics.Metrics;
 import dev.nightjar.server.metrics.RequestMetrics;
 import dev.nightjar.server.node.Node;
+import dev.nightjar.server.node.ReadPath;
+import dev.nightjar.server.node.WatchShards;
 import dev.nightjar.server.rpc.Authenticator;
 import dev.nightjar.server.rpc.CallInterceptor;
 import dev.nightjar.server.rpc.ChunkedResponse.MinReadRate;
@@ -36,6 +40,7 @@ import dev.nightjar.server.rpc.admin.WatcherListServer;
 import dev.nightjar.server.rpc.kv.KvServer;
 import dev.nightjar.server.rpc.lease.ElectionServer;
 import dev.nightjar.server.rpc.lease.LeaseServer;
+import dev.nightjar.server.rpc.lease.LockQueue;
 import dev.nightjar.server.rpc.lease.LockServer;
 import dev.nightjar.server.rpc.subscribe.SubscriptionServer;
 import dev.nightjar.server.rpc.watch.WatchServer;
@@ -62,6 +67,7 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiFunction;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** Creates the gRPC services and the JSON gateway of a member, which all client listeners share. */
@@ -106,32 +112,54 @@ public final class ClientServices {
         this.calls = calls;
         long memberId = node.identity().memberId().value();
         ServerConfig.Requests requests = config.requests();
+        ReadPath reads = node.reads();
+        WatchShards shards = node.watchShards();
+        Registries registries = node.registries();
+        Supplier<AuthView> authView = registries.auth()::view;
         HeaderWriter headers = new HeaderWriter(node.identity().clusterId(), memberId, node::term);
         RequestObserver observer =
                 new RequestMetrics(metrics, node.counts(), config.monitoring().slowApplyThreshold());
         Authenticator authenticator = new Authenticator(
-                node, tokens, config.client().tls().verification().certAuth());
+                registries,
+                node,
+                reads.barrier(),
+                node.retentionLimiter(),
+                node.budget(),
+                tokens,
+                config.client().tls().verification().certAuth());
         PasswordHasher passwords =
                 new PasswordHasher(config.client().auth().bcryptCost(), SecureRandom::new, node.passwordExecutor());
         RequestSizeLimit sizeLimit = new RequestSizeLimit(memberId, requests.maxRequestBytes());
         Duration electionTimeout = config.raft().electionTimeout();
-        LeaseServer leases = new LeaseServer(node, headers, observer, electionTimeout);
+        LeaseServer leases = new LeaseServer(
+                reads, node, node, registries, node::newLeaseRenewer, headers, observer, electionTimeout);
+        LockQueue locks = new LockQueue(reads, node, shards, authView, leases, sizeLimit);
         Predicate<String> hasLeader = method -> method.equals(KEEP_ALIVE) ? node.canRenewLeases() : node.hasLeader();
         CallInterceptor interceptor =
                 new CallInterceptor(node::isOrdinaryLearner, hasLeader, metrics::recordClientRequest);
 
         handlers = new ServiceRegistry(
                         interceptor, authenticator, config.monitoring().slowRequestThreshold())
-                .add(new KvServer(node, headers, observer, sizeLimit, requests.maxTxnOps()))
-                .add(new WatchServer(node, headers, observer))
-                .add(new SubscriptionServer(node, observer, requests.maxRequestBytes(), MinReadRate.DEFAULT))
+                .add(new KvServer(reads, node, node, authView, headers, observer, sizeLimit, requests.maxTxnOps()))
+                .add(new WatchServer(shards, headers, observer))
+                .add(new SubscriptionServer(
+                        reads, shards, registries, observer, requests.maxRequestBytes(), MinReadRate.DEFAULT))
                 .add(leases)
-                .add(new LockServer(node, headers, leases, sizeLimit))
-                .add(new ElectionServer(node, headers, leases, sizeLimit))
-                .add(new AuthServer(node, headers, observer, tokens, passwords, sizeLimit))
-                .add(new MaintenanceServer(node, headers, config.maxThrottleDelay()))
-                .add(new ClusterServer(node, headers, config.cluster().reconfig(), InstantSource.system(), observer))
-                .add(new WatcherListServer(node))
+                .add(new LockServer(node.store(), headers, locks))
+                .add(new ElectionServer(reads, shards, headers, locks))
+                .add(new AuthServer(reads, node, authView, headers, observer, tokens, passwords, sizeLimit))
+                .add(new MaintenanceServer(
+                        node, reads, node, node, registries, node.observer(), headers, config.maxThrottleDelay()))
+                .add(new ClusterServer(
+                        node,
+                        node.members(),
+                        node,
+                        reads.barrier(),
+                        headers,
+                        config.cluster().reconfig(),
+                        InstantSource.system(),
+                        observer))
+                .add(new WatcherListServer(memberId, node::watchStats, node.metricsExecutor()))
                 .handlers();
         handlers.replaceAll(decorator);
         health = new HealthService(node::isOrdinaryLearner, () -> node.storageFault() == null);

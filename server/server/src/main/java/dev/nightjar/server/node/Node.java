@@ -32,7 +32,6 @@ import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.ResponseBudget;
 import dev.nightjar.core.storage.CorruptStoreException;
 import dev.nightjar.core.watch.WatchObserver;
-import dev.nightjar.core.watch.WatchShard;
 import dev.nightjar.core.watch.WatchableStore;
 import dev.nightjar.core.watch.stats.WatchStats;
 import dev.nightjar.server.budget.ResourceBudget;
@@ -78,7 +77,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
-import java.util.concurrent.ExecutorService;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.ThreadLocalRandom;
@@ -89,14 +87,14 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A running cluster member, the counterpart of etcd's {@code EtcdServer}. It wires the components together and is the
- * facade through which the RPC services use them.
+ * A running cluster member, the counterpart of etcd's {@code EtcdServer}. It wires the components together. The RPC
+ * services receive only the components and interfaces that they need.
  *
  * <p>Writes go through {@link #submit} into the Raft log and are applied by {@link NodeStateMachine}. Linearizable
- * reads wait in {@link #afterReadBarrier}; all reads then use the published state directly. Thread-safe. A method that
+ * reads wait at the {@link ReadBarrier}; all reads then use the published state directly. Thread-safe. A method that
  * takes an event loop must be called on it, and calls back there.
  */
-public final class Node implements AutoCloseable {
+public final class Node implements WritePath, RaftStatus, ClusterAdmin, MemberAdmin, AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Node.class);
     private static final Duration WATCH_STATS_TIMEOUT = Duration.ofSeconds(30);
 
@@ -232,7 +230,7 @@ public final class Node implements AutoCloseable {
         events = new NodeEvents(
                 self, lessor, maintenance, start -> files.peerIdentities().onTermStarted(start), stopped);
         watches = newWatchableStore(observers.watch());
-        watchShards = new WatchShards(watches, threads.history, events::onError);
+        watchShards = new WatchShards(watches, settings.watchLimits(), threads.history, events::onError);
         Applier applier = new Applier(store, watches, registries, responseBudget, observers.apply());
         counts = applier.counts();
         var pending = new PendingProposals(self, ThreadLocalRandom.current().nextLong(), responseBudget);
@@ -424,7 +422,7 @@ public final class Node implements AutoCloseable {
         lifecycle.tryTransferLeadership(settings.requestTimeout());
     }
 
-    /** Returns whether {@link #close} has been called, so that long tasks can abort. */
+    @Override
     public boolean isClosing() {
         return closing;
     }
@@ -447,7 +445,11 @@ public final class Node implements AutoCloseable {
 
     // ---- Reads and writes
 
-    /** Proposes a write. Must be called on the write's event loop. */
+    public ReadPath reads() {
+        return new ReadPath(readBarrier, store(), responseBudget, threads.readers, threads.coldReaders);
+    }
+
+    @Override
     public void submit(PendingWrite write) {
         proposer.submitForClient(write);
     }
@@ -466,19 +468,9 @@ public final class Node implements AutoCloseable {
         return retentionLimiter;
     }
 
-    /** See {@link StoreQuota#requestSpace}. */
+    @Override
     public StoreQuota.@Nullable SpaceRequest requestSpace(long costBytes) {
         return quota.requestSpace(costBytes);
-    }
-
-    /** Calls back with null once all previously acknowledged writes are readable here, or with an error. */
-    public void afterReadBarrier(Executor eventLoop, Consumer<@Nullable ApiError> callback) {
-        readBarrier.await(eventLoop, callback);
-    }
-
-    /** Waits for a read barrier with a custom timeout. The caller must bound the number of its reads. */
-    public void afterReadBarrier(Executor eventLoop, Duration timeout, Consumer<@Nullable ApiError> callback) {
-        readBarrier.await(eventLoop, timeout, callback);
     }
 
     /** See {@link RenewalRouter#newRenewer}. */
@@ -486,12 +478,12 @@ public final class Node implements AutoCloseable {
         return renewals.newRenewer(eventLoop);
     }
 
-    /** See {@link StoreMaintenance#newCompactionWaiter}. */
+    @Override
     public @Nullable CompactionWaiter newCompactionWaiter(Executor eventLoop) {
         return maintenance.newCompactionWaiter(eventLoop);
     }
 
-    /** Reclaims disk space; calls back with null or the failure, on one of the node's threads. */
+    @Override
     public void defragment(Consumer<@Nullable Exception> callback) {
         defragmenter.defragment(events.leader() != null, callback);
     }
@@ -518,17 +510,18 @@ public final class Node implements AutoCloseable {
         return registries.lessor();
     }
 
-    /** Returns the watch shard that is confined to the given event loop. */
-    public WatchShard watchShard(EventLoop eventLoop) {
-        return watchShards.get(eventLoop);
+    public WatchShards watchShards() {
+        return watchShards;
     }
 
     // ---- Cluster
 
+    @Override
     public Identity identity() {
         return files.identity();
     }
 
+    @Override
     public ConsensusStatus status() {
         return consensus.status();
     }
@@ -538,7 +531,7 @@ public final class Node implements AutoCloseable {
         return events.term();
     }
 
-    /** Returns whether this member does not vote, which includes a read replica. */
+    @Override
     public boolean isLearner() {
         return lifecycle.isLearner();
     }
@@ -547,12 +540,12 @@ public final class Node implements AutoCloseable {
         return members().isReplica(identity().memberId().value());
     }
 
-    /** Returns whether this member is a learner as in etcd, which rejects most requests, and not a read replica. */
+    @Override
     public boolean isOrdinaryLearner() {
         return isLearner() && !isReadReplica();
     }
 
-    /** Returns whether a leader is known and this member is not stalled behind it. */
+    @Override
     public boolean hasLeader() {
         return events.leader() != null && !watchdog.isLeftBehind();
     }
@@ -571,22 +564,22 @@ public final class Node implements AutoCloseable {
         return consensus.membership().isRequired(member);
     }
 
-    /** Changes the membership; completes once the change has taken effect, or with {@link Result.Failed}. */
+    @Override
     public CompletableFuture<Result> changeMembers(MemberChange change) {
         return membership.submit(change);
     }
 
-    /** Transfers leadership to another voter; completes when this member follows it. */
+    @Override
     public CompletableFuture<Void> transferLeadership(MemberId target) {
         return consensus.transferLeadership(target);
     }
 
-    /** See {@link PeerNetwork#connectedSinceNanos}. */
+    @Override
     public long connectedSinceNanos(MemberId member) {
         return network.connectedSinceNanos(member);
     }
 
-    /** See {@link MemberStatusCollector#collect}. */
+    @Override
     public CompletableFuture<Map<MemberId, MemberStatus>> memberStatuses() {
         return memberStatuses.collect();
     }
@@ -615,21 +608,13 @@ public final class Node implements AutoCloseable {
         return settings.quotaBytes();
     }
 
-    /** Returns the quota as the API reports it: -1 if there is none. */
+    @Override
     public long reportedQuotaBytes() {
         return quotaBytes() == Long.MAX_VALUE ? -1 : quotaBytes();
     }
 
-    public int watchersPerConnection() {
-        return settings.watchLimits().stream().watchersPerConnection();
-    }
-
     public ResourceBudget budget() {
         return settings.budget();
-    }
-
-    public ResponseBudget responseBudget() {
-        return responseBudget;
     }
 
     /** Returns whether the disk of the store or of the log is full. */
@@ -688,15 +673,7 @@ public final class Node implements AutoCloseable {
 
     // ---- Executors. See NodeThreads for their limits; a full queue throws RejectedExecutionException.
 
-    public ExecutorService readExecutor() {
-        return threads.readers;
-    }
-
-    /** Returns the executor for small reads that are known to need the disk, whose backlog must not delay long reads. */
-    public ExecutorService coldReadExecutor() {
-        return threads.coldReaders;
-    }
-
+    @Override
     public Executor hashExecutor() {
         return threads.hashes;
     }

@@ -7,6 +7,7 @@ package dev.nightjar.server.node;
 import dev.nightjar.core.watch.WatchEnvironment;
 import dev.nightjar.core.watch.WatchShard;
 import dev.nightjar.core.watch.WatchableStore;
+import dev.nightjar.core.watch.model.WatchLimits;
 import io.netty.channel.EventLoop;
 import java.util.IdentityHashMap;
 import java.util.Objects;
@@ -21,8 +22,9 @@ import java.util.function.Consumer;
  * <p>A shard's tasks are scheduled as timers, so they run after the event loop's queued responses and ready sockets. A
  * key with many watchers therefore does not delay the writes to it.
  */
-final class WatchShards {
+public final class WatchShards {
     private final WatchableStore watches;
+    private final WatchLimits limits;
     private final Executor history;
     private final Consumer<Throwable> onFailure;
     private final IdentityHashMap<EventLoop, WatchShard> shards = new IdentityHashMap<>();
@@ -32,8 +34,9 @@ final class WatchShards {
      * @param onFailure receives the failure of a shard's task; the member must then stop, because the shard could lose
      *     events silently
      */
-    WatchShards(WatchableStore watches, Executor history, Consumer<Throwable> onFailure) {
+    WatchShards(WatchableStore watches, WatchLimits limits, Executor history, Consumer<Throwable> onFailure) {
         this.watches = watches;
+        this.limits = limits;
         this.history = history;
         this.onFailure = onFailure;
     }
@@ -49,7 +52,12 @@ final class WatchShards {
         shards.put(eventLoop, watches.openShard(environment));
     }
 
-    WatchShard get(EventLoop eventLoop) {
+    public int watchersPerConnection() {
+        return limits.stream().watchersPerConnection();
+    }
+
+    /** Returns the shard that is confined to the given event loop. */
+    public WatchShard get(EventLoop eventLoop) {
         return Objects.requireNonNull(shards.get(eventLoop), "not an event loop of this server");
     }
 

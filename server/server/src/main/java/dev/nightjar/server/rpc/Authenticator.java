@@ -9,9 +9,11 @@ import dev.nightjar.core.apply.Registries;
 import dev.nightjar.core.auth.AuthView;
 import dev.nightjar.core.auth.Caller;
 import dev.nightjar.core.auth.RequestPermissions;
+import dev.nightjar.server.budget.ResourceBudget;
 import dev.nightjar.server.budget.ResourceBudget.Share;
-import dev.nightjar.server.node.Node;
+import dev.nightjar.server.node.RaftStatus;
 import dev.nightjar.server.node.maintenance.RetentionLimiter;
+import dev.nightjar.server.node.proposal.ReadBarrier;
 import dev.nightjar.server.security.tls.CertificateNames;
 import dev.nightjar.server.security.token.AuthHeaders;
 import dev.nightjar.server.security.token.TokenProvider;
@@ -41,11 +43,18 @@ public final class Authenticator {
     private final boolean certificateAuth;
 
     /** @param certificateAuth whether a client certificate identifies a caller that sends no token */
-    public Authenticator(Node node, TokenProvider tokens, boolean certificateAuth) {
-        this.registries = node.registries();
-        this.appliedIndex = () -> node.status().appliedIndex();
-        this.retentionLimiter = node.retentionLimiter();
-        this.barrier = AuthBarrier.of(node);
+    public Authenticator(
+            Registries registries,
+            RaftStatus raft,
+            ReadBarrier readBarrier,
+            RetentionLimiter retentionLimiter,
+            ResourceBudget budget,
+            TokenProvider tokens,
+            boolean certificateAuth) {
+        this.registries = registries;
+        this.appliedIndex = () -> raft.status().appliedIndex();
+        this.retentionLimiter = retentionLimiter;
+        this.barrier = AuthBarrier.of(readBarrier, raft, budget);
         this.tokens = tokens;
         this.certificateAuth = certificateAuth;
     }
@@ -209,17 +218,17 @@ public final class Authenticator {
             this.largeRequestBytes = new Semaphore(limitBytes);
         }
 
-        static AuthBarrier of(Node node) {
+        static AuthBarrier of(ReadBarrier readBarrier, RaftStatus raft, ResourceBudget budget) {
             Source source = (eventLoop, wait, callback) -> {
                 if (wait == Wait.FULL) {
-                    node.afterReadBarrier(eventLoop, callback);
-                } else if (node.hasLeader()) {
-                    node.afterReadBarrier(eventLoop, BRIEF_TIMEOUT, callback);
+                    readBarrier.await(eventLoop, callback);
+                } else if (raft.hasLeader()) {
+                    readBarrier.await(eventLoop, BRIEF_TIMEOUT, callback);
                 } else {
                     callback.accept(ApiError.NO_LEADER);
                 }
             };
-            return new AuthBarrier(source, Math.toIntExact(node.budget().bytes(Share.WAITING_LOGINS) / 2));
+            return new AuthBarrier(source, Math.toIntExact(budget.bytes(Share.WAITING_LOGINS) / 2));
         }
 
         /** Calls back on the event loop, possibly before returning, with null or the reason why the barrier failed. */

@@ -15,10 +15,11 @@ import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.auth.Caller;
 import dev.nightjar.core.mvcc.Retention;
-import dev.nightjar.server.node.Node;
+import dev.nightjar.server.node.WritePath;
 import dev.nightjar.server.node.maintenance.RetentionLimiter.Registration;
 import dev.nightjar.server.node.maintenance.StoreQuota;
 import dev.nightjar.server.node.proposal.PendingWrite;
+import dev.nightjar.server.node.proposal.ReadBarrier;
 import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.ResponsePool;
 import io.grpc.Metadata;
@@ -223,9 +224,9 @@ public final class UnaryCall implements RawCall.Listener {
     }
 
     /** Runs a step once all acknowledged writes are readable, if the caller is still authorized. */
-    public void afterReadBarrier(Node node, Runnable step) {
+    public void afterReadBarrier(ReadBarrier barrier, Runnable step) {
         long barrierStartNanos = isTraced() ? System.nanoTime() : 0;
-        node.afterReadBarrier(call.eventLoop(), error -> {
+        barrier.await(call.eventLoop(), error -> {
             if (isTraced()) {
                 recordStep("read barrier", barrierStartNanos, System.nanoTime());
             }
@@ -241,8 +242,8 @@ public final class UnaryCall implements RawCall.Listener {
      * Runs a step once the store has space for a write, which is normally at once. A waiting request counts against the
      * request budget, so the step must not retain more than the message.
      */
-    public void afterQuotaCheck(Node node, long costBytes, Consumer<ApiError> onRejected, Runnable step) {
-        StoreQuota.SpaceRequest request = node.requestSpace(costBytes);
+    public void afterQuotaCheck(WritePath writes, long costBytes, Consumer<ApiError> onRejected, Runnable step) {
+        StoreQuota.SpaceRequest request = writes.requestSpace(costBytes);
         if (request == null) {
             step.run();
         } else {
@@ -272,8 +273,8 @@ public final class UnaryCall implements RawCall.Listener {
     }
 
     /** Proposes a command in the caller's name. The result is delivered on the event loop. */
-    public void propose(Node node, CommandType type, byte[] body, Consumer<Result> callback) {
-        node.submit(PendingWrite.of(type, body, call.eventLoop(), callback).withCaller(caller()));
+    public void propose(WritePath writes, CommandType type, byte[] body, Consumer<Result> callback) {
+        writes.submit(PendingWrite.of(type, body, call.eventLoop(), callback).withCaller(caller()));
     }
 
     /** Replaces the action that runs if the call is canceled or fails. It runs at once if the call is closed. */

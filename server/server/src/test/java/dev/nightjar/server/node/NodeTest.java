@@ -243,7 +243,7 @@ final class NodeTest {
         Node node = start(1 << 30);
         node.close();
         List<@Nullable ApiError> errors = new ArrayList<>();
-        node.afterReadBarrier(Runnable::run, errors::add);
+        node.reads().barrier().await(Runnable::run, errors::add);
         assertThat(errors).containsExactly(ApiError.STOPPED);
     }
 

@@ -131,7 +131,7 @@ public final class ThreeNodeCluster implements AutoCloseable {
     List<String> contents(MemberId member) {
         CompletableFuture<@Nullable ApiError> barrier = new CompletableFuture<>();
         EventLoop loop = loop(member);
-        loop.execute(() -> node(member).afterReadBarrier(loop, barrier::complete));
+        loop.execute(() -> node(member).reads().barrier().await(loop, barrier::complete));
         ApiError error = barrier.join();
         if (error != null) {
             throw new IllegalStateException(error.text());

@@ -136,7 +136,7 @@ final class ThreeNodeClusterTest {
         Node node = cluster.running(member);
         if (node != null) {
             EventLoop loop = cluster.loop(member);
-            loop.execute(() -> node.afterReadBarrier(loop, error -> {
+            loop.execute(() -> node.reads().barrier().await(loop, error -> {
                 RangeQuery query = RangeQuery.of(key.getBytes(StandardCharsets.UTF_8));
                 if (error == null && !node.isClosing()) {
                     reads.incrementAndGet();

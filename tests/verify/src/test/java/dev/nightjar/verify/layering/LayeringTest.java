@@ -222,6 +222,17 @@ class LayeringTest {
     }
 
     @Test
+    void rpc_services_do_not_depend_on_the_node() {
+        noClasses()
+                .that()
+                .resideInAPackage("dev.nightjar.server.rpc..")
+                .should()
+                .dependOnClassesThat()
+                .haveFullyQualifiedName(ALL.get("dev.nightjar.server.node.Node").getName())
+                .check(ALL);
+    }
+
+    @Test
     void security_package_uses_only_the_auth_part_of_core() {
         noClasses()
                 .that()

@@ -25,7 +25,8 @@ import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.RequestChecks;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.auth.AuthView;
-import dev.nightjar.server.node.Node;
+import dev.nightjar.server.node.ReadPath;
+import dev.nightjar.server.node.WritePath;
 import dev.nightjar.server.rpc.AccessPolicy;
 import dev.nightjar.server.rpc.HeaderWriter;
 import dev.nightjar.server.rpc.ProtoEncoding;
@@ -40,6 +41,7 @@ import java.util.Arrays;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -52,7 +54,9 @@ public final class AuthServer implements ServiceRegistry.Service {
 
     private static final Logger LOG = LoggerFactory.getLogger(AuthServer.class);
 
-    private final Node node;
+    private final ReadPath reads;
+    private final WritePath writes;
+    private final Supplier<AuthView> authView;
 
     private final HeaderWriter headers;
 
@@ -65,13 +69,17 @@ public final class AuthServer implements ServiceRegistry.Service {
     private final RequestSizeLimit sizeLimit;
 
     public AuthServer(
-            Node node,
+            ReadPath reads,
+            WritePath writes,
+            Supplier<AuthView> authView,
             HeaderWriter headers,
             RequestObserver observer,
             TokenProvider tokens,
             PasswordHasher passwords,
             RequestSizeLimit sizeLimit) {
-        this.node = node;
+        this.reads = reads;
+        this.writes = writes;
+        this.authView = authView;
         this.headers = headers;
         this.observer = observer;
         this.tokens = tokens;
@@ -107,7 +115,7 @@ public final class AuthServer implements ServiceRegistry.Service {
     }
 
     private AuthView view() {
-        return node.registries().auth().view();
+        return authView.get();
     }
 
     // Changes
@@ -154,7 +162,7 @@ public final class AuthServer implements ServiceRegistry.Service {
             return;
         }
         long startNanos = System.nanoTime();
-        call.propose(node, CommandType.AUTH, change.encode(request), result -> {
+        call.propose(writes, CommandType.AUTH, change.encode(request), result -> {
             ApiError error = result.errorOrNull();
             observer.onWrite(change.label(), error, System.nanoTime() - startNanos);
             if (error == null) {
@@ -222,7 +230,7 @@ public final class AuthServer implements ServiceRegistry.Service {
 
     /** Signing is too slow for an event loop, and must not wait behind the long reads of other clients. */
     private void issueToken(UnaryCall call, String user, Result.LoggedIn loggedIn) {
-        call.offload(node.coldReadExecutor(), () -> {
+        call.offload(reads.coldExecutor(), () -> {
             AuthenticateResponse response = AuthenticateResponse.newBuilder()
                     .setHeader(headers.message(loggedIn.revision()))
                     .setToken(tokens.issue(user, loggedIn.authRevision(), loggedIn.token()))
@@ -277,7 +285,7 @@ public final class AuthServer implements ServiceRegistry.Service {
             UnaryCall call,
             Function<AuthView, @Nullable ApiError> check,
             Function<AuthView, Message.Builder> response) {
-        call.afterReadBarrier(node, () -> {
+        call.afterReadBarrier(reads.barrier(), () -> {
             AuthView view = view();
             ApiError error = check.apply(view);
             if (error != null) {
@@ -295,6 +303,6 @@ public final class AuthServer implements ServiceRegistry.Service {
     }
 
     private ResponseHeader header() {
-        return headers.message(node.store().publishedRevision());
+        return headers.message(reads.store().publishedRevision());
     }
 }

@@ -28,11 +28,14 @@ import dev.nightjar.consensus.MemberId;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.MemberChange;
 import dev.nightjar.core.apply.Result;
+import dev.nightjar.core.cluster.MemberRegistry;
 import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.MemberIds;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerUrl;
-import dev.nightjar.server.node.Node;
+import dev.nightjar.server.node.ClusterAdmin;
+import dev.nightjar.server.node.RaftStatus;
+import dev.nightjar.server.node.proposal.ReadBarrier;
 import dev.nightjar.server.rpc.AccessPolicy;
 import dev.nightjar.server.rpc.Authorization;
 import dev.nightjar.server.rpc.HeaderWriter;
@@ -58,7 +61,10 @@ public final class ClusterServer implements ServiceRegistry.Service {
     private static final Logger LOG = LoggerFactory.getLogger(ClusterServer.class);
     private static final long RECHECK_MILLIS = 50;
 
-    private final Node node;
+    private final ClusterAdmin admin;
+    private final MemberRegistry memberRegistry;
+    private final RaftStatus raft;
+    private final ReadBarrier readBarrier;
     private final HeaderWriter headers;
     private final ServerConfig.Reconfig config;
     private final InstantSource clock;
@@ -66,12 +72,18 @@ public final class ClusterServer implements ServiceRegistry.Service {
 
     /** @param clock an input to the IDs of new members */
     public ClusterServer(
-            Node node,
+            ClusterAdmin admin,
+            MemberRegistry memberRegistry,
+            RaftStatus raft,
+            ReadBarrier readBarrier,
             HeaderWriter headers,
             ServerConfig.Reconfig config,
             InstantSource clock,
             RequestObserver observer) {
-        this.node = node;
+        this.admin = admin;
+        this.memberRegistry = memberRegistry;
+        this.raft = raft;
+        this.readBarrier = readBarrier;
         this.headers = headers;
         this.config = config;
         this.clock = clock;
@@ -95,10 +107,10 @@ public final class ClusterServer implements ServiceRegistry.Service {
     private void memberList(UnaryCall call, MemberListRequest request) {
         Runnable respond = () -> call.respond(MemberListResponse.newBuilder()
                 .setHeader(header())
-                .addAllMembers(node.members().all())
+                .addAllMembers(memberRegistry.all())
                 .build());
         if (request.getLinearizable()) {
-            call.afterReadBarrier(node, respond);
+            call.afterReadBarrier(readBarrier, respond);
         } else {
             respond.run();
         }
@@ -106,16 +118,16 @@ public final class ClusterServer implements ServiceRegistry.Service {
 
     private void describeCluster(UnaryCall call) {
         call.reauthorizeBeforeResponse(Authorization.Check.NONE);
-        var _ = node.memberStatuses()
+        var _ = admin.memberStatuses()
                 .thenAcceptAsync(
                         statuses -> call.runStep(() -> call.respond(clusterDescription(statuses))), call.eventLoop());
     }
 
     private DescribeClusterResponse clusterDescription(Map<MemberId, MemberStatus> statuses) {
         DescribeClusterResponse.Builder response = DescribeClusterResponse.newBuilder()
-                .setClusterId(node.identity().clusterId())
-                .setMemberId(node.identity().memberId().value());
-        for (Member member : node.members().all()) {
+                .setClusterId(raft.identity().clusterId())
+                .setMemberId(raft.identity().memberId().value());
+        for (Member member : memberRegistry.all()) {
             MemberInfo info = describe(member);
             MemberStatus status = statuses.get(new MemberId(member.getID()));
             response.addMembers(
@@ -150,7 +162,7 @@ public final class ClusterServer implements ServiceRegistry.Service {
                 _ -> null,
                 new MemberChange(MemberChange.Kind.ADD_REPLICA, added, config.maxReadReplicas()),
                 members -> AddReplicaResponse.newBuilder()
-                        .setClusterId(node.identity().clusterId())
+                        .setClusterId(raft.identity().clusterId())
                         .setMember(describe(added))
                         .addAllMembers(members.stream().map(this::describe).toList()));
     }
@@ -158,9 +170,9 @@ public final class ClusterServer implements ServiceRegistry.Service {
     private MemberInfo describe(Member member) {
         MemberInfo.Role role;
         if (member.getIsLearner()) {
-            role = node.members().isReplica(member.getID()) ? MemberInfo.Role.READ_REPLICA : MemberInfo.Role.LEARNER;
+            role = memberRegistry.isReplica(member.getID()) ? MemberInfo.Role.READ_REPLICA : MemberInfo.Role.LEARNER;
         } else {
-            role = new MemberId(member.getID()).equals(node.status().leader())
+            role = new MemberId(member.getID()).equals(raft.status().leader())
                     ? MemberInfo.Role.LEADER
                     : MemberInfo.Role.FOLLOWER;
         }
@@ -194,7 +206,7 @@ public final class ClusterServer implements ServiceRegistry.Service {
     private MemberId newMemberId(List<ServerUrl> urls) {
         for (long second = clock.instant().getEpochSecond(); ; second++) {
             MemberId id = MemberIds.memberId(urls, Long.toString(second));
-            if (!node.members().removed().containsKey(id.value())) {
+            if (!memberRegistry.removed().containsKey(id.value())) {
                 return id;
             }
         }
@@ -217,12 +229,10 @@ public final class ClusterServer implements ServiceRegistry.Service {
     }
 
     private void memberPromote(UnaryCall call, MemberPromoteRequest request) {
-        Member member = node.members().find(request.getID());
+        Member member = memberRegistry.find(request.getID());
         change(
                 call,
-                cluster -> member != null
-                                && member.getIsLearner()
-                                && !node.members().isReplica(member.getID())
+                cluster -> member != null && member.getIsLearner() && !memberRegistry.isReplica(member.getID())
                         ? cluster.checkPromote()
                         : null,
                 changeOf(MemberChange.Kind.PROMOTE, request.getID(), List.of()),
@@ -241,9 +251,9 @@ public final class ClusterServer implements ServiceRegistry.Service {
             return null;
         }
         return rule.apply(new StrictReconfigCheck(
-                node.members().all(),
-                node.identity().memberId(),
-                node::connectedSinceNanos,
+                memberRegistry.all(),
+                raft.identity().memberId(),
+                admin::connectedSinceNanos,
                 System.nanoTime() + afterNanos));
     }
 
@@ -283,7 +293,7 @@ public final class ClusterServer implements ServiceRegistry.Service {
                 throw new IllegalStateException("unexpected result of a membership change: " + result, failure);
             }
         });
-        var _ = node.changeMembers(change).whenCompleteAsync(onComplete, call.eventLoop());
+        var _ = admin.changeMembers(change).whenCompleteAsync(onComplete, call.eventLoop());
     }
 
     private void recordPromotion(MemberChange change, @Nullable ApiError error) {

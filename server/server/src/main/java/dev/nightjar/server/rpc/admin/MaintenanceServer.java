@@ -25,6 +25,7 @@ import dev.nightjar.consensus.ConsensusStatus;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.CommandType;
+import dev.nightjar.core.apply.Registries;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.backup.StoreBackup;
 import dev.nightjar.core.cluster.ClusterVersion;
@@ -32,7 +33,11 @@ import dev.nightjar.core.mvcc.FutureRevisionException;
 import dev.nightjar.core.mvcc.KvHash;
 import dev.nightjar.core.mvcc.RevisionCompactedException;
 import dev.nightjar.server.config.Version;
-import dev.nightjar.server.node.Node;
+import dev.nightjar.server.node.MemberAdmin;
+import dev.nightjar.server.node.RaftStatus;
+import dev.nightjar.server.node.ReadPath;
+import dev.nightjar.server.node.WritePath;
+import dev.nightjar.server.node.maintenance.MaintenanceObserver;
 import dev.nightjar.server.node.proposal.PendingWrite;
 import dev.nightjar.server.rpc.AccessPolicy;
 import dev.nightjar.server.rpc.Authorization;
@@ -72,14 +77,32 @@ public final class MaintenanceServer implements ServiceRegistry.Service {
     /** Each snapshot reads the whole store twice. */
     private static final int MAX_CONCURRENT_SNAPSHOTS = 4;
 
-    private final Node node;
+    private final MemberAdmin admin;
+    private final ReadPath reads;
+    private final WritePath writes;
+    private final RaftStatus raft;
+    private final Registries registries;
+    private final MaintenanceObserver observer;
     private final HeaderWriter headers;
     private final Duration maxThrottleDelay;
     private final AtomicInteger activeSnapshots = new AtomicInteger();
 
     /** @param maxThrottleDelay the longest delay between two steps of a snapshot while clients write */
-    public MaintenanceServer(Node node, HeaderWriter headers, Duration maxThrottleDelay) {
-        this.node = node;
+    public MaintenanceServer(
+            MemberAdmin admin,
+            ReadPath reads,
+            WritePath writes,
+            RaftStatus raft,
+            Registries registries,
+            MaintenanceObserver observer,
+            HeaderWriter headers,
+            Duration maxThrottleDelay) {
+        this.admin = admin;
+        this.reads = reads;
+        this.writes = writes;
+        this.raft = raft;
+        this.registries = registries;
+        this.observer = observer;
         this.headers = headers;
         this.maxThrottleDelay = maxThrottleDelay;
     }
@@ -98,9 +121,9 @@ public final class MaintenanceServer implements ServiceRegistry.Service {
     }
 
     private void status(UnaryCall call) {
-        ConsensusStatus status = node.status();
+        ConsensusStatus status = raft.status();
         MemberId leader = status.leader();
-        ClusterVersion version = node.registries().version();
+        ClusterVersion version = registries.version();
         DowngradeInfo.Builder downgrade = DowngradeInfo.newBuilder();
         if (version.isDowngrading()) {
             downgrade.setEnabled(true).setTargetVersion(version.withPatch());
@@ -108,20 +131,20 @@ public final class MaintenanceServer implements ServiceRegistry.Service {
         StatusResponse.Builder response = StatusResponse.newBuilder()
                 .setHeader(header())
                 .setVersion(Version.ETCD)
-                .setDbSize(node.store().sizeBytes())
-                .setDbSizeInUse(node.store().sizeInUseBytes())
-                .setDbSizeQuota(node.reportedQuotaBytes())
+                .setDbSize(reads.store().sizeBytes())
+                .setDbSizeInUse(reads.store().sizeInUseBytes())
+                .setDbSizeQuota(admin.reportedQuotaBytes())
                 .setLeader(leader == null ? 0 : leader.value())
                 .setRaftIndex(status.committedIndex())
                 .setRaftTerm(status.term())
                 .setRaftAppliedIndex(status.appliedIndex())
-                .setIsLearner(node.isLearner())
+                .setIsLearner(raft.isLearner())
                 .setStorageVersion(version.withPatch())
                 .setDowngradeInfo(downgrade);
         if (leader == null) {
             response.addErrors(ApiError.NO_LEADER.text());
         }
-        node.alarms().all().forEach(alarm -> response.addErrors(toTextFormat(alarm)));
+        registries.alarms().all().forEach(alarm -> response.addErrors(toTextFormat(alarm)));
         call.respond(response.build());
     }
 
@@ -136,7 +159,7 @@ public final class MaintenanceServer implements ServiceRegistry.Service {
                 && !call.authorizeWrite(permissions -> permissions.view().checkRoot(permissions.caller()))) {
             return;
         }
-        node.submit(PendingWrite.of(CommandType.ALARM, request.toByteArray(), call.eventLoop(), result -> {
+        writes.submit(PendingWrite.of(CommandType.ALARM, request.toByteArray(), call.eventLoop(), result -> {
             switch (result) {
                 case Result.Alarms(long revision, List<AlarmMember> alarms) ->
                     call.respond(AlarmResponse.newBuilder()
@@ -152,16 +175,16 @@ public final class MaintenanceServer implements ServiceRegistry.Service {
     /** Hashes all replicated state: keys, members and alarms. */
     private HashResponse hash(BooleanSupplier canceled) {
         long startNanos = System.nanoTime();
-        KvHash keys = node.store().hash(0, canceled);
+        KvHash keys = reads.store().hash(0, canceled);
         CRC32C crc = new CRC32C();
         crc.update(ByteBuffer.allocate(Integer.BYTES).putInt(0, keys.hash()));
-        node.members().all().stream()
+        registries.members().all().stream()
                 .sorted(Comparator.comparingLong(Member::getID))
                 .forEach(member -> crc.update(member.toByteArray()));
-        node.alarms().all().stream()
+        registries.alarms().all().stream()
                 .sorted(Comparator.comparingLong(AlarmMember::getMemberID).thenComparingInt(AlarmMember::getAlarmValue))
                 .forEach(alarm -> crc.update(alarm.toByteArray()));
-        node.observer().onHash(System.nanoTime() - startNanos);
+        observer.onHash(System.nanoTime() - startNanos);
         return HashResponse.newBuilder()
                 .setHeader(headers.message(keys.revision()))
                 .setHash((int) crc.getValue())
@@ -171,8 +194,8 @@ public final class MaintenanceServer implements ServiceRegistry.Service {
     private void hashKv(UnaryCall call, HashKVRequest request) {
         computeHash(call, canceled -> {
             long startNanos = System.nanoTime();
-            KvHash hash = node.store().hash(request.getRevision(), canceled);
-            node.observer().onHashKv(System.nanoTime() - startNanos);
+            KvHash hash = reads.store().hash(request.getRevision(), canceled);
+            observer.onHashKv(System.nanoTime() - startNanos);
             return HashKVResponse.newBuilder()
                     .setHeader(header())
                     .setHash(hash.hash())
@@ -188,10 +211,10 @@ public final class MaintenanceServer implements ServiceRegistry.Service {
         AtomicBoolean aborted = new AtomicBoolean();
         call.onAbort(() -> aborted.set(true));
         if (!call.isClosed()) {
-            long revision = node.store().publishedRevision();
-            var _ = call.limitRetention(() -> node.store().retentionAt(revision));
+            long revision = reads.store().publishedRevision();
+            var _ = call.limitRetention(() -> reads.store().retentionAt(revision));
         }
-        BooleanSupplier canceled = () -> aborted.get() || node.isClosing();
+        BooleanSupplier canceled = () -> aborted.get() || admin.isClosing();
         Supplier<Runnable> work = () -> {
             try {
                 if (canceled.getAsBoolean()) {
@@ -210,19 +233,19 @@ public final class MaintenanceServer implements ServiceRegistry.Service {
                 return () -> call.failInternal(e);
             }
         };
-        if (!CallTasks.tryOffload(call.raw(), node.hashExecutor(), work)) {
+        if (!CallTasks.tryOffload(call.raw(), admin.hashExecutor(), work)) {
             call.fail(rejectionError());
         }
     }
 
     private ApiError rejectionError() {
-        return node.isClosing() ? ApiError.STOPPED : ApiError.TOO_MANY_REQUESTS;
+        return admin.isClosing() ? ApiError.STOPPED : ApiError.TOO_MANY_REQUESTS;
     }
 
     /** Responds, without a header as in etcd, once the disk space has been freed. */
     private void defragment(UnaryCall call) {
         LOG.info("starting defragment");
-        node.defragment(failure -> {
+        admin.defragment(failure -> {
             if (failure != null) {
                 LOG.atWarn().addKeyValue("error", failure.toString()).log("failed to defragment");
                 Status status = failure instanceof RejectedExecutionException
@@ -238,11 +261,11 @@ public final class MaintenanceServer implements ServiceRegistry.Service {
 
     /** Responds, without a header as in etcd, once the target is the leader. */
     private void moveLeader(UnaryCall call, MoveLeaderRequest request) {
-        if (!node.status().isLeader()) {
+        if (!raft.status().isLeader()) {
             call.fail(ApiError.NOT_LEADER);
             return;
         }
-        Member member = node.members().find(request.getTargetID());
+        Member member = registries.members().find(request.getTargetID());
         if (member == null || member.getIsLearner()) {
             call.fail(ApiError.BAD_TRANSFEREE);
             return;
@@ -259,22 +282,23 @@ public final class MaintenanceServer implements ServiceRegistry.Service {
                 call.fail(ApiError.TRANSFER_TIMEOUT);
             }
         };
-        var _ = node.transferLeadership(target).whenCompleteAsync(onComplete, call.eventLoop());
+        var _ = admin.transferLeadership(target).whenCompleteAsync(onComplete, call.eventLoop());
     }
 
     /** The response carries the cluster version from before the change. */
     private void downgrade(UnaryCall call, DowngradeRequest request) {
-        ClusterVersion version = node.registries().version();
+        ClusterVersion version = registries.version();
         switch (request.getAction()) {
             case VALIDATE ->
                 call.afterReadBarrier(
-                        node,
+                        reads.barrier(),
                         () -> respondDowngrade(
                                 call, version.validateDowngrade(request.getVersion()), version.current()));
             case ENABLE, CANCEL -> {
                 String previous = version.current();
                 Consumer<Result> callback = result -> respondDowngrade(call, result.errorOrNull(), previous);
-                node.submit(PendingWrite.of(CommandType.DOWNGRADE, request.toByteArray(), call.eventLoop(), callback));
+                writes.submit(
+                        PendingWrite.of(CommandType.DOWNGRADE, request.toByteArray(), call.eventLoop(), callback));
             }
             case UNRECOGNIZED -> call.finish(Status.UNKNOWN.withDescription("etcdserver: unknown method"));
         }
@@ -311,22 +335,22 @@ public final class MaintenanceServer implements ServiceRegistry.Service {
             public void release(boolean complete, long nanos) {
                 activeSnapshots.decrementAndGet();
                 if (complete) {
-                    node.observer().onBackupSent(nanos);
+                    observer.onBackupSent(nanos);
                 }
             }
         };
         return new SnapshotCall(
                 call,
                 authorization,
-                new ChunkSender.Readers(node.readExecutor(), 1),
-                () -> StoreBackup.take(node.store(), node.registries()),
+                new ChunkSender.Readers(reads.executor(), 1),
+                () -> StoreBackup.take(reads.store(), registries),
                 MinReadRate.DEFAULT,
                 permit,
                 maxThrottleDelay,
-                node.store()::publishedRevision);
+                reads.store()::publishedRevision);
     }
 
     private ResponseHeader header() {
-        return headers.message(node.store().publishedRevision());
+        return headers.message(reads.store().publishedRevision());
     }
 }

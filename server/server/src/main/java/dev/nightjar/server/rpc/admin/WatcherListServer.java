@@ -7,7 +7,7 @@ package dev.nightjar.server.rpc.admin;
 import dev.nightjar.api.v1.AdminGrpc;
 import dev.nightjar.api.v1.ListWatchersRequest;
 import dev.nightjar.core.ApiError;
-import dev.nightjar.server.node.Node;
+import dev.nightjar.core.watch.stats.WatchStats;
 import dev.nightjar.server.rpc.AccessPolicy;
 import dev.nightjar.server.rpc.Authorization;
 import dev.nightjar.server.rpc.ProtoEncoding;
@@ -16,9 +16,12 @@ import dev.nightjar.server.rpc.UnaryCall;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeoutException;
+import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
 
 /** Serves {@code Admin.ListWatchers} from local state, so it needs no leader. */
@@ -29,11 +32,19 @@ public final class WatcherListServer implements ServiceRegistry.Service {
     /** Bounds memory: each listing can hold up to {@link #MAX_LIMIT} watchers per event loop. */
     private static final int MAX_CONCURRENT_LISTINGS = 4;
 
-    private final Node node;
+    private final long memberId;
+    private final IntFunction<CompletableFuture<WatchStats>> watchStats;
+    private final Executor executor;
     private final Semaphore listings = new Semaphore(MAX_CONCURRENT_LISTINGS);
 
-    public WatcherListServer(Node node) {
-        this.node = node;
+    /**
+     * @param watchStats collects the stats of at most the given number of watchers
+     * @param executor encodes the responses
+     */
+    public WatcherListServer(long memberId, IntFunction<CompletableFuture<WatchStats>> watchStats, Executor executor) {
+        this.memberId = memberId;
+        this.watchStats = watchStats;
+        this.executor = executor;
     }
 
     @Override
@@ -60,10 +71,10 @@ public final class WatcherListServer implements ServiceRegistry.Service {
             call.fail(ApiError.TOO_MANY_REQUESTS);
             return;
         }
-        long memberId = node.identity().memberId().value();
-        var _ = node.watchStats(limit)
+        var _ = watchStats
+                .apply(limit)
                 .thenApplyAsync(
-                        stats -> WatcherListing.of(memberId, stats, limit).toByteArray(), node.metricsExecutor())
+                        stats -> WatcherListing.of(memberId, stats, limit).toByteArray(), executor)
                 .whenComplete((_, _) -> listings.release())
                 .whenCompleteAsync(
                         (response, failure) -> call.runStep(() -> finishListing(call, response, failure)),

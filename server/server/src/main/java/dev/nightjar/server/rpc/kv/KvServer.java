@@ -21,6 +21,7 @@ import dev.nightjar.core.apply.RangeQueries;
 import dev.nightjar.core.apply.RequestChecks;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.apply.TxnReader;
+import dev.nightjar.core.auth.AuthView;
 import dev.nightjar.core.mvcc.FutureRevisionException;
 import dev.nightjar.core.mvcc.RangeCursor;
 import dev.nightjar.core.mvcc.RangeCursor.ReadTooLargeException;
@@ -28,7 +29,9 @@ import dev.nightjar.core.mvcc.RangeQuery;
 import dev.nightjar.core.mvcc.RangeResult;
 import dev.nightjar.core.mvcc.ReadEstimate;
 import dev.nightjar.core.mvcc.RevisionCompactedException;
-import dev.nightjar.server.node.Node;
+import dev.nightjar.server.node.RaftStatus;
+import dev.nightjar.server.node.ReadPath;
+import dev.nightjar.server.node.WritePath;
 import dev.nightjar.server.node.maintenance.StoreMaintenance.CompactionWaiter;
 import dev.nightjar.server.node.proposal.PendingWrite;
 import dev.nightjar.server.rpc.AccessPolicy;
@@ -56,7 +59,7 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The KV service. Writes are validated here and proposed through the {@link Node}; reads are served from the store.
+ * The KV service. Writes are validated here and passed to the {@link WritePath}; reads are served from the store.
  *
  * <p>A range with few keys and at most {@link LargeResponseSender#MAX_UNCHUNKED_BYTES} is read and encoded on the event
  * loop, if its records are in the page cache. Everything else passes {@link ResponseAdmission} and is read on a reader thread, see
@@ -75,7 +78,10 @@ public final class KvServer implements ServiceRegistry.Service {
     /** Enough to keep a disk busy while ranges miss the page cache. */
     private static final int MAX_CHUNK_READS = 64;
 
-    private final Node node;
+    private final ReadPath reads;
+    private final WritePath writes;
+    private final RaftStatus raft;
+    private final Supplier<AuthView> authView;
     private final RequestObserver observer;
     private final RequestSizeLimit sizeLimit;
     private final KvEncoder encoder;
@@ -86,16 +92,25 @@ public final class KvServer implements ServiceRegistry.Service {
     private final TxnLimits txnLimits;
 
     public KvServer(
-            Node node, HeaderWriter headers, RequestObserver observer, RequestSizeLimit sizeLimit, int maxTxnOps) {
-        this.node = node;
+            ReadPath reads,
+            WritePath writes,
+            RaftStatus raft,
+            Supplier<AuthView> authView,
+            HeaderWriter headers,
+            RequestObserver observer,
+            RequestSizeLimit sizeLimit,
+            int maxTxnOps) {
+        this.reads = reads;
+        this.writes = writes;
+        this.raft = raft;
+        this.authView = authView;
         this.observer = observer;
         this.sizeLimit = sizeLimit;
         this.encoder = new KvEncoder(headers);
-        this.chunkReaders = new ChunkSender.Readers(node.readExecutor(), MAX_CHUNK_READS);
-        this.largeResponses =
-                new LargeResponseSender(node.readExecutor(), chunkReaders, node.responseBudget(), encoder);
-        this.admission = new ResponseAdmission(node.responseBudget());
-        this.readEstimate = new ReadEstimate(node.store());
+        this.chunkReaders = new ChunkSender.Readers(reads.executor(), MAX_CHUNK_READS);
+        this.largeResponses = new LargeResponseSender(reads.executor(), chunkReaders, reads.responseBudget(), encoder);
+        this.admission = new ResponseAdmission(reads.responseBudget());
+        this.readEstimate = new ReadEstimate(reads.store());
         this.txnLimits = new TxnLimits(maxTxnOps, readEstimate);
     }
 
@@ -108,7 +123,7 @@ public final class KvServer implements ServiceRegistry.Service {
                 (call, authorization) -> new RangeStreamCall(
                         call,
                         authorization,
-                        node,
+                        reads,
                         encoder,
                         admission,
                         chunkReaders,
@@ -124,7 +139,7 @@ public final class KvServer implements ServiceRegistry.Service {
         ApiError error = RequestChecks.check(request);
         if (error != null) {
             call.fail(error);
-        } else if (!request.getSerializable() && node.isOrdinaryLearner()) {
+        } else if (!request.getSerializable() && raft.isOrdinaryLearner()) {
             call.fail(ApiError.NOT_FOR_LEARNERS);
         } else {
             RangeQuery query = RangeQueries.of(request);
@@ -157,7 +172,7 @@ public final class KvServer implements ServiceRegistry.Service {
         long cost = RequestChecks.putCost(put.key().length, put.value().remaining());
         Estimate estimate = invalid == null && put.prevKv() ? newEstimator().estimatePrevKv(put.key()) : Estimate.SMALL;
         call.afterQuotaCheck(
-                node,
+                writes,
                 cost,
                 call::fail,
                 invalid != null ? () -> call.fail(invalid) : () -> write(call, CommandType.PUT, body, estimate));
@@ -223,7 +238,7 @@ public final class KvServer implements ServiceRegistry.Service {
             Estimate estimate = newEstimator().estimate(request);
             step = () -> write(call, CommandType.TXN, body, estimate);
         }
-        call.afterQuotaCheck(node, RequestChecks.cost(request), call::fail, step);
+        call.afterQuotaCheck(writes, RequestChecks.cost(request), call::fail, step);
     }
 
     private void compact(UnaryCall call, ByteBuf message) {
@@ -245,7 +260,7 @@ public final class KvServer implements ServiceRegistry.Service {
      * clients can wait for a running compaction.
      */
     private void compactPhysically(UnaryCall call, CompactionRequest request) {
-        CompactionWaiter waiter = node.newCompactionWaiter(call.eventLoop());
+        CompactionWaiter waiter = writes.newCompactionWaiter(call.eventLoop());
         if (waiter == null) {
             call.fail(ApiError.TOO_MANY_REQUESTS);
             return;
@@ -255,7 +270,7 @@ public final class KvServer implements ServiceRegistry.Service {
             if (result instanceof Result.Compacted) {
                 waiter.await(request.getRevision(), error -> call.runStep(() -> onCompacted(call, error)));
             } else if (result instanceof Result.Failed(ApiError cause) && cause == ApiError.COMPACTED) {
-                waiter.await(node.store().compactedRevision(), error -> call.fail(error == null ? cause : error));
+                waiter.await(reads.store().compactedRevision(), error -> call.fail(error == null ? cause : error));
             } else {
                 waiter.cancel();
                 respond(call, result);
@@ -267,7 +282,7 @@ public final class KvServer implements ServiceRegistry.Service {
 
     private void onCompacted(UnaryCall call, @Nullable ApiError error) {
         if (error == null) {
-            call.respond(encoder.header(call.raw(), node.store().publishedRevision()));
+            call.respond(encoder.header(call.raw(), reads.store().publishedRevision()));
         } else {
             call.fail(error);
         }
@@ -289,7 +304,7 @@ public final class KvServer implements ServiceRegistry.Service {
      * invalid request is reported as such, regardless of the user's permissions.
      */
     private boolean authorizeWrite(UnaryCall call, @Nullable ApiError invalid, Authorization.Check check) {
-        if (!node.registries().auth().view().enabled()) {
+        if (!authView.get().enabled()) {
             return true;
         }
         if (invalid != null) {
@@ -320,7 +335,7 @@ public final class KvServer implements ServiceRegistry.Service {
         if (call.isTraced()) {
             pending.setTracer(call::recordStep);
         }
-        node.submit(pending.withCaller(call.caller()));
+        writes.submit(pending.withCaller(call.caller()));
     }
 
     private void respond(UnaryCall call, Result result) {
@@ -356,23 +371,23 @@ public final class KvServer implements ServiceRegistry.Service {
         if (serializable) {
             authorizedRead.run();
         } else {
-            call.afterReadBarrier(node, authorizedRead);
+            call.afterReadBarrier(reads.barrier(), authorizedRead);
         }
     }
 
     private void readTxn(UnaryCall call, TxnRequest request) {
         long startNanos = System.nanoTime();
         Supplier<Runnable> work = () -> {
-            Result result = TxnReader.read(node.store(), request, node.responseBudget());
+            Result result = TxnReader.read(reads.store(), request, reads.responseBudget());
             return () -> {
                 long endNanos = System.nanoTime();
                 observer.onReadOnlyTxn(result.errorOrNull() == null, endNanos - startNanos, call.recordedRequest());
                 call.recordStep("read", startNanos, endNanos);
-                call.onRelease(() -> node.responseBudget().release(result.reservedBytes()));
+                call.onRelease(() -> reads.responseBudget().release(result.reservedBytes()));
                 respond(call, result);
             };
         };
-        admission.admit(call, newEstimator().estimate(request), () -> call.offload(node.readExecutor(), work));
+        admission.admit(call, newEstimator().estimate(request), () -> call.offload(reads.executor(), work));
     }
 
     /** Reads nothing until the client has consumed enough of its earlier responses. */
@@ -380,9 +395,9 @@ public final class KvServer implements ServiceRegistry.Service {
         call.raw().reserveResponse(0, () -> {
             Runnable next = DiskReads.<@Nullable Runnable>ifCached(
                     () -> observeRange(call, () -> readInline(call, query)),
-                    () -> () -> offloadRange(call, query, node.coldReadExecutor()));
+                    () -> () -> offloadRange(call, query, reads.coldExecutor()));
             if (next == null) {
-                offloadRange(call, query, node.readExecutor());
+                offloadRange(call, query, reads.executor());
             } else {
                 next.run();
             }
@@ -402,12 +417,12 @@ public final class KvServer implements ServiceRegistry.Service {
     /** Returns the step that sends the response, or null, without having copied values, if the range is large. */
     private @Nullable Runnable readInline(UnaryCall call, RangeQuery query) {
         if (query.isSingleKey()) {
-            return node.store().range(query, result -> encodeSingleKey(call, query, result));
+            return reads.store().range(query, result -> encodeSingleKey(call, query, result));
         }
         if (query.sort().target() == RangeQuery.SortTarget.VALUE) {
             return null; // each comparison may read two whole values
         }
-        try (RangeCursor cursor = node.store().trySmallCursor(query, MAX_INLINE_KEYS, node.responseBudget())) {
+        try (RangeCursor cursor = reads.store().trySmallCursor(query, MAX_INLINE_KEYS, reads.responseBudget())) {
             if (cursor == null || !tryReserveInline(call, cursor.bytes())) {
                 return null;
             }
@@ -436,7 +451,7 @@ public final class KvServer implements ServiceRegistry.Service {
     /** Runs on a reader thread and returns the step that sends the response. */
     private Runnable readLarge(UnaryCall call, RangeQuery query) {
         Runnable response = observeRange(call, () -> {
-            RangeCursor cursor = node.store().cursor(query, node.responseBudget());
+            RangeCursor cursor = reads.store().cursor(query, reads.responseBudget());
             return largeResponses.prepare(
                     call, encoder.rangeEnvelope(headerRevision(query, cursor.revision()), cursor), cursor);
         });
@@ -445,7 +460,7 @@ public final class KvServer implements ServiceRegistry.Service {
 
     /** The header carries the current revision even if an older one was read. */
     private long headerRevision(RangeQuery query, long readRevision) {
-        return query.revision() > 0 ? node.store().publishedRevision() : readRevision;
+        return query.revision() > 0 ? reads.store().publishedRevision() : readRevision;
     }
 
     /** Runs a read, maps its exceptions to error responses, and records its latency unless it returns null. */

@@ -14,7 +14,7 @@ import dev.nightjar.core.mvcc.RangeQuery;
 import dev.nightjar.core.mvcc.ReadEstimate;
 import dev.nightjar.core.mvcc.Retention;
 import dev.nightjar.core.mvcc.RevisionCompactedException;
-import dev.nightjar.server.node.Node;
+import dev.nightjar.server.node.ReadPath;
 import dev.nightjar.server.node.maintenance.RetentionLimiter.Registration;
 import dev.nightjar.server.rpc.Authorization;
 import dev.nightjar.server.rpc.ChunkSender;
@@ -35,7 +35,7 @@ final class RangeStreamCall extends ServerStreamCall<RangeRequest> implements Ch
 
     private static final Logger LOG = LoggerFactory.getLogger(RangeStreamCall.class);
 
-    private final Node node;
+    private final ReadPath reads;
     private final KvEncoder encoder;
     private final ResponseAdmission admission;
     private final ChunkSender sender;
@@ -55,13 +55,13 @@ final class RangeStreamCall extends ServerStreamCall<RangeRequest> implements Ch
     RangeStreamCall(
             RawCall call,
             Authorization authorization,
-            Node node,
+            ReadPath reads,
             KvEncoder encoder,
             ResponseAdmission admission,
             ChunkSender.Readers readers,
             int targetBytes) {
         super(call, authorization, RangeRequest.parser(), "a range stream");
-        this.node = node;
+        this.reads = reads;
         this.encoder = encoder;
         this.admission = admission;
         this.targetBytes = targetBytes;
@@ -77,7 +77,7 @@ final class RangeStreamCall extends ServerStreamCall<RangeRequest> implements Ch
         } else if (request.getSerializable()) {
             start(request);
         } else {
-            node.afterReadBarrier(call.eventLoop(), error -> {
+            reads.barrier().await(call.eventLoop(), error -> {
                 if (error != null) {
                     fail(error);
                 } else {
@@ -98,10 +98,10 @@ final class RangeStreamCall extends ServerStreamCall<RangeRequest> implements Ch
         }
         RangeQuery query = RangeQueries.of(request);
         if (query.isInKeyOrder()) {
-            chunker = new KeyOrderChunker(node.store(), query, encoder);
+            chunker = new KeyOrderChunker(reads.store(), query, encoder);
         } else {
-            chunker = new SortedChunker(node.store(), node.responseBudget(), query, encoder);
-            sortBytes = new ReadEstimate(node.store()).cursorBytes(query);
+            chunker = new SortedChunker(reads.store(), reads.responseBudget(), query, encoder);
+            sortBytes = new ReadEstimate(reads.store()).cursorBytes(query);
         }
         onWritable();
     }

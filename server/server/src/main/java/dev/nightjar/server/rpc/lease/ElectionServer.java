@@ -22,14 +22,14 @@ import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.mvcc.Change;
 import dev.nightjar.core.mvcc.RangeQuery;
-import dev.nightjar.server.node.Node;
+import dev.nightjar.server.node.ReadPath;
+import dev.nightjar.server.node.WatchShards;
 import dev.nightjar.server.rpc.AccessPolicy;
 import dev.nightjar.server.rpc.Authorization;
 import dev.nightjar.server.rpc.CallTasks;
 import dev.nightjar.server.rpc.Errors;
 import dev.nightjar.server.rpc.HeaderWriter;
 import dev.nightjar.server.rpc.ProtoEncoding;
-import dev.nightjar.server.rpc.RequestSizeLimit;
 import dev.nightjar.server.rpc.ServerStreamCall;
 import dev.nightjar.server.rpc.ServiceRegistry;
 import dev.nightjar.server.rpc.UnaryCall;
@@ -51,14 +51,16 @@ public final class ElectionServer implements ServiceRegistry.Service {
     private static final Logger LOG = LoggerFactory.getLogger(ElectionServer.class);
     private static final String MISSING_LEADER_KEY = "\"leader\" field must be provided";
 
-    private final Node node;
+    private final ReadPath reads;
+    private final WatchShards shards;
     private final HeaderWriter headers;
     private final LockQueue queue;
 
-    public ElectionServer(Node node, HeaderWriter headers, LeaseServer leases, RequestSizeLimit sizeLimit) {
-        this.node = node;
+    public ElectionServer(ReadPath reads, WatchShards shards, HeaderWriter headers, LockQueue queue) {
+        this.reads = reads;
+        this.shards = shards;
         this.headers = headers;
-        this.queue = new LockQueue(node, leases, sizeLimit);
+        this.queue = queue;
     }
 
     @Override
@@ -119,10 +121,10 @@ public final class ElectionServer implements ServiceRegistry.Service {
 
     private void leader(UnaryCall call, LeaderRequest request) {
         Authorization.Check check = LockQueue.readPermission(request.getName());
-        call.afterReadBarrier(node, () -> {
+        call.afterReadBarrier(reads.barrier(), () -> {
             if (call.reauthorize(check)) {
                 call.reauthorizeBeforeResponse(check);
-                call.offload(node.readExecutor(), () -> readLeader(call, request.getName()));
+                call.offload(reads.executor(), () -> readLeader(call, request.getName()));
             }
         });
     }
@@ -133,12 +135,12 @@ public final class ElectionServer implements ServiceRegistry.Service {
         if (leader == null) {
             return () -> call.runFinalStep(() -> LockQueue.fail(call, "election: no leader"));
         }
-        LeaderResponse response = leaderResponse(leader, node.store().publishedRevision());
+        LeaderResponse response = leaderResponse(leader, reads.store().publishedRevision());
         int bytes = ProtoEncoding.PREFIX_BYTES + response.getSerializedSize();
         if (!call.raw().memory().isReserved(bytes)) {
             return () -> call.afterReserving(
                     memory -> memory.tryReserve(bytes, bytes) > 0,
-                    () -> call.offload(node.readExecutor(), () -> readLeader(call, name)));
+                    () -> call.offload(reads.executor(), () -> readLeader(call, name)));
         }
         return () -> call.runFinalStep(() -> call.respond(response));
     }
@@ -170,7 +172,7 @@ public final class ElectionServer implements ServiceRegistry.Service {
                 return;
             }
             name = request.getName();
-            node.afterReadBarrier(call.eventLoop(), error -> {
+            reads.barrier().await(call.eventLoop(), error -> {
                 if (error != null) {
                     finish(Status.UNKNOWN.withDescription(error.text()));
                 } else if (authorize(LockQueue.readPermission(name))) {
@@ -180,7 +182,7 @@ public final class ElectionServer implements ServiceRegistry.Service {
         }
 
         private void findLeader() {
-            if (!isClosed() && !CallTasks.tryOffload(call, node.readExecutor(), this::readLeader)) {
+            if (!isClosed() && !CallTasks.tryOffload(call, reads.executor(), this::readLeader)) {
                 fail(ApiError.TOO_MANY_REQUESTS);
             }
         }
@@ -188,7 +190,7 @@ public final class ElectionServer implements ServiceRegistry.Service {
         /** Runs on a reader thread and returns the next step for the event loop. */
         private Runnable readLeader() {
             try {
-                long revision = node.store().publishedRevision();
+                long revision = reads.store().publishedRevision();
                 KeyValue leader = queue.head(name);
                 int bytes = leader == null ? 0 : leader.getSerializedSize();
                 if (!call.memory().isReserved(bytes)) {
@@ -219,7 +221,13 @@ public final class ElectionServer implements ServiceRegistry.Service {
 
         private void watch(RangeQuery range, long startRevision, Predicate<Change> until) {
             watch = new KeyWatch(
-                    node, call, authorization.caller().user(), call::isWritable, until, this::findLeader, this::finish);
+                    shards,
+                    call,
+                    authorization.caller().user(),
+                    call::isWritable,
+                    until,
+                    this::findLeader,
+                    this::finish);
             watch.start(range, startRevision);
         }
 

@@ -11,7 +11,8 @@ import dev.nightjar.core.ProtoParser;
 import dev.nightjar.core.auth.Access;
 import dev.nightjar.core.lease.Lease;
 import dev.nightjar.core.lease.Lessor;
-import dev.nightjar.server.node.Node;
+import dev.nightjar.server.node.RaftStatus;
+import dev.nightjar.server.node.ReadPath;
 import dev.nightjar.server.node.proposal.RenewalRouter.LeaseRenewer;
 import dev.nightjar.server.rpc.Authorization;
 import dev.nightjar.server.rpc.CallTasks;
@@ -44,7 +45,8 @@ final class KeepAliveStream implements RawCall.Listener {
     private static final int TAG_TTL = 0x18;
 
     private final RawCall call;
-    private final Node node;
+    private final ReadPath reads;
+    private final RaftStatus raft;
     private final Lessor lessor;
     private final LeaseRenewer renewer;
     private final HeaderWriter headers;
@@ -77,16 +79,19 @@ final class KeepAliveStream implements RawCall.Listener {
     /** @param renewer batches the logged renewals of the call's event loop */
     KeepAliveStream(
             RawCall call,
-            Node node,
+            ReadPath reads,
+            RaftStatus raft,
+            Lessor lessor,
             LeaseRenewer renewer,
             HeaderWriter headers,
             RequestObserver observer,
             Authorization authorization) {
         this.authorization = authorization;
         this.call = call;
-        this.node = node;
+        this.reads = reads;
+        this.raft = raft;
         this.renewer = renewer;
-        this.lessor = node.lessor();
+        this.lessor = lessor;
         this.headers = headers;
         this.observer = observer;
     }
@@ -107,7 +112,7 @@ final class KeepAliveStream implements RawCall.Listener {
         if (rejectIfDenied(renewPermission(id))) {
             return;
         }
-        Renewal renewal = new Renewal(id, node.store().publishedRevision());
+        Renewal renewal = new Renewal(id, reads.store().publishedRevision());
         renew(renewal);
         if (pending.isEmpty() && !renewal.isPending()) {
             send(renewal);
@@ -145,7 +150,7 @@ final class KeepAliveStream implements RawCall.Listener {
 
     /** Precedes a renewal from memory: this member may have been deposed, or may not have applied a revocation yet. */
     private void confirmWithBarrier(Renewal renewal) {
-        node.afterReadBarrier(call.eventLoop(), BARRIER_TIMEOUT, error -> {
+        reads.barrier().await(call.eventLoop(), BARRIER_TIMEOUT, error -> {
             if (error == null) {
                 renewal.afterBarrier = true;
                 retry(renewal);
@@ -162,11 +167,11 @@ final class KeepAliveStream implements RawCall.Listener {
             return;
         }
         renewal.afterBarrier = true;
-        node.afterReadBarrier(call.eventLoop(), error -> {
+        reads.barrier().await(call.eventLoop(), error -> {
             if (error == null) {
                 retry(renewal);
             } else {
-                finish(leaderErrorStatus(node, error));
+                finish(leaderErrorStatus(raft, error));
             }
         });
     }
@@ -186,14 +191,14 @@ final class KeepAliveStream implements RawCall.Listener {
             } else if (error == ApiError.TOO_MANY_REQUESTS) {
                 CallTasks.retryLater(call, () -> retry(renewal));
             } else {
-                finish(leaderErrorStatus(node, error));
+                finish(leaderErrorStatus(raft, error));
             }
         });
     }
 
     /** Maps a timeout to etcd's "no leader" error if this member has no leader. */
-    static Status leaderErrorStatus(Node node, ApiError error) {
-        return Errors.status(error == ApiError.TIMEOUT && !node.hasLeader() ? ApiError.NO_LEADER : error);
+    static Status leaderErrorStatus(RaftStatus raft, ApiError error) {
+        return Errors.status(error == ApiError.TIMEOUT && !raft.hasLeader() ? ApiError.NO_LEADER : error);
     }
 
     private void retry(Renewal renewal) {

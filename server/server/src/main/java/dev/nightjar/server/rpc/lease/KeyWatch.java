@@ -12,7 +12,7 @@ import dev.nightjar.core.watch.model.EventBatch;
 import dev.nightjar.core.watch.model.WatchCreate;
 import dev.nightjar.core.watch.model.WatchOptions;
 import dev.nightjar.core.watch.stats.ClientInfo;
-import dev.nightjar.server.node.Node;
+import dev.nightjar.server.node.WatchShards;
 import dev.nightjar.server.rpc.watch.WatchServer;
 import dev.nightjar.wire.RawCall;
 import io.grpc.Status;
@@ -41,7 +41,7 @@ final class KeyWatch implements WatchSink {
      * @param onError ends the call if there is no memory for the watch
      */
     KeyWatch(
-            Node node,
+            WatchShards shards,
             RawCall call,
             String user,
             BooleanSupplier writable,
@@ -54,7 +54,7 @@ final class KeyWatch implements WatchSink {
         this.writable = writable;
         this.until = until;
         this.onDone = onDone;
-        this.stream = node.watchShard(eventLoop).openStream(this, WatchServer.quota(call, node));
+        this.stream = shards.get(eventLoop).openStream(this, WatchServer.quota(call, shards));
         call.markWaiting();
     }
 

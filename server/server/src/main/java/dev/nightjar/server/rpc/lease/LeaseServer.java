@@ -19,13 +19,16 @@ import dev.nightjar.api.etcdserverpb.ResponseHeader;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.LeaseCommand;
+import dev.nightjar.core.apply.Registries;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.auth.Access;
 import dev.nightjar.core.auth.Caller;
 import dev.nightjar.core.auth.RequestPermissions;
 import dev.nightjar.core.lease.Lease;
 import dev.nightjar.core.lease.Lessor;
-import dev.nightjar.server.node.Node;
+import dev.nightjar.server.node.RaftStatus;
+import dev.nightjar.server.node.ReadPath;
+import dev.nightjar.server.node.WritePath;
 import dev.nightjar.server.node.proposal.RenewalRouter.LeaseRenewer;
 import dev.nightjar.server.rpc.AccessPolicy;
 import dev.nightjar.server.rpc.Authorization;
@@ -45,8 +48,10 @@ import java.util.NavigableSet;
 import java.util.Objects;
 import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -64,7 +69,11 @@ public final class LeaseServer implements ServiceRegistry.Service {
 
     private static final long TTL_NOT_FOUND = -1;
 
-    private final Node node;
+    private final ReadPath reads;
+    private final WritePath writes;
+    private final RaftStatus raft;
+    private final Registries registries;
+    private final Function<Executor, LeaseRenewer> newRenewer;
     private final Lessor lessor;
     private final HeaderWriter headers;
     private final RequestObserver observer;
@@ -72,9 +81,21 @@ public final class LeaseServer implements ServiceRegistry.Service {
     private final ConcurrentHashMap<EventLoop, LeaseRenewer> renewers = new ConcurrentHashMap<>();
 
     /** @param electionTimeout determines the minimum TTL, so that a lease outlasts an election */
-    public LeaseServer(Node node, HeaderWriter headers, RequestObserver observer, Duration electionTimeout) {
-        this.node = node;
-        this.lessor = node.lessor();
+    public LeaseServer(
+            ReadPath reads,
+            WritePath writes,
+            RaftStatus raft,
+            Registries registries,
+            Function<Executor, LeaseRenewer> newRenewer,
+            HeaderWriter headers,
+            RequestObserver observer,
+            Duration electionTimeout) {
+        this.reads = reads;
+        this.writes = writes;
+        this.raft = raft;
+        this.registries = registries;
+        this.newRenewer = newRenewer;
+        this.lessor = registries.lessor();
         this.headers = headers;
         this.observer = observer;
         this.minTtlSeconds = Math.ceilDiv(electionTimeout.toMillis() * 3 / 2, 1000);
@@ -90,7 +111,7 @@ public final class LeaseServer implements ServiceRegistry.Service {
     }
 
     private void leaseGrant(UnaryCall call, LeaseGrantRequest request) {
-        call.afterQuotaCheck(node, QUOTA_COST_BYTES, call::fail, () -> grantAndRespond(call, request));
+        call.afterQuotaCheck(writes, QUOTA_COST_BYTES, call::fail, () -> grantAndRespond(call, request));
     }
 
     private void grantAndRespond(UnaryCall call, LeaseGrantRequest request) {
@@ -145,7 +166,7 @@ public final class LeaseServer implements ServiceRegistry.Service {
             Consumer<ApiError> onError,
             Consumer<Result.Leased> onSuccess) {
         long startNanos = System.nanoTime();
-        call.propose(node, type, body, result -> {
+        call.propose(writes, type, body, result -> {
             ApiError error = result.errorOrNull();
             observer.onWrite(type.label(), error, System.nanoTime() - startNanos);
             if (error != null) {
@@ -157,15 +178,15 @@ public final class LeaseServer implements ServiceRegistry.Service {
     }
 
     private RawCall.Listener leaseKeepAlive(RawCall call, Authorization authorization) {
-        LeaseRenewer renewer = renewers.computeIfAbsent(call.eventLoop(), node::newLeaseRenewer);
-        return new KeepAliveStream(call, node, renewer, headers, observer, authorization);
+        LeaseRenewer renewer = renewers.computeIfAbsent(call.eventLoop(), newRenewer);
+        return new KeepAliveStream(call, reads, raft, lessor, renewer, headers, observer, authorization);
     }
 
     /** Waits for a read barrier, because another member may just have granted the lease. */
     private void leaseTimeToLive(UnaryCall call, LeaseTimeToLiveRequest request) {
-        node.afterReadBarrier(call.eventLoop(), error -> {
+        reads.barrier().await(call.eventLoop(), error -> {
             if (error != null) {
-                call.finish(KeepAliveStream.leaderErrorStatus(node, error));
+                call.finish(KeepAliveStream.leaderErrorStatus(raft, error));
             } else if (call.reauthorize()) {
                 call.runStep(() -> respondTimeToLive(call, request));
             }
@@ -175,7 +196,7 @@ public final class LeaseServer implements ServiceRegistry.Service {
     private void respondTimeToLive(UnaryCall call, LeaseTimeToLiveRequest request) {
         Lease lease = lessor.find(request.getID());
         LeaseTimeToLiveResponse.Builder response = LeaseTimeToLiveResponse.newBuilder()
-                .setHeader(headers.message(node.store().publishedRevision()))
+                .setHeader(headers.message(reads.store().publishedRevision()))
                 .setID(request.getID())
                 .setTTL(lease == null ? TTL_NOT_FOUND : remainingSeconds(lease))
                 .setGrantedTTL(lease == null ? 0 : lease.ttlSeconds());
@@ -188,7 +209,7 @@ public final class LeaseServer implements ServiceRegistry.Service {
         Caller caller = call.caller();
         Supplier<@Nullable ApiError> check = () -> {
             keys.addAll(lease.keys());
-            return node.registries().permissions(caller).checkLease(Access.READ, keys);
+            return registries.permissions(caller).checkLease(Access.READ, keys);
         };
         respondOnReader(call, check, () -> {
             keys.forEach(key -> response.addKeys(UnsafeByteOperations.unsafeWrap(key)));
@@ -217,7 +238,7 @@ public final class LeaseServer implements ServiceRegistry.Service {
 
     /** A lease ID reveals the attached keys, so listing requires read permission on all of them. */
     private @Nullable ApiError checkReadAllLeases(Caller caller) {
-        RequestPermissions permissions = node.registries().permissions(caller);
+        RequestPermissions permissions = registries.permissions(caller);
         if (permissions.view().checkRoot(caller) == null) {
             return null;
         }
@@ -232,7 +253,7 @@ public final class LeaseServer implements ServiceRegistry.Service {
     private LeaseLeasesResponse listLeases() {
         record Remaining(long id, long millis) {}
         LeaseLeasesResponse.Builder response = LeaseLeasesResponse.newBuilder()
-                .setHeader(headers.message(node.store().publishedRevision()));
+                .setHeader(headers.message(reads.store().publishedRevision()));
         lessor.all().stream()
                 .map(lease -> new Remaining(lease.id(), lessor.remainingMillis(lease)))
                 .sorted(Comparator.comparingLong(Remaining::millis))
@@ -246,7 +267,7 @@ public final class LeaseServer implements ServiceRegistry.Service {
      */
     private void respondOnReader(UnaryCall call, Supplier<@Nullable ApiError> check, Supplier<MessageLite> response) {
         call.reauthorizeBeforeResponse(Authorization.Check.NONE);
-        call.offload(node.readExecutor(), () -> {
+        call.offload(reads.executor(), () -> {
             ApiError denied = check.get();
             if (denied != null) {
                 return () -> call.runFinalStep(() -> call.fail(denied));

@@ -19,6 +19,7 @@ import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.RequestChecks;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.auth.Access;
+import dev.nightjar.core.auth.AuthView;
 import dev.nightjar.core.auth.Caller;
 import dev.nightjar.core.mvcc.Change;
 import dev.nightjar.core.mvcc.KvView;
@@ -27,7 +28,9 @@ import dev.nightjar.core.mvcc.RangeQuery.RevisionFilter;
 import dev.nightjar.core.mvcc.RangeQuery.SortOrder;
 import dev.nightjar.core.mvcc.RangeQuery.SortTarget;
 import dev.nightjar.core.mvcc.RangeResult;
-import dev.nightjar.server.node.Node;
+import dev.nightjar.server.node.ReadPath;
+import dev.nightjar.server.node.WatchShards;
+import dev.nightjar.server.node.WritePath;
 import dev.nightjar.server.node.proposal.PendingWrite;
 import dev.nightjar.server.rpc.Authorization;
 import dev.nightjar.server.rpc.RequestSizeLimit;
@@ -40,6 +43,7 @@ import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import java.util.function.LongFunction;
 import java.util.function.ObjLongConsumer;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -54,7 +58,7 @@ import org.jspecify.annotations.Nullable;
  * <p>Each key ends in the ID of the lease that it is attached to, so a crashed client leaves the queue when its lease
  * expires.
  */
-final class LockQueue {
+public final class LockQueue {
 
     /** Each transaction here has one compare and one operation. */
     private static final int MAX_TXN_OPS = 1;
@@ -94,12 +98,24 @@ final class LockQueue {
         }
     }
 
-    private final Node node;
+    private final ReadPath reads;
+    private final WritePath writes;
+    private final WatchShards shards;
+    private final Supplier<AuthView> authView;
     private final LeaseServer leases;
     private final RequestSizeLimit sizeLimit;
 
-    LockQueue(Node node, LeaseServer leases, RequestSizeLimit sizeLimit) {
-        this.node = node;
+    public LockQueue(
+            ReadPath reads,
+            WritePath writes,
+            WatchShards shards,
+            Supplier<AuthView> authView,
+            LeaseServer leases,
+            RequestSizeLimit sizeLimit) {
+        this.reads = reads;
+        this.writes = writes;
+        this.shards = shards;
+        this.authView = authView;
         this.leases = leases;
         this.sizeLimit = sizeLimit;
     }
@@ -176,7 +192,7 @@ final class LockQueue {
                 onEnqueued.accept(new Entry(absent.key, absent.lease, created.revision()), created.revision());
                 return;
             }
-            call.offload(node.readExecutor(), () -> {
+            call.offload(reads.executor(), () -> {
                 KvView existing = first(RangeQuery.of(absent.key.toByteArray()));
                 return () -> call.runStep(() -> {
                     Runnable retry = () -> enqueue(call, absent, value, onEnqueued);
@@ -202,8 +218,8 @@ final class LockQueue {
      * own name, because the caller's credentials may have expired.
      */
     private void dequeue(UnaryCall call, Entry entry) {
-        Caller server = node.registries().auth().view().rootCaller();
-        node.submit(PendingWrite.of(CommandType.TXN, entry.delete().toByteArray(), call.eventLoop(), _ -> {})
+        Caller server = authView.get().rootCaller();
+        writes.submit(PendingWrite.of(CommandType.TXN, entry.delete().toByteArray(), call.eventLoop(), _ -> {})
                 .withCaller(server));
     }
 
@@ -214,8 +230,8 @@ final class LockQueue {
                 .withFilter(new RevisionFilter(0, 0, 0, entry.createRevision - 1))
                 .withSort(SortTarget.CREATE, SortOrder.DESCEND)
                 .withLimit(1);
-        call.offload(node.readExecutor(), () -> {
-            RangeResult found = node.store().range(predecessorQuery);
+        call.offload(reads.executor(), () -> {
+            RangeResult found = reads.store().range(predecessorQuery);
             byte[] predecessor =
                     found.kvs().isEmpty() ? null : found.kvs().getFirst().key();
             return () -> {
@@ -228,7 +244,7 @@ final class LockQueue {
                 }
                 Runnable retry = () -> awaitHead(call, name, entry, onHead);
                 KeyWatch watch = new KeyWatch(
-                        node, call.raw(), call.caller().user(), () -> true, Change::isDelete, retry, call::finish);
+                        shards, call.raw(), call.caller().user(), () -> true, Change::isDelete, retry, call::finish);
                 watch.start(RangeQuery.of(predecessor), found.revision() + 1);
                 call.onAbort(() -> {
                     watch.close();
@@ -259,7 +275,7 @@ final class LockQueue {
     private void admit(UnaryCall call, TxnRequest request, Runnable step) {
         if (validate(call, request, RequestChecks.check(request, MAX_TXN_OPS))
                 && call.authorizeWrite(permissions -> permissions.check(request))) {
-            call.afterQuotaCheck(node, RequestChecks.cost(request), error -> fail(call, error.text()), step);
+            call.afterQuotaCheck(writes, RequestChecks.cost(request), error -> fail(call, error.text()), step);
         }
     }
 
@@ -273,7 +289,7 @@ final class LockQueue {
     }
 
     private void propose(UnaryCall call, CommandType type, MessageLite request, Consumer<Result> onSuccess) {
-        call.propose(node, type, request.toByteArray(), result -> {
+        call.propose(writes, type, request.toByteArray(), result -> {
             if (result instanceof Result.Failed failed) {
                 fail(call, failed.error().text());
             } else {
@@ -284,7 +300,7 @@ final class LockQueue {
 
     /** Returns the first result of a query, or null. May wait for the disk. */
     private @Nullable KvView first(RangeQuery query) {
-        List<KvView> found = node.store().range(query).kvs();
+        List<KvView> found = reads.store().range(query).kvs();
         return found.isEmpty() ? null : found.getFirst();
     }
 

@@ -11,25 +11,24 @@ import dev.nightjar.api.v3lockpb.LockRequest;
 import dev.nightjar.api.v3lockpb.LockResponse;
 import dev.nightjar.api.v3lockpb.UnlockRequest;
 import dev.nightjar.api.v3lockpb.UnlockResponse;
+import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.RangeQuery;
-import dev.nightjar.server.node.Node;
 import dev.nightjar.server.rpc.AccessPolicy;
 import dev.nightjar.server.rpc.HeaderWriter;
-import dev.nightjar.server.rpc.RequestSizeLimit;
 import dev.nightjar.server.rpc.ServiceRegistry;
 import dev.nightjar.server.rpc.UnaryCall;
 
 /** The Lock service, for clients without a locking library. See {@link LockQueue}. */
 public final class LockServer implements ServiceRegistry.Service {
 
-    private final Node node;
+    private final MvccStore store;
     private final HeaderWriter headers;
     private final LockQueue queue;
 
-    public LockServer(Node node, HeaderWriter headers, LeaseServer leases, RequestSizeLimit sizeLimit) {
-        this.node = node;
+    public LockServer(MvccStore store, HeaderWriter headers, LockQueue queue) {
+        this.store = store;
         this.headers = headers;
-        this.queue = new LockQueue(node, leases, sizeLimit);
+        this.queue = queue;
     }
 
     @Override
@@ -40,8 +39,7 @@ public final class LockServer implements ServiceRegistry.Service {
 
     private void lock(UnaryCall call, LockRequest request) {
         queue.acquire(call, request.getName(), request.getLease(), ByteString.EMPTY, (entry, _) -> {
-            if (node.store()
-                            .range(RangeQuery.of(entry.key().toByteArray()).withCountOnly())
+            if (store.range(RangeQuery.of(entry.key().toByteArray()).withCountOnly())
                             .count()
                     == 0) {
                 LockQueue.fail(call, "mutex: session is expired");
@@ -63,6 +61,6 @@ public final class LockServer implements ServiceRegistry.Service {
     }
 
     private ResponseHeader header() {
-        return headers.message(node.store().publishedRevision());
+        return headers.message(store.publishedRevision());
     }
 }

@@ -16,7 +16,7 @@ import dev.nightjar.core.watch.model.EventBatch;
 import dev.nightjar.core.watch.model.WatchCreate;
 import dev.nightjar.core.watch.model.WatchOptions;
 import dev.nightjar.core.watch.stats.ClientInfo;
-import dev.nightjar.server.node.Node;
+import dev.nightjar.server.node.WatchShards;
 import dev.nightjar.server.rpc.watch.WatchServer;
 import dev.nightjar.wire.RawCall;
 import org.jspecify.annotations.Nullable;
@@ -52,17 +52,18 @@ final class ChangeFeed implements WatchSink {
             String user,
             ResponseSender responses,
             SubscribeOptions options,
-            Node node,
+            MvccStore store,
+            WatchShards shards,
             SubscriptionControl control) {
         this.call = call;
         this.user = user;
         this.responses = responses;
         this.options = options;
         this.control = control;
-        store = node.store();
+        this.store = store;
         assembler = new ChangeAssembler(
                 call, responses, options.keysOnly() ? EventFormat.KEYS_ONLY : EventFormat.WITH_VALUES);
-        shard = node.watchShard(call.eventLoop());
+        shard = shards.get(call.eventLoop());
         stream = shard.openReservedStream(this);
     }
 

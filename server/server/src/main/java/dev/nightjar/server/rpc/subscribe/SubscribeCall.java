@@ -54,7 +54,7 @@ final class SubscribeCall extends ServerStreamCall<SubscribeRequest> {
             finish(e.getStatus());
             return;
         }
-        AuthView view = context.node().registries().auth().view();
+        AuthView view = context.registries().auth().view();
         ApiError denied =
                 authorization.check(permissions -> options.checkRead(permissions.view(), permissions.caller()));
         if (denied != null) {
@@ -74,8 +74,8 @@ final class SubscribeCall extends ServerStreamCall<SubscribeRequest> {
      * it returns false.
      */
     private boolean tryReserveWatcher(KeyRangeSet ranges) {
-        WatchShard shard = context.node().watchShard(call.eventLoop());
-        WatcherQuota quota = WatchServer.quota(call, context.node());
+        WatchShard shard = context.shards().get(call.eventLoop());
+        WatcherQuota quota = WatchServer.quota(call, context.shards());
         WatcherReservation reservation = shard.newReservation(quota, this::client, () -> finish(WatchServer.EVICTED));
         String exceededLimit = reservation.admit(ranges);
         if (exceededLimit != null) {

@@ -4,14 +4,18 @@
  */
 package dev.nightjar.server.rpc.subscribe;
 
-import dev.nightjar.server.node.Node;
+import dev.nightjar.core.apply.Registries;
+import dev.nightjar.server.node.ReadPath;
+import dev.nightjar.server.node.WatchShards;
 import dev.nightjar.server.rpc.ChunkSender;
 import dev.nightjar.server.rpc.ChunkedResponse.MinReadRate;
 import dev.nightjar.server.rpc.RequestObserver;
 
 /** The settings and collaborators that the subscriptions of one event loop share. */
 record SubscribeContext(
-        Node node,
+        ReadPath reads,
+        WatchShards shards,
+        Registries registries,
         RequestObserver observer,
         int maxKeyBytes,
         MinReadRate minReadRate,

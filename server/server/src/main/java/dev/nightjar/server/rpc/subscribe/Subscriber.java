@@ -6,9 +6,10 @@ package dev.nightjar.server.rpc.subscribe;
 
 import dev.nightjar.api.v1.Reset;
 import dev.nightjar.core.ApiError;
+import dev.nightjar.core.apply.Registries;
 import dev.nightjar.core.cluster.Timeline;
 import dev.nightjar.core.mvcc.ReadView;
-import dev.nightjar.server.node.Node;
+import dev.nightjar.server.node.ReadPath;
 import dev.nightjar.server.node.maintenance.RetentionLimiter.Registration;
 import dev.nightjar.server.rpc.Authorization;
 import dev.nightjar.server.rpc.ChunkSender;
@@ -45,7 +46,8 @@ final class Subscriber implements SubscriptionControl {
     private final SubscribeOptions options;
     private final ReadPermission permission;
     private final SubscribeContext context;
-    private final Node node;
+    private final ReadPath reads;
+    private final Registries registries;
     private final Consumer<Status> finish;
     private final ResponseSender responses;
     private final Timeline timeline;
@@ -75,9 +77,10 @@ final class Subscriber implements SubscriptionControl {
         this.options = options;
         this.permission = permission;
         this.context = context;
-        this.node = context.node();
+        this.reads = context.reads();
+        this.registries = context.registries();
         this.finish = finish;
-        timeline = node.registries().epochs().timeline();
+        timeline = registries.epochs().timeline();
         fingerprint = options.fingerprint();
         ResumeToken token = options.resumeToken();
         responses = new ResponseSender(call, this::tokenAt, token == null ? 0 : token.revision());
@@ -100,7 +103,7 @@ final class Subscriber implements SubscriptionControl {
             return;
         }
         awaitingBarrier = true;
-        node.afterReadBarrier(call.eventLoop(), error -> {
+        reads.barrier().await(call.eventLoop(), error -> {
             awaitingBarrier = false;
             if (error == null) {
                 resetReason = initialResetReason();
@@ -112,7 +115,7 @@ final class Subscriber implements SubscriptionControl {
     }
 
     private Reset.@Nullable Reason initialResetReason() {
-        long published = node.store().publishedRevision();
+        long published = reads.store().publishedRevision();
         ResumeToken token = options.resumeToken();
         if (token == null) {
             return options.changesAfter() > published ? Reset.Reason.DIVERGED : Reset.Reason.INITIAL;
@@ -127,7 +130,7 @@ final class Subscriber implements SubscriptionControl {
 
     private boolean isResumable() {
         long revision = responses.resumeRevision();
-        return revision != 0 && revision >= node.store().compactedRevision();
+        return revision != 0 && revision >= reads.store().compactedRevision();
     }
 
     /** Continues in the current state, if the call is writable. */
@@ -146,7 +149,8 @@ final class Subscriber implements SubscriptionControl {
     }
 
     private void start() {
-        ChangeFeed changes = new ChangeFeed(call, permission.user(), responses, options, node, this);
+        ChangeFeed changes =
+                new ChangeFeed(call, permission.user(), responses, options, reads.store(), context.shards(), this);
         feed = changes;
         feedRegistration = authorization.limitRetention(changes::retention, () -> run(() -> restart(false)));
         if (resetReason != null || !isResumable()) {
@@ -165,9 +169,9 @@ final class Subscriber implements SubscriptionControl {
     private void skipSnapshot(ChangeFeed changes, Reset.Reason reason) {
         long revision = reason == Reset.Reason.INITIAL
                 ? options.changesAfter()
-                : node.store().publishedRevision();
+                : reads.store().publishedRevision();
         resetReason = null;
-        if (revision < node.store().compactedRevision()) {
+        if (revision < reads.store().compactedRevision()) {
             restart(true);
         } else if (tryWatch(changes, revision)) {
             responses.reset(reason);
@@ -177,7 +181,7 @@ final class Subscriber implements SubscriptionControl {
     }
 
     private void startSnapshot(ChangeFeed changes, Reset.Reason reason) {
-        ReadView view = node.store().view(0);
+        ReadView view = reads.store().view(0);
         pin = new SnapshotPin(view, call, authorization, responses, changes, context.minReadRate(), this);
         if (tryWatch(changes, view.revision())) {
             resetReason = null;
@@ -224,7 +228,7 @@ final class Subscriber implements SubscriptionControl {
      */
     @Override
     public boolean checkPermission() {
-        ApiError denied = permission.check(node.registries().auth().view());
+        ApiError denied = permission.check(registries.auth().view());
         if (denied != null) {
             finish.accept(Errors.status(denied));
         } else if (timeline.isAbandoned()) {

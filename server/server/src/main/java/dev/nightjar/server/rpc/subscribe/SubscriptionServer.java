@@ -5,7 +5,9 @@
 package dev.nightjar.server.rpc.subscribe;
 
 import dev.nightjar.api.v1.SubscriptionGrpc;
-import dev.nightjar.server.node.Node;
+import dev.nightjar.core.apply.Registries;
+import dev.nightjar.server.node.ReadPath;
+import dev.nightjar.server.node.WatchShards;
 import dev.nightjar.server.rpc.AccessPolicy;
 import dev.nightjar.server.rpc.Authorization;
 import dev.nightjar.server.rpc.ChunkSender;
@@ -22,7 +24,9 @@ public final class SubscriptionServer implements ServiceRegistry.Service {
     /** One chunk is read while the previous one is sent. */
     private static final int MAX_CHUNK_READS = 2;
 
-    private final Node node;
+    private final ReadPath reads;
+    private final WatchShards shards;
+    private final Registries registries;
     private final RequestObserver observer;
     private final int maxKeyBytes;
     private final MinReadRate minReadRate;
@@ -32,8 +36,16 @@ public final class SubscriptionServer implements ServiceRegistry.Service {
      * @param maxKeyBytes the limit for all keys and range ends of one request together
      * @param minReadRate what a client must read while its snapshot delays a compaction
      */
-    public SubscriptionServer(Node node, RequestObserver observer, int maxKeyBytes, MinReadRate minReadRate) {
-        this.node = node;
+    public SubscriptionServer(
+            ReadPath reads,
+            WatchShards shards,
+            Registries registries,
+            RequestObserver observer,
+            int maxKeyBytes,
+            MinReadRate minReadRate) {
+        this.reads = reads;
+        this.shards = shards;
+        this.registries = registries;
         this.observer = observer;
         this.maxKeyBytes = maxKeyBytes;
         this.minReadRate = minReadRate;
@@ -49,14 +61,15 @@ public final class SubscriptionServer implements ServiceRegistry.Service {
     }
 
     private SubscribeContext newContext(EventLoop eventLoop) {
-        PermissionMonitor permissions =
-                new PermissionMonitor(eventLoop, node.registries().auth()::view);
+        PermissionMonitor permissions = new PermissionMonitor(eventLoop, registries.auth()::view);
         return new SubscribeContext(
-                node,
+                reads,
+                shards,
+                registries,
                 observer,
                 maxKeyBytes,
                 minReadRate,
                 permissions,
-                new ChunkSender.Readers(node.readExecutor(), MAX_CHUNK_READS));
+                new ChunkSender.Readers(reads.executor(), MAX_CHUNK_READS));
     }
 }

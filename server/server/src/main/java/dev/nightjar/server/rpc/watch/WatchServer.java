@@ -7,7 +7,7 @@ package dev.nightjar.server.rpc.watch;
 import dev.nightjar.api.etcdserverpb.WatchGrpc;
 import dev.nightjar.core.watch.WatcherQuota;
 import dev.nightjar.core.watch.WatcherReservation;
-import dev.nightjar.server.node.Node;
+import dev.nightjar.server.node.WatchShards;
 import dev.nightjar.server.rpc.Authorization;
 import dev.nightjar.server.rpc.HeaderWriter;
 import dev.nightjar.server.rpc.RequestObserver;
@@ -30,7 +30,7 @@ public final class WatchServer implements ServiceRegistry.Service {
     /** The watcher quota that all streams of a connection share. */
     private static final AttributeKey<WatcherQuota> WATCHERS = AttributeKey.valueOf(WatchServer.class, "watchers");
 
-    private final Node node;
+    private final WatchShards shards;
     private final WatchEncoder encoder;
     private final RequestObserver observer;
 
@@ -41,8 +41,8 @@ public final class WatchServer implements ServiceRegistry.Service {
         }
     };
 
-    public WatchServer(Node node, HeaderWriter headers, RequestObserver observer) {
-        this.node = node;
+    public WatchServer(WatchShards shards, HeaderWriter headers, RequestObserver observer) {
+        this.shards = shards;
         this.encoder = new WatchEncoder(headers);
         this.observer = observer;
     }
@@ -53,14 +53,14 @@ public final class WatchServer implements ServiceRegistry.Service {
     }
 
     RawCall.Listener watch(RawCall call, Authorization authorization) {
-        WatcherQuota quota = quota(call, node);
+        WatcherQuota quota = quota(call, shards);
         return new ServerWatchStream(
-                call, encoder, buffers.get(), node.watchShard(call.eventLoop()), quota, observer, authorization);
+                call, encoder, buffers.get(), shards.get(call.eventLoop()), quota, observer, authorization);
     }
 
     /** Returns the watcher quota of a connection, which its watch streams and subscriptions share. */
-    public static WatcherQuota quota(CallConnection connection, Node node) {
-        return connection.connectionAttribute(WATCHERS, () -> new WatcherQuota(node.watchersPerConnection()));
+    public static WatcherQuota quota(CallConnection connection, WatchShards shards) {
+        return connection.connectionAttribute(WATCHERS, () -> new WatcherQuota(shards.watchersPerConnection()));
     }
 
     /** Returns the address of a call's client, as logs and the watcher listing show it. */

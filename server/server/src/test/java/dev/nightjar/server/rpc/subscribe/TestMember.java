@@ -21,13 +21,17 @@ import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.LogObserver;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.core.apply.Applier.ApplyObserver;
+import dev.nightjar.core.apply.Registries;
+import dev.nightjar.core.auth.AuthView;
 import dev.nightjar.core.watch.WatchObserver;
 import dev.nightjar.core.watch.model.WatchLimits;
 import dev.nightjar.server.budget.ResourceBudget;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.node.Node;
 import dev.nightjar.server.node.NodeSettings;
+import dev.nightjar.server.node.ReadPath;
 import dev.nightjar.server.node.TestNodes;
+import dev.nightjar.server.node.WatchShards;
 import dev.nightjar.server.node.datadir.Identity;
 import dev.nightjar.server.node.datadir.MemberDisk;
 import dev.nightjar.server.node.maintenance.MaintenanceObserver;
@@ -61,6 +65,7 @@ import java.time.InstantSource;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
@@ -111,18 +116,29 @@ final class TestMember implements AutoCloseable {
                 MemberDisk.REAL,
                 observers);
         node.publish(List.of()).join();
+        ReadPath reads = node.reads();
+        WatchShards shards = node.watchShards();
+        Registries registries = node.registries();
+        Supplier<AuthView> authView = registries.auth()::view;
         HeaderWriter headers = new HeaderWriter(CLUSTER_ID, SELF.value(), node::term);
         RequestObserver observer = new NoopRequestObserver();
         RequestSizeLimit sizeLimit = new RequestSizeLimit(SELF.value(), MAX_REQUEST_BYTES);
         PasswordHasher passwords = new PasswordHasher(4, SecureRandom::new, node.passwordExecutor());
         Map<String, RawHandler> handlers = new ServiceRegistry(
                         new CallInterceptor(() -> false, _ -> true, (_, _) -> {}),
-                        new Authenticator(node, tokens, false),
+                        new Authenticator(
+                                registries,
+                                node,
+                                reads.barrier(),
+                                node.retentionLimiter(),
+                                node.budget(),
+                                tokens,
+                                false),
                         Duration.ofHours(1))
-                .add(new KvServer(node, headers, observer, sizeLimit, 10_000))
-                .add(new AuthServer(node, headers, observer, tokens, passwords, sizeLimit))
-                .add(new WatchServer(node, headers, observer))
-                .add(new SubscriptionServer(node, observer, MAX_REQUEST_BYTES, minReadRate))
+                .add(new KvServer(reads, node, node, authView, headers, observer, sizeLimit, 10_000))
+                .add(new AuthServer(reads, node, authView, headers, observer, tokens, passwords, sizeLimit))
+                .add(new WatchServer(shards, headers, observer))
+                .add(new SubscriptionServer(reads, shards, registries, observer, MAX_REQUEST_BYTES, minReadRate))
                 .handlers();
         channel = new InProcessChannel(
                 handlers,

@@ -95,7 +95,7 @@ final class WatcherQuotaTest {
                 MemberDisk.REAL,
                 TestNodes.NO_OBSERVERS);
         HeaderWriter headers = new HeaderWriter(3, 5, node::term);
-        WatchServer watches = new WatchServer(node, headers, new NoopRequestObserver());
+        WatchServer watches = new WatchServer(node.watchShards(), headers, new NoopRequestObserver());
         port = WireServer.builder(loops)
                 .listen(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0))
                 .addMethod(

@@ -1,0 +1,25 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.node;
+
+import dev.nightjar.server.node.maintenance.StoreMaintenance;
+import dev.nightjar.server.node.maintenance.StoreMaintenance.CompactionWaiter;
+import dev.nightjar.server.node.maintenance.StoreQuota;
+import dev.nightjar.server.node.proposal.PendingWrite;
+import java.util.concurrent.Executor;
+import org.jspecify.annotations.Nullable;
+
+/** Admits the writes of clients and proposes them to the Raft log. Thread-safe. */
+public interface WritePath {
+    /** See {@link StoreQuota#requestSpace}. */
+    StoreQuota.@Nullable SpaceRequest requestSpace(long costBytes);
+
+    /** Proposes a write. Must be called on the write's event loop. */
+    void submit(PendingWrite write);
+
+    /** See {@link StoreMaintenance#newCompactionWaiter}. */
+    @Nullable
+    CompactionWaiter newCompactionWaiter(Executor eventLoop);
+}
