@@ -52,7 +52,7 @@ final class ProgressNotifier {
         /** Requests that arrive while one is being served are merged into one more. */
         private boolean requestedAgain;
 
-        private State(long periodNanos, long nowNanos) {
+        State(long periodNanos, long nowNanos) {
             this.periodNanos = periodNanos;
             dueNanos = nowNanos + periodNanos;
         }

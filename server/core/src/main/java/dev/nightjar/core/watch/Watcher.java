@@ -35,6 +35,9 @@ final class Watcher extends WatchedRange.Member<Watcher> {
 
     private static final int BLOCKED = 1 << 6;
 
+    /** Distinguishes a closed watcher from a new one, whose state is also {@code CLOSED}. */
+    private static final int REGISTERED = 1 << 7;
+
     final StreamState stream;
     final long id;
     final WatchOptions options;
@@ -61,8 +64,13 @@ final class Watcher extends WatchedRange.Member<Watcher> {
         return state;
     }
 
+    boolean isNew() {
+        return !has(REGISTERED);
+    }
+
     /** For {@link WatcherStateMachine} only. */
     void setState(WatcherState state) {
+        flags |= REGISTERED;
         this.state = state;
     }
 

@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Moves the watchers of one shard between the synced, unsynced and victim groups. Every state change goes through this
- * class.
+ * class, which throws {@link IllegalStateException} for one that is not in this table.
  *
  * <pre>
  *   From       To         When                                                   Method
@@ -22,11 +22,12 @@ import org.jspecify.annotations.Nullable;
  *   SYNCED     UNSYNCED   a revision was too large for the dispatch round        toUnsynced, toChunked
  *   SYNCED     UNSYNCED   a previous value has to be read from disk              toCold
  *   UNSYNCED   SYNCED     it has caught up with the cursor                       advance, prepareCatchUp
+ *   UNSYNCED   UNSYNCED   it needs a chunked response or a value from disk       toChunked, toCold
  *   UNSYNCED   VICTIM     its stream is not writable                             toVictim, prepareCatchUp
  *   VICTIM     UNSYNCED   its stream is writable again                           toUnsynced
- *   any        CLOSED     the client cancels it                                  cancel
- *   any        CLOSED     its next revision is compacted                         cancelCompacted
- *   any        CLOSED     its stream is closed                                   release
+ *   (open)     CLOSED     the client cancels it                                  cancel
+ *   (open)     CLOSED     its next revision is compacted                         cancelCompacted
+ *   (open)     CLOSED     its stream is closed                                   release
  * </pre>
  *
  * <p>Unlike in etcd, a victim holds no events. It only remembers its next revision and reads the shared history again,
@@ -195,6 +196,9 @@ final class WatcherStateMachine {
 
     private void setState(Watcher watcher, WatcherState to) {
         WatcherState from = watcher.recordedState();
+        if (!isLegal(watcher, to)) {
+            throw new IllegalStateException("watcher " + watcher.id + " cannot change from " + from + " to " + to);
+        }
         if (from == WatcherState.SYNCED) {
             synced.remove(watcher);
         }
@@ -210,6 +214,15 @@ final class WatcherStateMachine {
         }
         observer.watcherStateChanged(from, to);
         watcher.setState(to);
+    }
+
+    private static boolean isLegal(Watcher watcher, WatcherState to) {
+        return switch (watcher.recordedState()) {
+            case SYNCED -> to != WatcherState.SYNCED;
+            case UNSYNCED -> true;
+            case VICTIM -> to == WatcherState.UNSYNCED || to == WatcherState.CLOSED;
+            case CLOSED -> watcher.isNew() && (to == WatcherState.SYNCED || to == WatcherState.UNSYNCED);
+        };
     }
 
     private static boolean isLagging(WatcherState state) {
