@@ -4,6 +4,7 @@
  */
 package dev.nightjar.common;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.util.ArrayList;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ThreadFactory;
@@ -27,18 +28,28 @@ public final class ElasticExecutor implements Executor, AutoCloseable {
     private final ThreadFactory threads;
     private final Thread starter;
 
-    // Guarded by this, which is never held while a task runs or a thread starts.
+    // The monitor is never held while a task runs or a thread starts.
     /** A stack, so that surplus workers time out. It has capacity for all workers. */
+    @GuardedBy("this")
     private final ArrayList<Worker> idle = new ArrayList<>();
 
+    @GuardedBy("this")
     private @Nullable Task head;
+
+    @GuardedBy("this")
     private @Nullable Task tail;
 
     /** The queued tasks, less the workers that are about to take one. */
+    @GuardedBy("this")
     private int unclaimed;
 
+    @GuardedBy("this")
     private int workers;
+
+    @GuardedBy("this")
     private int starting;
+
+    @GuardedBy("this")
     private boolean closed;
 
     /** Starts two threads. What a task throws goes to the uncaught exception handler of its thread. */

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.common;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.util.ArrayDeque;
 import java.util.Queue;
 import java.util.concurrent.Executor;
@@ -22,9 +23,11 @@ public class SerialExecutor implements Executor {
     private final Executor delegate;
     private final int maxQueuedTasks;
 
-    /** Its monitor also guards {@link #running}, and is never held while a task runs. */
+    /** Its monitor is never held while a task runs. */
+    @GuardedBy("tasks")
     private final Queue<Runnable> tasks = new ArrayDeque<>();
 
+    @GuardedBy("tasks")
     private boolean running;
 
     /** Creates an executor with an unbounded queue. */

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.common;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
@@ -54,8 +55,10 @@ public final class Supervisor implements Thread.UncaughtExceptionHandler, AutoCl
 
     private final Thread thread = new Thread(this::runHandlers, "nightjar-supervisor");
 
-    // Guarded by this.
+    @GuardedBy("this")
     private final List<Consumer<Throwable>> handlers = new ArrayList<>();
+
+    @GuardedBy("this")
     private boolean closed;
 
     private volatile @Nullable Throwable failure;

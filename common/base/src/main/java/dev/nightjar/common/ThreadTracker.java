@@ -4,6 +4,7 @@
  */
 package dev.nightjar.common;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -28,7 +29,7 @@ public final class ThreadTracker {
 
     private final Supervisor supervisor = Supervisor.current();
 
-    /** Guarded by this. */
+    @GuardedBy("this")
     private final List<Thread> threads = new ArrayList<>();
 
     public Supervisor supervisor() {

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.launcher;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.nightjar.common.fs.FileHandle;
 import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.common.fs.FileSystem.OpenMode;
@@ -21,7 +22,9 @@ import java.util.function.LongConsumer;
 final class ReadProgressFileSystem extends ForwardingFileSystem {
 
     private final LongConsumer onRead;
-    private final Map<Path, Long> bytesRead = new HashMap<>(); // guarded by this
+
+    @GuardedBy("this")
+    private final Map<Path, Long> bytesRead = new HashMap<>();
 
     /** Creates a view of the real file system that passes each increase, in bytes, to {@code onRead}. */
     ReadProgressFileSystem(LongConsumer onRead) {

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.testkit;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.server.node.datadir.MemberDisk;
 import java.io.IOException;
@@ -30,13 +31,23 @@ public final class LocalDisk {
     private final Map<Path, UnsyncedChanges> files = new ConcurrentHashMap<>();
     private final LocalPageCache pageCache = new LocalPageCache();
 
-    /** The maximum total size of the directory. This and the following fields are guarded by this. */
+    /** The maximum total size of the directory. */
+    @GuardedBy("this")
     private long capacityBytes = Long.MAX_VALUE;
 
+    @GuardedBy("this")
     private long syncDelayNanos;
+
+    @GuardedBy("this")
     private boolean nextSyncFails;
+
+    @GuardedBy("this")
     private boolean frozen;
+
+    @GuardedBy("this")
     private boolean storeFrozen;
+
+    @GuardedBy("this")
     private boolean poweredOff;
 
     /** @param persistent whether syncs are passed on to the real file system */

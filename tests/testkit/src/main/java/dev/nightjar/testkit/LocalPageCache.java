@@ -4,6 +4,7 @@
  */
 package dev.nightjar.testkit;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.nightjar.common.fs.PageCache;
 import java.lang.foreign.MemorySegment;
 import java.time.Duration;
@@ -15,14 +16,25 @@ import java.util.concurrent.TimeUnit;
  * {@link #evict}. Thread-safe.
  */
 public final class LocalPageCache {
-    /** Whether any page can be absent. The other fields are guarded by this. */
+    /** Whether any page can be absent. */
     private volatile boolean evicted;
 
+    @GuardedBy("this")
     private int evictions;
+
+    @GuardedBy("this")
     private long readDelayNanos;
+
+    @GuardedBy("this")
     private boolean frozen;
+
+    @GuardedBy("this")
     private int waitingReads;
+
+    @GuardedBy("this")
     private long reads;
+
+    @GuardedBy("this")
     private long readBytes;
 
     LocalPageCache() {}
@@ -138,6 +150,7 @@ public final class LocalPageCache {
             }
         }
 
+        @GuardedBy("LocalPageCache.this")
         private BitSet current() {
             if (seenEvictions != evictions) {
                 seenEvictions = evictions;

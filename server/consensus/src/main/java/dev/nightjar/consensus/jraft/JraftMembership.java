@@ -11,6 +11,7 @@ import com.alipay.sofa.jraft.entity.LogEntry;
 import com.alipay.sofa.jraft.entity.PeerId;
 import com.alipay.sofa.jraft.entity.Task;
 import com.alipay.sofa.jraft.error.RaftError;
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.nightjar.common.TaskRunner;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.Membership;
@@ -72,13 +73,14 @@ final class JraftMembership implements Membership, LogStorageAdapter.Configurati
 
     /**
      * The old and new voters of the last configuration known to be committed and of all later ones, by log index.
-     * Guarded by itself, because this object's monitor is held while waiting for the node lock.
+     * It is its own lock, because this object's monitor is held while waiting for the node lock.
      */
+    @GuardedBy("votersByIndex")
     private final TreeMap<Long, Set<PeerId>> votersByIndex = new TreeMap<>();
 
     private final AtomicBoolean refreshScheduled = new AtomicBoolean();
 
-    /** Guarded by this. */
+    @GuardedBy("this")
     private int pendingChanges;
 
     private volatile boolean soleMember;

@@ -7,6 +7,7 @@ package dev.nightjar.consensus.jraft;
 import com.alipay.sofa.jraft.Closure;
 import com.alipay.sofa.jraft.Status;
 import com.alipay.sofa.jraft.error.RaftError;
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.nightjar.consensus.Proposal;
 import dev.nightjar.consensus.Proposal.ProposalFailure;
 import java.time.Duration;
@@ -21,9 +22,10 @@ final class ProposalWindow {
     private final int maxCount;
     private final long maxBytes;
 
-    /** Guarded by this, as is {@link #bytes}. */
+    @GuardedBy("this")
     private int count;
 
+    @GuardedBy("this")
     private long bytes;
 
     ProposalWindow(int maxCount, long maxBytes) {

@@ -9,6 +9,7 @@ import com.alipay.sofa.jraft.closure.ReadIndexClosure;
 import com.alipay.sofa.jraft.core.NodeImpl;
 import com.alipay.sofa.jraft.error.RaftError;
 import com.alipay.sofa.jraft.option.ReadOnlyOption;
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.nightjar.common.Supervisor;
 import dev.nightjar.common.TaskRunner;
 import dev.nightjar.consensus.ConsensusException;
@@ -46,9 +47,10 @@ final class ReadIndexBatcher {
     private final BooleanSupplier stopped;
     private final Duration timeout;
 
-    /** Guarded by this, as is {@link #nextRound}. */
+    @GuardedBy("this")
     private @Nullable CompletableFuture<Long> currentRound;
 
+    @GuardedBy("this")
     private @Nullable CompletableFuture<Long> nextRound;
 
     ReadIndexBatcher(

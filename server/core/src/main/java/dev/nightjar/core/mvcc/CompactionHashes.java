@@ -4,6 +4,7 @@
  */
 package dev.nightjar.core.mvcc;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.nightjar.core.storage.RecordStore;
 import java.util.ArrayDeque;
 import java.util.Iterator;
@@ -21,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  * </pre>
  *
  * <p>The apply thread queues each compaction, the maintenance thread hashes it before compacting the index, and any
- * thread reads the results. The monitor guards the two queues.
+ * thread reads the results.
  *
  * <p>A compaction gets no hash if the index is not compacted to exactly the previous compaction's revision at that
  * point, if the store is too large to read on every compaction, or if its space is needed urgently.
@@ -48,7 +49,11 @@ final class CompactionHashes {
     private final PublishedState published;
     private final RecordStore records;
     private final long maxBytes;
+
+    @GuardedBy("this")
     private final ArrayDeque<Pending> pending = new ArrayDeque<>();
+
+    @GuardedBy("this")
     private final ArrayDeque<KvHash> hashes = new ArrayDeque<>();
 
     /** The hash in progress. Maintenance thread only. */

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.core.mvcc;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.nightjar.core.mvcc.index.KeyBytes;
 import dev.nightjar.core.mvcc.index.KeyIndex;
 import dev.nightjar.core.storage.FrameInfo;
@@ -32,7 +33,8 @@ final class PublishedState {
     private volatile long keyCount;
     private volatile boolean replaced;
 
-    /** Number of reads by pinned revision. Guarded by this. */
+    /** Number of reads by pinned revision. */
+    @GuardedBy("this")
     private final TreeMap<Long, Integer> pins = new TreeMap<>();
 
     // Keys created or deleted since the last publish, which the index already counts but readers must not. Guarded by

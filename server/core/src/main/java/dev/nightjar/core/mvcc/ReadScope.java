@@ -4,6 +4,7 @@
  */
 package dev.nightjar.core.mvcc;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.nightjar.core.mvcc.index.KeyIndex;
 import dev.nightjar.core.mvcc.rows.Rows;
 import dev.nightjar.core.storage.RecordStore;
@@ -25,9 +26,11 @@ final class ReadScope implements RangeReader.Source, AutoCloseable {
 
     private final Factory factory;
 
-    /** Usually one; more if the set of segments has changed during the read. Guarded by this. */
+    /** Usually one; more if the set of segments has changed during the read. */
+    @GuardedBy("this")
     private final List<RecordStore.Snapshot> snapshots = new ArrayList<>(1);
 
+    @GuardedBy("this")
     private boolean closed;
 
     private ReadScope(Factory factory) {
@@ -119,7 +122,9 @@ final class ReadScope implements RangeReader.Source, AutoCloseable {
         ReadScope shared = factory.open();
         for (RecordStore.Snapshot snapshot : snapshots) {
             snapshot.retain();
-            shared.snapshots.add(snapshot);
+        }
+        synchronized (shared) {
+            shared.snapshots.addAll(snapshots);
         }
         return shared;
     }

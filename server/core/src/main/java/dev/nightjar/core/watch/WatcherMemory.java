@@ -4,6 +4,7 @@
  */
 package dev.nightjar.core.watch;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.nightjar.core.range.KeyRangeSet;
 import dev.nightjar.core.watch.stats.ClientInfo;
 import java.util.Comparator;
@@ -49,6 +50,7 @@ final class WatcherMemory {
     private final Map<Object, Group> groups = new HashMap<>();
 
     /** Unlike the tree, this includes evicted streams. */
+    @GuardedBy("this")
     private long usedBytes;
 
     private long holders;
@@ -105,6 +107,7 @@ final class WatcherMemory {
         charge(account, -chargedBytes(keys));
     }
 
+    @GuardedBy("this")
     private void charge(Account account, long bytes) {
         usedBytes += bytes;
         if (!account.evicted) {

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.http;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.nightjar.wire.HttpExchange;
 import dev.nightjar.wire.HttpHandler;
 import java.util.Map;
@@ -33,7 +34,8 @@ public final class ConsoleHandler implements HttpHandler {
 
     private final Executor executor;
 
-    /** Null until the first request. Guarded by {@code this}. */
+    /** Null until the first request. */
+    @GuardedBy("this")
     private @Nullable CompletableFuture<Map<String, ConsoleFile>> files;
 
     /** @param executor loads the files; a rejection results in status 503 */

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.logging;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
@@ -21,7 +22,8 @@ public final class LogRateLimiter {
 
     private final LongSupplier nanoTime;
 
-    /** The time at which each key was last allowed, oldest first. Guarded by this. */
+    /** The time at which each key was last allowed, oldest first. */
+    @GuardedBy("this")
     private final LinkedHashMap<String, Long> lastAllowed = new LinkedHashMap<>();
 
     /** @param nanoTime a monotonic clock */

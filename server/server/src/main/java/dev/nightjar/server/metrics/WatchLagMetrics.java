@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.metrics;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.nightjar.core.watch.stats.WatchStats;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
@@ -28,7 +29,9 @@ final class WatchLagMetrics {
     private final Supplier<CompletableFuture<WatchStats>> collector;
     private final Duration timeout;
     private volatile WatchStats last = WatchStats.EMPTY;
-    private CompletableFuture<Void> inFlight = CompletableFuture.completedFuture(null); // guarded by this
+
+    @GuardedBy("this")
+    private CompletableFuture<Void> inFlight = CompletableFuture.completedFuture(null);
 
     WatchLagMetrics(Supplier<CompletableFuture<WatchStats>> collector, Duration timeout) {
         this.collector = collector;

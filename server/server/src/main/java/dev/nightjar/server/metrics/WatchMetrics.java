@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.metrics;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.nightjar.core.watch.WatchObserver;
 import dev.nightjar.core.watch.model.WatcherState;
 import dev.nightjar.core.watch.stats.ClientInfo;
@@ -35,8 +36,10 @@ public final class WatchMetrics implements WatchObserver {
     private final CounterDataPoint failures;
     private final EnumMap<WatcherState, LongAdder> watchers = new EnumMap<>(WatcherState.class);
 
-    // Guarded by this.
+    @GuardedBy("this")
     private boolean warned;
+
+    @GuardedBy("this")
     private long warnedNanos;
 
     public WatchMetrics(Metrics metrics) {

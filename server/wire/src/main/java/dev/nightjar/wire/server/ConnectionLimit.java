@@ -4,6 +4,7 @@
  */
 package dev.nightjar.wire.server;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.nightjar.wire.RequestBudget;
 import dev.nightjar.wire.RequestBudget.Holder;
 import dev.nightjar.wire.transport.Connection;
@@ -42,11 +43,19 @@ public final class ConnectionLimit {
 
     private final int maxConnections;
 
-    // Guarded by this.
+    @GuardedBy("this")
     private final Map<Channel, Connection> connections = new HashMap<>();
+
+    @GuardedBy("this")
     private final Set<Channel> pausedListeners = new HashSet<>();
+
+    @GuardedBy("this")
     private int sockets;
+
+    @GuardedBy("this")
     private long evictions;
+
+    @GuardedBy("this")
     private long nextLogNanos = System.nanoTime();
 
     private record Candidate(Connection connection, long activeNanos) {}
@@ -92,6 +101,7 @@ public final class ConnectionLimit {
         }
     }
 
+    @GuardedBy("this")
     private void evict() {
         List<Candidate> held = largestHolder();
         held.sort(Comparator.comparingLong(Candidate::activeNanos));
@@ -113,6 +123,7 @@ public final class ConnectionLimit {
         }
     }
 
+    @GuardedBy("this")
     private List<Candidate> largestHolder() {
         List<Connection> unauthenticated = connections.values().stream()
                 .filter(connection -> !connection.account().isAuthenticated())

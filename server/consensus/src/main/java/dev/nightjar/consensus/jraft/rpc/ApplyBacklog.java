@@ -5,6 +5,7 @@
 package dev.nightjar.consensus.jraft.rpc;
 
 import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesRequest;
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.util.ArrayDeque;
 import java.util.function.LongSupplier;
 
@@ -20,9 +21,11 @@ final class ApplyBacklog {
     private final long maxBytes;
     private final LongSupplier appliedIndex;
 
-    /** In log order. Guarded by this, as is {@link #bytes}. */
+    /** In log order. */
+    @GuardedBy("this")
     private final ArrayDeque<Batch> batches = new ArrayDeque<>();
 
+    @GuardedBy("this")
     private long bytes;
 
     /**

@@ -7,6 +7,7 @@ package dev.nightjar.consensus.jraft.rpc;
 import com.alipay.sofa.jraft.entity.EnumOutter.EntryType;
 import com.alipay.sofa.jraft.entity.RaftOutter.EntryMeta;
 import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesRequest;
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.nightjar.consensus.MemberId;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
@@ -62,14 +63,16 @@ final class CommitNotifier {
         return entries.getEntries(entries.getEntriesCount() - 1);
     }
 
-    /** The notification state of one follower. Guarded by its own monitor. */
+    /** The notification state of one follower. */
     private final class Follower {
         private final MemberId id;
 
         /** The template for notifications. Its previous log index is the highest index that they may commit. */
+        @GuardedBy("this")
         private AppendEntriesRequest template = AppendEntriesRequest.getDefaultInstance();
 
         /** Whether the last response acknowledged an entry of the term of {@link #template}. */
+        @GuardedBy("this")
         private boolean matched;
 
         Follower(MemberId id) {
@@ -98,6 +101,7 @@ final class CommitNotifier {
             maybeNotify();
         }
 
+        @GuardedBy("this")
         private void extendTo(AppendEntriesRequest entries) {
             long last = entries.getPrevLogIndex() + entries.getEntriesCount();
             boolean sameTerm = entries.getTerm() == template.getTerm();

@@ -20,6 +20,7 @@ import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.TimeoutNowRequest;
 import com.alipay.sofa.jraft.rpc.RpcResponseClosureAdapter;
 import com.alipay.sofa.jraft.storage.FileService;
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
 import dev.nightjar.common.SerialExecutor;
@@ -87,10 +88,13 @@ public final class RequestReceiver implements Transport.Receiver {
     private final Semaphore filePermits = new Semaphore(MAX_FILE_REQUESTS);
     private final AtomicLong malformedRequests = new AtomicLong();
     private final AtomicLong failedRequests = new AtomicLong();
-    /** Guarded by itself, as is {@link #chunkStartNanos}. */
+
+    @GuardedBy("snapshotThrottle")
     private final Throttle snapshotThrottle;
 
+    @GuardedBy("snapshotThrottle")
     private long chunkStartNanos;
+
     private volatile @Nullable RaftServerService service;
     private volatile Consumer<MemberId> exitListener = _ -> {};
 

@@ -10,6 +10,7 @@ import com.alipay.sofa.jraft.storage.snapshot.SnapshotReader;
 import com.alipay.sofa.jraft.storage.snapshot.local.LocalSnapshotMetaTable;
 import com.alipay.sofa.jraft.storage.snapshot.local.SnapshotFileReader;
 import com.alipay.sofa.jraft.util.ByteBufferCollector;
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.Message;
 import dev.nightjar.common.fs.FileHandle;
 import dev.nightjar.common.fs.FileSystem;
@@ -30,9 +31,11 @@ final class OpenSnapshot extends SnapshotReader {
     private final Runnable onClose;
     private final LocalSnapshotMetaTable table;
 
-    /** The ID by which a follower requests files, or 0 if there is none. Guarded by this, as is {@link #closed}. */
+    /** The ID by which a follower requests files, or 0 if there is none. */
+    @GuardedBy("this")
     private long readerId;
 
+    @GuardedBy("this")
     private boolean closed;
 
     OpenSnapshot(FileSystem fileSystem, Path directory, MemberId self, Runnable onClose) throws IOException {

@@ -17,6 +17,7 @@ import com.alipay.sofa.jraft.storage.snapshot.SnapshotWriter;
 import com.alipay.sofa.jraft.storage.snapshot.local.LocalSnapshotMetaTable;
 import com.alipay.sofa.jraft.storage.snapshot.local.LocalSnapshotWriter;
 import com.alipay.sofa.jraft.util.Utils;
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.nightjar.common.Supervisor;
 import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.consensus.ConsensusConfig;
@@ -88,7 +89,8 @@ public final class SnapshotDirectory implements SnapshotStorage {
     /** JRaft never closes the reader of a downloaded snapshot, so that is done when the next one is created. */
     private final AtomicReference<@Nullable SnapshotReader> downloaded = new AtomicReference<>();
 
-    /** The references to each snapshot by index: its open readers, plus one for the latest. Guarded by this. */
+    /** The references to each snapshot by index: its open readers, plus one for the latest. */
+    @GuardedBy("this")
     private final Map<Long, Integer> references = new HashMap<>();
 
     /** 0 if there is no snapshot. Writes are guarded by this, which is never held during I/O. */

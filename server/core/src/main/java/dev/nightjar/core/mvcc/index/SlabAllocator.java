@@ -4,6 +4,7 @@
  */
 package dev.nightjar.core.mvcc.index;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.util.Queue;
@@ -27,7 +28,7 @@ final class SlabAllocator implements AutoCloseable {
     /** Null unless preallocation is enabled. */
     private volatile @Nullable Executor preallocator;
 
-    /** Guarded by this. */
+    @GuardedBy("this")
     private boolean closed;
 
     SlabAllocator(long slabBytes, long alignment) {

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.core.storage.log;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.nightjar.core.storage.FrameInfo;
 import dev.nightjar.core.storage.IndexSnapshotFormat.SnapshotFooter;
 import dev.nightjar.core.storage.RecordAddress;
@@ -42,7 +43,8 @@ final class LogSyncer {
     private final Executor background;
     private volatile long position;
 
-    /** Whether another log has replaced this one. Guarded by {@link #lock}. */
+    /** Whether another log has replaced this one. */
+    @GuardedBy("lock")
     private boolean replaced;
 
     /** Bytes appended since the last background fsync was requested. Confined to the apply thread. */
@@ -97,7 +99,8 @@ final class LogSyncer {
         }
     }
 
-    /** Syncs up to {@code end} without checking for an earlier failure. The caller holds the lock. */
+    /** Syncs up to {@code end} without checking for an earlier failure. */
+    @GuardedBy("lock")
     long syncUpTo(Tail end) throws IOException {
         if (replaced) {
             return end.info().appliedIndex();
@@ -113,7 +116,8 @@ final class LogSyncer {
         return end.info().appliedIndex();
     }
 
-    /** Turns later syncs into no-ops, after another log has replaced this one. The caller holds the lock. */
+    /** Turns later syncs into no-ops, after another log has replaced this one. */
+    @GuardedBy("lock")
     void markReplaced() {
         replaced = true;
     }

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.core.storage.log;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.nightjar.common.fs.FileErrors;
 import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.core.storage.CorruptStoreException;
@@ -68,7 +69,7 @@ public final class SegmentLog implements RecordStore {
     /** Keeps a merge from replacing segments while a checkpoint links them, without waiting for a running sync. */
     private final Object fileNamesLock = new Object();
 
-    /** Guarded by {@link #fileNamesLock}. */
+    @GuardedBy("fileNamesLock")
     private boolean linkFailureLogged;
 
     private final CompletableFuture<CorruptStoreException> corruption;
@@ -544,6 +545,7 @@ public final class SegmentLog implements RecordStore {
         }
     }
 
+    @GuardedBy("syncer.lock")
     private void closeCleanly() throws IOException {
         if (appended) {
             syncer.syncUpTo(tail);

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.core.storage.segment;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.common.fs.PageCache;
 import dev.nightjar.core.storage.CorruptStoreException;
@@ -36,7 +37,8 @@ public final class SegmentSet {
     private final Unmapper unmapper;
     private volatile SegmentTable table;
 
-    /** Earlier tables that may still have readers. Guarded by this. */
+    /** Earlier tables that may still have readers. */
+    @GuardedBy("this")
     private final List<SegmentTable> earlier = new ArrayList<>();
 
     private final AtomicInteger nextFileId;
@@ -149,6 +151,7 @@ public final class SegmentSet {
         return before;
     }
 
+    @GuardedBy("this")
     private List<SegmentTable> earlierWith(Segment segment) {
         return earlier.stream().filter(each -> each.contains(segment)).toList();
     }

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.node.datadir;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.nightjar.common.fs.FileErrors;
 import dev.nightjar.common.fs.FileHandle;
 import dev.nightjar.common.fs.FileSystem;
@@ -72,7 +73,8 @@ public final class DiskReserve implements AutoCloseable {
     /** Whether the last refill failed although the file system reported enough space, as it does under a quota. */
     private volatile boolean refillFailed;
 
-    /** The earliest time at which blocked writes are logged again. Guarded by this. */
+    /** The earliest time at which blocked writes are logged again. */
+    @GuardedBy("this")
     private long nextLogNanos = System.nanoTime();
 
     /**

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.node.datadir;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.common.Supervisor;
 import dev.nightjar.consensus.MemberId;
@@ -88,19 +89,23 @@ public final class IdentityCheck implements Handshake {
     private final BooleanSupplier isUnused;
     private final Consumer<Throwable> stop;
 
-    // The remaining fields are guarded by this.
     /** The voters that were last seen in a conflicting history that outranks this member's. */
+    @GuardedBy("this")
     private final Set<Long> opposingVoters = new HashSet<>();
 
     /** Voters outside the local membership that have a leader and know this member from another data directory. */
+    @GuardedBy("this")
     private final Set<Long> unknownWitnesses = new HashSet<>();
 
     /** Peers whose rejection has been logged; they retry several times a second. */
+    @GuardedBy("this")
     private final Set<Long> rejected = new HashSet<>();
 
     /** Completes when every recorded incarnation is on disk. */
+    @GuardedBy("this")
     private CompletableFuture<Void> saved = CompletableFuture.completedFuture(null);
 
+    @GuardedBy("this")
     private boolean lost;
 
     /**
@@ -279,6 +284,7 @@ public final class IdentityCheck implements Handshake {
     }
 
     /** Throws if the two members are in conflict, and stops this one if it is at fault. */
+    @GuardedBy("this")
     private void checkHistory(MemberId peer, Hello local, Hello remote) throws PeerException {
         opposingVoters.remove(peer.value());
         Conflict conflict = findConflict(peer, local, remote);
@@ -327,6 +333,7 @@ public final class IdentityCheck implements Handshake {
     }
 
     /** Counts an unknown witness; returns whether a live cluster still counts on this member, which is on its own. */
+    @GuardedBy("this")
     private boolean isOutnumbered(MemberId peer, Hello local, Hello remote) {
         boolean alone = !local.joined() || voterCount() <= 1;
         boolean isWitness = alone && !identities.isRestored() && remote.voter();
@@ -342,6 +349,7 @@ public final class IdentityCheck implements Handshake {
     }
 
     /** Counts a conflicting peer; returns whether the remaining voters are too few to form a quorum. */
+    @GuardedBy("this")
     private boolean isOutvoted(MemberId peer, Conflict conflict, Hello local, Hello remote) {
         if (local.hasLeader()) {
             opposingVoters.clear();
@@ -361,6 +369,7 @@ public final class IdentityCheck implements Handshake {
      * only if confirmed, so that neither an outdated copy nor a copy started at another address replaces the record of
      * the original.
      */
+    @GuardedBy("this")
     private void record(MemberId peer, Hello local, Hello remote, boolean confirmed) {
         boolean newIncarnation = false;
         boolean newRun = false;
@@ -385,6 +394,7 @@ public final class IdentityCheck implements Handshake {
         }
     }
 
+    @GuardedBy("this")
     private PeerException stop(String reason) {
         lost = true;
         Supervisor.observe(
@@ -392,6 +402,7 @@ public final class IdentityCheck implements Handshake {
         return rejection(reason);
     }
 
+    @GuardedBy("this")
     private PeerException reject(MemberId peer, String message, String reason) {
         if (rejected.size() < MAX_REJECTED && rejected.add(peer.value())) {
             LOG.atWarn()

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.node.datadir;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.nightjar.common.ThreadTracker;
 import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.consensus.log.StateFile;
@@ -46,12 +47,22 @@ public final class PeerIdentities implements AutoCloseable {
     /** Written under {@link #writeLock}. */
     private volatile boolean closed;
 
-    // The remaining fields are guarded by this.
+    @GuardedBy("this")
     private final List<Long> runIds = new ArrayList<>();
+
+    @GuardedBy("this")
     private final Map<Long, Run> peers = new HashMap<>();
+
+    @GuardedBy("this")
     private final List<TermStart> terms = new ArrayList<>();
+
+    @GuardedBy("this")
     private long runNumber;
+
+    @GuardedBy("this")
     private boolean joined;
+
+    @GuardedBy("this")
     private boolean restored;
 
     /**
@@ -95,7 +106,9 @@ public final class PeerIdentities implements AutoCloseable {
     /** Creates the file for a member that is restored from a snapshot. */
     static void createRestored(FileSystem files, Path directory) throws IOException {
         PeerIdentities identities = new PeerIdentities(files, directory, 0);
-        identities.restored = true;
+        synchronized (identities) {
+            identities.restored = true;
+        }
         identities.file.write(identities.encode());
     }
 

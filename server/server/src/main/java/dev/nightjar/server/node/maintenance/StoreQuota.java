@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.node.maintenance;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.nightjar.api.etcdserverpb.AlarmRequest;
 import dev.nightjar.api.etcdserverpb.AlarmType;
 import dev.nightjar.api.etcdserverpb.Member;
@@ -90,7 +91,8 @@ public final class StoreQuota implements Proposer.SpaceGuard {
      */
     private volatile long rejectedBytes;
 
-    /** The latest attempt to raise the alarm, shared by all callers while it is in flight. Guarded by this. */
+    /** The latest attempt to raise the alarm, shared by all callers while it is in flight. */
+    @GuardedBy("this")
     private CompletableFuture<ApiError> alarmProposal = CompletableFuture.completedFuture(ApiError.NO_SPACE);
 
     /**

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.node.membership;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.InvalidProtocolBufferException;
 import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.api.v1.MemberStatus;
@@ -43,8 +44,11 @@ public final class MemberStatusCollector {
     private final Supplier<MemberStatus> localStatus;
     private final LongSupplier nanoClock;
 
-    private @Nullable CompletableFuture<Map<MemberId, MemberStatus>> round; // guarded by this
-    private long roundStartNanos; // guarded by this
+    @GuardedBy("this")
+    private @Nullable CompletableFuture<Map<MemberId, MemberStatus>> round;
+
+    @GuardedBy("this")
+    private long roundStartNanos;
 
     /**
      * Creates the collector and starts to serve the queries of peers.

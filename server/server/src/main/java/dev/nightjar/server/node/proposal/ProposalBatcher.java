@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.node.proposal;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.nightjar.consensus.CongestionWindow;
 import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.core.ApiError;
@@ -76,10 +77,13 @@ final class ProposalBatcher implements ProposalBatch.Listener {
 
     private boolean preferLarge;
 
-    /** Its monitor guards the window and the two fields below. */
+    @GuardedBy("window")
     private final CongestionWindow window;
 
+    @GuardedBy("window")
     private int entriesInFlight;
+
+    @GuardedBy("window")
     private long lastSentNanos;
 
     /** @param maxPendingBytes the limit on queued and in-flight bytes; a single write may exceed it */
