@@ -18,7 +18,9 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.LinkedBlockingQueue;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledOnOs;
@@ -159,11 +161,24 @@ class NightjarTest {
             Map<String, URI> members = Map.of("a", first.peerEndpoints().get(0), "b", url);
             try (Nightjar second = common.name("b").peerUrls(url).join(members).start()) {
                 assertThat(second.store().get("before")).isPresent();
-                Recorder watch =
-                        Recorder.subscribe(second.store(), Watch.key("a")).request(9);
+                BlockingQueue<Event> events = new LinkedBlockingQueue<>();
+                CompletableFuture<Throwable> watchError = new CompletableFuture<>();
+                second.store().watch(Watch.key("a"), new WatchListener() {
+                    @Override
+                    public void onEvents(WatchBatch batch) {
+                        events.addAll(batch.events());
+                    }
+
+                    @Override
+                    public void onError(NightjarException error) {
+                        watchError.complete(error);
+                    }
+                });
                 first.store().put("a", "1");
                 second.store().put("a", "2");
-                assertThat(watch.take(2)).extracting(Event::revision).containsExactly(3L, 4L);
+                assertThat(List.of(events.take(), events.take()))
+                        .extracting(Event::revision)
+                        .containsExactly(3L, 4L);
                 LocalCache cache = second.store().cache(Subscription.key("a"));
                 assertThat(cache.awaitRevision(first.store().put("a", "3").revision())
                                 .get("a"))
@@ -171,7 +186,7 @@ class NightjarTest {
 
                 removeWhenHealthy(first, second.memberId());
                 assertThatThrownBy(() -> cache.awaitRevision(99)).hasMessageContaining("server stopped");
-                assertThat(watch.error.get()).isInstanceOf(UnavailableException.class);
+                assertThat(watchError.get()).isInstanceOf(UnavailableException.class);
                 assertThatThrownBy(second.stopped().toCompletableFuture()::get)
                         .hasCauseInstanceOf(NightjarException.class)
                         .hasMessageContaining("removed");

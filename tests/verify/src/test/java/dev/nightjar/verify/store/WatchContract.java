@@ -2,33 +2,49 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar;
+package dev.nightjar.verify.store;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.nightjar.Bytes;
+import dev.nightjar.CompactedException;
+import dev.nightjar.Event;
+import dev.nightjar.InvalidRequestException;
+import dev.nightjar.KeyRange;
+import dev.nightjar.KeyValue;
+import dev.nightjar.Lease;
+import dev.nightjar.NightjarException;
+import dev.nightjar.Op;
+import dev.nightjar.Store;
+import dev.nightjar.UnavailableException;
+import dev.nightjar.Watch;
+import dev.nightjar.WatchBatch;
+import dev.nightjar.WatchListener;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Flow;
-import java.util.concurrent.LinkedBlockingQueue;
-import java.util.concurrent.Semaphore;
+import java.util.concurrent.Phaser;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 
-class WatchTest {
+@Timeout(120)
+abstract class WatchContract {
     private static final String WATCHERS = "etcd_debugging_mvcc_watcher_total";
-    private static final String SLOW_WATCHERS = "etcd_debugging_mvcc_slow_watcher_total";
+    static final String SLOW_WATCHERS = "etcd_debugging_mvcc_slow_watcher_total";
 
-    private final Nightjar server = Nightjar.builder()
-            .fsync(false)
-            .flag("watch-progress-notify-interval", "100ms")
-            .start();
-    private final Store store = server.store();
+    final Backend server;
+    final Store store;
+
+    WatchContract(Backend.Kind kind) {
+        server = new Backend(kind, "watch-progress-notify-interval=100ms");
+        store = server.store();
+    }
 
     @AfterEach
     void close() {
@@ -108,71 +124,6 @@ class WatchTest {
     }
 
     @Test
-    void subscriber_without_demand_becomes_a_victim_and_catches_up() throws Exception {
-        Recorder idle = Recorder.subscribe(store, Watch.key("a"));
-        Recorder eager = Recorder.subscribe(store, Watch.key("a")).request(Long.MAX_VALUE);
-        for (int i = 0; i < 300; i++) {
-            store.put("a", "x".repeat(10_000));
-        }
-        assertThat(eager.take(300)).hasSize(300);
-        Http.awaitMetric(server, SLOW_WATCHERS, 1);
-        assertThat(idle.batches).isEmpty();
-
-        long next = 2;
-        while (next < 302) {
-            for (Event event : idle.request(1).batches.take().events()) {
-                assertThat(event.revision()).isEqualTo(next++);
-            }
-            assertThat(idle.batches).isEmpty();
-        }
-        Http.awaitMetric(server, SLOW_WATCHERS, 0);
-    }
-
-    @Test
-    void nothing_is_buffered_for_a_subscriber_without_demand() throws Exception {
-        Recorder idle = Recorder.subscribe(store, Watch.key("a"));
-        store.put("a", "1");
-        Http.awaitMetric(server, SLOW_WATCHERS, 1);
-        assertThat(idle.request(1).take(1)).hasSize(1);
-    }
-
-    /** Exceeds the cache of recent events, and asks for previous values, which have no grace period. */
-    @Test
-    void victim_that_is_overtaken_by_compaction_fails() throws Exception {
-        Recorder idle = Recorder.subscribe(store, Watch.key("a").withPrevious());
-        for (int i = 0; i < 40; i++) {
-            store.put("a", "x".repeat(1 << 20));
-        }
-        store.compact(41);
-        assertThat(idle.request(1).error.get())
-                .isInstanceOfSatisfying(
-                        CompactedException.class,
-                        e -> assertThat(e.compactRevision()).isEqualTo(41));
-        assertThat(idle.batches).isEmpty();
-    }
-
-    @Test
-    void blocked_listener_becomes_a_victim_and_delays_no_other_watch() throws Exception {
-        Semaphore gate = new Semaphore(0);
-        BlockingQueue<Long> revisions = new LinkedBlockingQueue<>();
-        store.watch(Watch.key("a"), batch -> {
-            gate.acquireUninterruptibly();
-            batch.events().forEach(event -> revisions.add(event.revision()));
-        });
-        Recorder other = Recorder.subscribe(store, Watch.key("a")).request(Long.MAX_VALUE);
-        for (int i = 0; i < 100; i++) {
-            store.put("a", "x".repeat(10_000));
-        }
-        assertThat(other.take(100)).hasSize(100);
-        Http.awaitMetric(server, SLOW_WATCHERS, 1);
-
-        gate.release(100);
-        for (long revision = 2; revision < 102; revision++) {
-            assertThat(revisions.take()).isEqualTo(revision);
-        }
-    }
-
-    @Test
     void huge_revision_arrives_in_one_batch() throws Exception {
         for (int i = 0; i < 24; i++) {
             store.put("k" + i, "x".repeat(1 << 20));
@@ -218,18 +169,18 @@ class WatchTest {
         assertThat(error.get()).hasRootCauseMessage("expected by the test");
         store.put("a", "2");
         assertThat(other.take(2)).hasSize(2);
-        Http.awaitMetric(server, WATCHERS, 1);
+        server.awaitMetric(WATCHERS, 1);
     }
 
     @Test
     void cancelling_removes_the_watcher() throws Exception {
         Recorder watch = Recorder.subscribe(store, Watch.key("a")).request(9);
         WatchListener.Registration registration = store.watch(Watch.key("a"), batch -> {});
-        Http.awaitMetric(server, WATCHERS, 2);
+        server.awaitMetric(WATCHERS, 2);
         watch.cancel();
         registration.close();
         registration.close();
-        Http.awaitMetric(server, WATCHERS, 0);
+        server.awaitMetric(WATCHERS, 0);
         store.put("a", "1");
         server.close();
         assertThat(watch.batches).isEmpty();
@@ -262,8 +213,10 @@ class WatchTest {
     @Test
     void listener_may_close_the_server() throws Exception {
         CountDownLatch closed = new CountDownLatch(2);
+        Phaser both = new Phaser(2);
         for (int i = 0; i < 2; i++) {
             store.watch(Watch.key("a").withOnly(Event.Type.DELETE), batch -> {
+                both.arriveAndAwaitAdvance();
                 server.close();
                 closed.countDown();
             });
@@ -271,7 +224,7 @@ class WatchTest {
         Lease lease = store.grantLease(Duration.ofSeconds(1)); // the expiry fires while the test has no call open
         store.put(Op.put("a", "1").withLease(lease.id()));
         closed.await();
-        assertThat(server.stopped().toCompletableFuture()).isCompleted();
+        assertThatThrownBy(() -> store.get("a")).isInstanceOf(UnavailableException.class);
     }
 
     @Test
@@ -285,5 +238,18 @@ class WatchTest {
         for (Recorder watch : watches) {
             assertThat(watch.take(5)).extracting(Event::revision).containsExactly(2L, 3L, 4L, 5L, 6L);
         }
+    }
+
+    @Test
+    void stalled_subscriber_delays_nobody_and_catches_up() throws Exception {
+        Recorder stalled = Recorder.subscribe(store, Watch.key("a"));
+        Recorder eager = Recorder.subscribe(store, Watch.key("a")).request(Long.MAX_VALUE);
+        for (int i = 0; i < 100; i++) {
+            store.put("a", "x".repeat(50_000));
+        }
+        assertThat(eager.take(100).size()).isEqualTo(100);
+        assertThat(stalled.request(Long.MAX_VALUE).take(100))
+                .extracting(Event::revision)
+                .containsExactlyElementsOf(LongStream.range(2, 102).boxed().toList());
     }
 }

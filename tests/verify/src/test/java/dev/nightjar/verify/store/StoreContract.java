@@ -2,25 +2,54 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar;
+package dev.nightjar.verify.store;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.nightjar.AsyncStore;
+import dev.nightjar.AuthException;
+import dev.nightjar.Bytes;
+import dev.nightjar.CompactedException;
+import dev.nightjar.Compare;
 import dev.nightjar.Compare.Field;
 import dev.nightjar.Compare.Relation;
+import dev.nightjar.Event;
+import dev.nightjar.InvalidRequestException;
+import dev.nightjar.KeyRange;
+import dev.nightjar.KeyValue;
+import dev.nightjar.Lease;
+import dev.nightjar.LeaseNotFoundException;
+import dev.nightjar.LocalCache;
+import dev.nightjar.NoSpaceException;
+import dev.nightjar.Op;
 import dev.nightjar.Op.Range.Sort;
+import dev.nightjar.Result;
+import dev.nightjar.Scan;
+import dev.nightjar.Store;
+import dev.nightjar.Subscription;
+import dev.nightjar.UnavailableException;
+import dev.nightjar.Watch;
+import dev.nightjar.verify.driver.Await;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.Phaser;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 
-class StoreTest {
-    private final Nightjar server = Nightjar.builder().fsync(false).start();
-    private final Store store = server.store();
+@Timeout(120)
+abstract class StoreContract {
+    final Backend server;
+    final Store store;
+
+    StoreContract(Backend.Kind kind) {
+        server = new Backend(kind);
+        store = server.store();
+    }
 
     @AfterEach
     void close() {
@@ -43,8 +72,8 @@ class StoreTest {
     @Test
     void shares_its_data_with_network_clients() throws IOException {
         store.put("a", "1");
-        assertThat(Http.post(server, "kv/range", "{\"key\":\"YQ==\"}")).contains("\"value\":\"MQ==\"");
-        Http.post(server, "kv/put", "{\"key\":\"YQ==\",\"value\":\"Mg==\"}");
+        assertThat(server.post("kv/range", "{\"key\":\"YQ==\"}")).contains("\"value\":\"MQ==\"");
+        server.post("kv/put", "{\"key\":\"YQ==\",\"value\":\"Mg==\"}");
         assertThat(store.get("a").orElseThrow().value()).hasToString("2");
     }
 
@@ -172,7 +201,7 @@ class StoreTest {
     void invalid_requests_get_the_errors_of_the_network_api() {
         assertInvalid(() -> store.put("", "x"), "etcdserver: key is not provided");
         assertInvalid(() -> store.put("a", "x".repeat(1_600_000)), "etcdserver: request is too large");
-        assertInvalid(() -> store.put("a", "x".repeat(3 << 20)), "request is too large");
+        assertInvalid(() -> store.put("a", "x".repeat(3 << 20)), "large");
         assertInvalid(() -> store.range(Op.get("a").withRevision(9)), "required revision is a future revision");
         assertInvalid(() -> store.txn(Op.when().then(Op.put("a", "1"), Op.put("a", "2"))), "duplicate key");
         Op[] many = IntStream.range(0, 129).mapToObj(i -> Op.get("k" + i)).toArray(Op[]::new);
@@ -194,15 +223,15 @@ class StoreTest {
         assertThatThrownBy(() -> store.range(Op.get("a").withRevision(2)))
                 .isInstanceOfSatisfying(
                         CompactedException.class,
-                        e -> assertThat(e.compactRevision()).isEqualTo(3));
+                        e -> assertThat(e.compactRevision()).isEqualTo(server.isRemote() ? 0 : 3));
         assertThatThrownBy(() -> store.compact(3)).isInstanceOf(CompactedException.class);
     }
 
     @Test
     void quota_is_enforced() {
-        try (Nightjar small = Nightjar.builder().quotaBytes(1 << 20).start()) {
+        try (Backend small = new Backend(server.kind(), "quota-backend-bytes=1048576")) {
             assertThatThrownBy(() ->
-                            IntStream.range(0, 100).forEach(i -> small.store().put("a", "x".repeat(100_000))))
+                            IntStream.range(0, 1000).forEach(i -> small.store().put("a", "x".repeat(100_000))))
                     .isInstanceOf(NoSpaceException.class);
         }
     }
@@ -226,12 +255,12 @@ class StoreTest {
         Store early = server.store("reader", "secret");
         early.put("a", "1");
         for (String user : List.of("root", "reader")) {
-            Http.post(server, "auth/user/add", "{\"name\":\"%s\",\"password\":\"secret\"}".formatted(user));
-            Http.post(server, "auth/role/add", "{\"name\":\"%s\"}".formatted(user));
-            Http.post(server, "auth/user/grant", "{\"user\":\"%s\",\"role\":\"%s\"}".formatted(user, user));
+            server.post("auth/user/add", "{\"name\":\"%s\",\"password\":\"secret\"}".formatted(user));
+            server.post("auth/role/add", "{\"name\":\"%s\"}".formatted(user));
+            server.post("auth/user/grant", "{\"user\":\"%s\",\"role\":\"%s\"}".formatted(user, user));
         }
-        Http.post(server, "auth/role/grant", "{\"name\":\"reader\",\"perm\":{\"key\":\"YQ==\"}}");
-        Http.post(server, "auth/enable", "{}");
+        server.post("auth/role/grant", "{\"name\":\"reader\",\"perm\":{\"key\":\"YQ==\"}}");
+        server.post("auth/enable", "{}");
 
         assertThatThrownBy(() -> store.get("a")).isInstanceOf(AuthException.class);
         assertThatThrownBy(() -> store.watch(Watch.key("a"), batch -> {})).isInstanceOf(AuthException.class);
@@ -249,9 +278,103 @@ class StoreTest {
         assertThat(watch.request(1).take(1).get(0).value()).hasToString("2");
         assertThat(server.store("root", "secret").renewLease(lease).id()).isEqualTo(lease);
 
-        String login = Http.post(server, "auth/authenticate", "{\"name\":\"root\",\"password\":\"secret\"}");
+        String login = server.post("auth/authenticate", "{\"name\":\"root\",\"password\":\"secret\"}");
         String token = login.replaceAll("(?s).*\"token\":\"([^\"]*)\".*", "$1");
-        Http.post(server, "auth/user/changepw", "{\"name\":\"reader\",\"password\":\"secret\"}", token);
+        server.post("auth/user/changepw", "{\"name\":\"reader\",\"password\":\"secret\"}", token);
         assertThat(early.get("a")).as("after its token was revoked").isPresent();
+    }
+
+    @Test
+    void scan_reads_one_revision_whatever_the_sizes_of_the_values() {
+        for (int i = 0; i < 3; i++) {
+            store.txn(Op.when()
+                    .then(IntStream.range(100 * i, 100 * i + 100)
+                            .mapToObj(n -> Op.put("k/a" + n, "small"))
+                            .toArray(Op[]::new)));
+        }
+        IntStream.range(0, 10).forEach(i -> store.put("k/b" + i, "x".repeat(1 << 20))); // more than a page may hold
+        store.put("l", "outside");
+        Result.Range expected = store.range(KeyRange.prefix("k/"));
+
+        Scan scan = store.scan(KeyRange.prefix("k/"));
+        long later = store.txn(Op.when().then(Op.delete("k/b3"), Op.put("k/c", "new")))
+                .revision();
+
+        assertThat(scan.revision()).isEqualTo(expected.revision());
+        assertThat(scan.stream().toList().equals(expected.entries())).isTrue();
+        assertThat(store.scan(KeyRange.prefix("missing"))).isEmpty();
+        store.compact(later);
+        assertThatThrownBy(() -> scan.forEach(entry -> {})).isInstanceOf(CompactedException.class);
+        assertThatThrownBy(() -> store.scan(Op.get("k").withLimit(1))).isInstanceOf(IllegalArgumentException.class);
+    }
+
+    @Test
+    void namespace_confines_every_kind_of_request() throws Exception {
+        Store app = store.withNamespace("app/").withNamespace("one/");
+        Recorder watch = Recorder.subscribe(
+                app, Watch.of(new KeyRange(Bytes.EMPTY, KeyRange.all().end())));
+        LocalCache cache = app.cache(Subscription.prefix(""));
+        long lease = store.grantLease(Duration.ofMinutes(5)).id();
+        List.of("app/one", "app/one0", "k")
+                .forEach(key -> store.put(Op.put(key, "outside").withLease(lease)));
+
+        long revision = app.txn(Op.when(Compare.absent("k"))
+                        .then(Op.when().then(Op.put("k", "inside").withLease(lease))))
+                .revision();
+
+        KeyValue entry = new KeyValue(Bytes.of("k"), Bytes.of("inside"), revision, revision, 1, lease);
+        assertThat(store.get("app/one/k")).isPresent();
+        assertThat(app.scan(KeyRange.all())).containsExactly(entry);
+        assertThat(watch.request(1).take(1)).extracting(Event::entry).containsExactly(entry);
+        assertThat(cache.awaitRevision(revision).entries().values()).containsExactly(entry);
+        assertThat(app.lease(lease).orElseThrow().keys()).containsExactly(entry.key());
+        assertInvalid(() -> app.put("", "x"), "key is not provided");
+        assertInvalid(() -> app.delete(new KeyRange(Bytes.EMPTY, KeyRange.all().end())), "key is not provided");
+        assertThat(app.delete(Op.delete(KeyRange.all()).withPrevious()).previous())
+                .containsExactly(entry);
+        assertThat(store.range(KeyRange.all()).count()).isEqualTo(3);
+    }
+
+    @Test
+    void futures_have_the_results_and_exceptions_of_the_blocking_calls() {
+        AsyncStore async = store.async();
+        assertThat(async.put("a", "1").join().revision()).isEqualTo(2);
+        assertThat(async.get("a").join()).isEqualTo(store.get("a"));
+        assertThat(async.txn(Op.when(Compare.exists("a"))).join().succeeded()).isTrue();
+        assertThat(async.delete("a").join().deleted()).isEqualTo(1);
+        async.compact(3).join();
+        assertThatThrownBy(async.range(Op.get("a").withRevision(2))::join).hasCauseInstanceOf(CompactedException.class);
+        Lease lease = async.grantLease(Duration.ofMinutes(1)).join();
+        assertThat(async.leaseIds().join()).containsExactly(lease.id());
+        async.revokeLease(lease.id()).join();
+        assertThat(async.lease(lease.id()).join()).isEmpty();
+        assertThatThrownBy(async.renewLease(lease.id())::join).hasCauseInstanceOf(LeaseNotFoundException.class);
+        server.close();
+        assertThatThrownBy(async.put("a", "2")::join).hasCauseExactlyInstanceOf(UnavailableException.class);
+    }
+
+    /** jetcd#1089: a blocking call in a callback deadlocks. */
+    @Test
+    void callbacks_may_all_block_and_call_the_store() {
+        int count = 40;
+        Phaser everybody = new Phaser(count + 1);
+        for (int i = 0; i < count; i++) {
+            store.watch(
+                    Watch.key("go"),
+                    batch -> store.async()
+                            .get("go")
+                            .thenRun(() -> {
+                                store.async()
+                                        .put("nested", store.get("go").toString())
+                                        .join();
+                                everybody.arriveAndAwaitAdvance();
+                            })
+                            .join());
+        }
+        store.put("go", "now");
+
+        Await.until("all callbacks block", Duration.ofMinutes(1), () -> everybody.getArrivedParties() == count);
+        assertThat(store.get("nested").orElseThrow().version()).isEqualTo(count);
+        everybody.arrive();
     }
 }

@@ -2,16 +2,26 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar;
+package dev.nightjar.verify.store;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.nightjar.Bytes;
+import dev.nightjar.Event;
+import dev.nightjar.InvalidRequestException;
+import dev.nightjar.KeyRange;
+import dev.nightjar.KeyValue;
+import dev.nightjar.Op;
+import dev.nightjar.Store;
+import dev.nightjar.Subscription;
+import dev.nightjar.SubscriptionMessage;
 import dev.nightjar.SubscriptionMessage.Bookmark;
 import dev.nightjar.SubscriptionMessage.Changes;
 import dev.nightjar.SubscriptionMessage.Reset;
 import dev.nightjar.SubscriptionMessage.SnapshotChunk;
 import dev.nightjar.SubscriptionMessage.Synced;
+import dev.nightjar.UnavailableException;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
@@ -23,10 +33,17 @@ import java.util.concurrent.Flow;
 import java.util.concurrent.LinkedBlockingQueue;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 
-class SubscriptionTest {
-    private final Nightjar server = Nightjar.builder().fsync(false).start();
-    private final Store store = server.store();
+@Timeout(120)
+abstract class SubscriptionContract {
+    final Backend server;
+    final Store store;
+
+    SubscriptionContract(Backend.Kind kind) {
+        server = new Backend(kind);
+        store = server.store();
+    }
 
     @AfterEach
     void close() {
@@ -92,42 +109,11 @@ class SubscriptionTest {
     }
 
     @Test
-    void only_the_last_part_of_a_large_transaction_has_a_resume_revision() throws Exception {
-        String value = "x".repeat(600_000);
-        Subscription resumed = fromNow(Subscription.prefix(""));
-        store.txn(Op.when().then(Op.put("a", value), Op.put("b", value)));
-        Reader reader = subscribe(resumed);
-        assertThat(List.of(reader.next(), reader.next(), reader.next()))
-                .extracting(SubscriptionMessage::resumeRevision)
-                .containsExactly(OptionalLong.of(1), OptionalLong.empty(), OptionalLong.of(2));
-    }
-
-    @Test
-    void subscriber_without_demand_becomes_a_slow_watcher_and_catches_up() throws Exception {
-        Reader reader = subscribe(fromNow(Subscription.key("a")));
-        assertThat(reader.next()).isInstanceOf(Bookmark.class);
-        store.put("a", "first");
-        assertThat(reader.next().resumeRevision()).hasValue(2);
-        for (int i = 0; i < 20; i++) {
-            store.put("a", "x".repeat(10_000));
-        }
-        Http.awaitMetric(server, "etcd_debugging_mvcc_slow_watcher_total", 1);
-        assertThat(reader.messages).isEmpty();
-
-        long next = 3;
-        while (next <= 22) {
-            if (reader.next() instanceof Changes changes) {
-                for (Event event : changes.events()) {
-                    assertThat(event.revision()).isEqualTo(next++);
-                }
-            }
-        }
-    }
-
-    @Test
     void rejection_and_server_close_are_signalled_without_demand() {
         assertThat(subscribe(Subscription.key("")).error.join()).isInstanceOf(InvalidRequestException.class);
-        assertThat(subscribe(Subscription.key("a").withResumeToken("1")).error.join())
+        assertThat(subscribe(Subscription.key("a").withResumeToken(server.isEtcd() ? "etcd.1" : "1"))
+                        .error
+                        .join())
                 .isInstanceOf(InvalidRequestException.class);
         Reader reader = subscribe(Subscription.key("a"));
         server.close();
@@ -145,8 +131,15 @@ class SubscriptionTest {
                 .hasMessageContaining("bookmark interval");
     }
 
+    @Test
+    void token_of_the_other_kind_of_server_gives_a_reset() throws Exception {
+        Reader reader = subscribe(Subscription.key("a").withResumeToken(server.isEtcd() ? "AQID" : "etcd.AQID"));
+        assertThat(reader.next()).isEqualTo(new Reset(Reset.Reason.DIVERGED));
+        assertThat(reader.next()).isInstanceOf(Synced.class);
+    }
+
     /** Adds the token of the current revision. */
-    private Subscription fromNow(Subscription subscription) throws InterruptedException {
+    Subscription fromNow(Subscription subscription) throws InterruptedException {
         Reader reader = subscribe(subscription);
         String token;
         do {
@@ -156,14 +149,14 @@ class SubscriptionTest {
         return subscription.withResumeToken(token);
     }
 
-    private Reader subscribe(Subscription subscription) {
+    Reader subscribe(Subscription subscription) {
         Reader reader = new Reader();
         store.subscribe(subscription.withBookmarkInterval(Duration.ofHours(1))).subscribe(reader);
         return reader;
     }
 
     /** Requests one message at a time. */
-    private static final class Reader implements Flow.Subscriber<SubscriptionMessage> {
+    static final class Reader implements Flow.Subscriber<SubscriptionMessage> {
         final BlockingQueue<SubscriptionMessage> messages = new LinkedBlockingQueue<>();
         final CompletableFuture<Throwable> error = new CompletableFuture<>();
         private final CompletableFuture<Flow.Subscription> subscription = new CompletableFuture<>();
@@ -174,7 +167,8 @@ class SubscriptionTest {
         }
 
         Reset.Reason nextReset() throws InterruptedException {
-            return ((Reset) next()).reason();
+            SubscriptionMessage first = next(); // etcd accepts a watcher before it reports a compaction
+            return ((Reset) (first instanceof Bookmark ? next() : first)).reason();
         }
 
         @Override

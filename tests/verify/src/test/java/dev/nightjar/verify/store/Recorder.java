@@ -2,10 +2,14 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar;
+package dev.nightjar.verify.store;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.Event;
+import dev.nightjar.Store;
+import dev.nightjar.Watch;
+import dev.nightjar.WatchBatch;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.BlockingQueue;

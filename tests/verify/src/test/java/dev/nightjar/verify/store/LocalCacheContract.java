@@ -2,14 +2,27 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar;
+package dev.nightjar.verify.store;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.nightjar.Bytes;
+import dev.nightjar.Event;
+import dev.nightjar.InvalidRequestException;
+import dev.nightjar.KeyRange;
+import dev.nightjar.KeyValue;
+import dev.nightjar.LocalCache;
 import dev.nightjar.LocalCache.Snapshot;
 import dev.nightjar.LocalCache.State;
+import dev.nightjar.NightjarException;
+import dev.nightjar.Op;
+import dev.nightjar.Store;
+import dev.nightjar.Subscription;
+import dev.nightjar.UnavailableException;
+import dev.nightjar.WatchListener;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Iterator;
 import java.util.List;
@@ -22,18 +35,25 @@ import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.Semaphore;
+import java.util.stream.LongStream;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 
-class LocalCacheTest {
+@Timeout(120)
+abstract class LocalCacheContract {
     private static final String WATCHERS = "etcd_debugging_mvcc_watcher_total";
     private static final Bytes A = Bytes.of("k/a");
     private static final Bytes B = Bytes.of("k/b");
 
-    private final Nightjar server =
-            Nightjar.builder().fsync(false).flag("bcrypt-cost", "4").start();
-    private final Store store = server.store();
+    final Backend server;
+    final Store store;
+
+    LocalCacheContract(Backend.Kind kind) {
+        server = new Backend(kind);
+        store = server.store();
+    }
 
     @AfterEach
     void close() {
@@ -193,7 +213,7 @@ class LocalCacheTest {
         assertThatThrownBy(() -> cache.awaitRevision(99, Duration.ofMillis(30)))
                 .isInstanceOf(UnavailableException.class)
                 .hasMessageContaining("is at revision 1 and did not reach 99");
-        Http.awaitMetric(server, WATCHERS, 1);
+        server.awaitMetric(WATCHERS, 1);
 
         Thread.currentThread().interrupt();
         assertThatThrownBy(() -> cache.awaitRevision(99)).hasMessageContaining("interrupted");
@@ -204,7 +224,7 @@ class LocalCacheTest {
         assertThatThrownBy(waiter::get).hasRootCauseMessage("the cache is closed");
         assertThat(cache.state()).isEqualTo(State.CLOSED);
         assertThatThrownBy(() -> cache.addListener(new Calls())).isInstanceOf(IllegalStateException.class);
-        Http.awaitMetric(server, WATCHERS, 0);
+        server.awaitMetric(WATCHERS, 0);
     }
 
     @Test
@@ -226,41 +246,13 @@ class LocalCacheTest {
         assertThat(thread).isCompletedWithValueMatching(callback -> !callback.isAlive());
         assertThatThrownBy(waiter::get).hasCauseInstanceOf(UnavailableException.class);
         assertThat(cache.get(A)).isPresent();
-        assertThatThrownBy(() -> store.cache(Subscription.key("a"))).hasMessageContaining("server stopped");
+        assertThatThrownBy(() -> store.cache(Subscription.key("a")))
+                .hasMessageFindingMatch("server stopped|client is closed");
 
         Calls late = new Calls();
         cache.addListener(late);
         assertThat(late.error.get()).isInstanceOf(UnavailableException.class);
         assertThat(late.events).hasSize(1);
-    }
-
-    @Test
-    void revoking_the_permission_fails_the_cache() throws Exception {
-        for (String user : List.of("root", "reader")) {
-            Http.post(server, "auth/user/add", "{\"name\":\"%s\",\"password\":\"secret\"}".formatted(user));
-            Http.post(server, "auth/role/add", "{\"name\":\"%s\"}".formatted(user));
-            Http.post(server, "auth/user/grant", "{\"user\":\"%s\",\"role\":\"%s\"}".formatted(user, user));
-        }
-        Http.post(server, "auth/role/grant", "{\"name\":\"reader\",\"perm\":{\"key\":\"YQ==\"}}");
-        Store reader = server.store("reader", "secret");
-        LocalCache cache = reader.cache(Subscription.key("a"));
-        Http.post(server, "auth/enable", "{}");
-
-        long revision = server.store("root", "secret").put("a", "1").revision();
-        assertThat(cache.awaitRevision(revision).get("a"))
-                .as("after logging in")
-                .isPresent();
-        assertThatThrownBy(() -> reader.cache(Subscription.key("b"))).isInstanceOf(AuthException.class);
-
-        Calls calls = new Calls();
-        cache.addListener(calls);
-        String login = Http.post(server, "auth/authenticate", "{\"name\":\"root\",\"password\":\"secret\"}");
-        String token = login.replaceAll("(?s).*\"token\":\"([^\"]*)\".*", "$1");
-        Http.post(server, "auth/role/revoke", "{\"role\":\"reader\",\"key\":\"YQ==\"}", token);
-
-        assertThatThrownBy(() -> cache.awaitRevision(99)).isInstanceOf(AuthException.class);
-        assertThat(calls.error.get()).isInstanceOf(AuthException.class);
-        assertThat(cache.state()).isEqualTo(State.FAILED);
     }
 
     @Test
@@ -274,11 +266,11 @@ class LocalCacheTest {
     private Future<?> startWaiter(LocalCache cache) throws Exception {
         FutureTask<Snapshot> waiter = new FutureTask<>(() -> cache.awaitRevision(99, Duration.ofDays(1)));
         new Thread(waiter).start();
-        Http.awaitMetric(server, WATCHERS, 2);
+        server.awaitMetric(WATCHERS, 2);
         return waiter;
     }
 
-    private static class Calls implements LocalCache.Listener {
+    static class Calls implements LocalCache.Listener {
         final BlockingQueue<List<Event>> events = new LinkedBlockingQueue<>();
         final CompletableFuture<NightjarException> error = new CompletableFuture<>();
 
@@ -291,5 +283,23 @@ class LocalCacheTest {
         public void onError(NightjarException failure) {
             error.complete(failure);
         }
+    }
+
+    @Test
+    void transaction_across_separate_ranges_is_one_change() throws Exception {
+        LocalCache cache = store.cache(Subscription.of(KeyRange.of("a"), KeyRange.prefix("idle/"), KeyRange.of("z")));
+        Calls calls = new Calls();
+        cache.addListener(calls);
+        for (int i = 0; i < 100; i++) {
+            store.txn(Op.when().then(Op.put("a", "" + i), Op.put("m", "outside"), Op.put("z", "" + i)));
+        }
+
+        List<Long> revisions = new ArrayList<>();
+        while (revisions.size() < 200) {
+            calls.events.take().forEach(event -> revisions.add(event.revision()));
+            assertThat(revisions.size()).isEven();
+        }
+        assertThat(revisions)
+                .isEqualTo(LongStream.range(4, 204).mapToObj(i -> i / 2).toList());
     }
 }

@@ -1,0 +1,192 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.verify.store;
+
+import com.google.common.io.RecursiveDeleteOption;
+import com.google.common.io.MoreFiles;
+import dev.nightjar.Nightjar;
+import dev.nightjar.Store;
+import dev.nightjar.client.NightjarClient;
+import dev.nightjar.verify.driver.Await;
+import dev.nightjar.verify.driver.Ports;
+import dev.nightjar.verify.driver.ServerKind;
+import dev.nightjar.verify.driver.ServerUnderTest;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.io.UncheckedIOException;
+import java.net.HttpURLConnection;
+import java.net.URI;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.CopyOnWriteArrayList;
+import org.assertj.core.util.Files;
+import org.jspecify.annotations.Nullable;
+
+/** A single server, and stores that reach it through one of the transports. */
+final class Backend implements AutoCloseable {
+    enum Kind {
+        EMBEDDED,
+        CLIENT,
+        ETCD
+    }
+
+    private final Kind kind;
+    private final Path directory = Files.newTemporaryFolder().toPath();
+    private final List<String> flags = new ArrayList<>(List.of("unsafe-no-fsync=true", "bcrypt-cost=4"));
+    private final List<NightjarClient> clients = new CopyOnWriteArrayList<>();
+    private final String url;
+    private @Nullable Nightjar nightjar;
+    private @Nullable ServerUnderTest etcd;
+    private @Nullable Store store;
+
+    /** @param extraFlags {@code name=value} */
+    Backend(Kind kind, String... extraFlags) {
+        this.kind = kind;
+        flags.addAll(List.of(extraFlags));
+        String scheme = flags.stream().anyMatch(flag -> flag.startsWith("cert-file")) ? "https://" : "http://";
+        if (isEtcd()) {
+            flags.addAll(List.of("heartbeat-interval=10", "election-timeout=100")); // shortens the start
+            etcd = ServerKind.ETCD.newServer(
+                    directory, flags.stream().map("--"::concat).toList());
+            url = scheme + etcd.endpoint();
+        } else {
+            url = scheme + "127.0.0.1:" + Ports.free();
+            flags.addAll(List.of("listen-client-urls=" + url, "data-dir=" + directory.resolve("data")));
+        }
+        start();
+    }
+
+    void start() {
+        if (etcd != null) {
+            etcd.start();
+            return;
+        }
+        Nightjar.Builder builder = Nightjar.builder();
+        flags.stream().map(flag -> flag.split("=", 2)).forEach(flag -> builder.flag(flag[0], flag[1]));
+        nightjar = builder.start();
+    }
+
+    void stop() {
+        if (etcd != null) {
+            etcd.close();
+        } else {
+            Objects.requireNonNull(nightjar).close();
+        }
+    }
+
+    /** Starts again without any data, under the same cluster ID. */
+    void rebuild() {
+        stop();
+        delete(directory.resolve("data"));
+        start();
+    }
+
+    Kind kind() {
+        return kind;
+    }
+
+    boolean isEtcd() {
+        return kind == Kind.ETCD;
+    }
+
+    boolean isRemote() {
+        return kind != Kind.EMBEDDED;
+    }
+
+    String url() {
+        return url;
+    }
+
+    Store store() {
+        if (store == null) {
+            store = isRemote()
+                    ? connect(client()).store()
+                    : Objects.requireNonNull(nightjar).store();
+        }
+        return store;
+    }
+
+    Store store(String user, String password) {
+        return isRemote()
+                ? connect(client().login(user, password)).store()
+                : Objects.requireNonNull(nightjar).store(user, password);
+    }
+
+    /** Returns settings under which a busy machine causes neither a timeout nor a failover. */
+    NightjarClient.Builder client() {
+        return NightjarClient.builder()
+                .endpoints(url)
+                .requestTimeout(Duration.ofMinutes(1))
+                .failoverTimeout(Duration.ofMinutes(1));
+    }
+
+    /** Creates a client that is closed with the server. */
+    NightjarClient connect(NightjarClient.Builder builder) {
+        NightjarClient client = builder.build();
+        clients.add(client);
+        return client;
+    }
+
+    @Override
+    public void close() {
+        clients.forEach(NightjarClient::close);
+        stop();
+delete(directory);
+}
+
+/** Synchronized, because several listeners may close the server at once. */
+private synchronized void delete(Path tree) {
+try { if (tree.toFile().exists()) { MoreFiles.deleteRecursively(tree, RecursiveDeleteOption.ALLOW_INSECURE); } }
+catch (IOException e) { throw new UncheckedIOException(e); }
+}
+
+    double metric(String name) throws IOException {
+        String line = read(open("/metrics"))
+                .lines()
+                .filter(candidate -> candidate.startsWith(name + " "))
+                .findFirst()
+                .orElseThrow();
+        return Double.parseDouble(line.substring(name.length() + 1));
+    }
+
+    void awaitMetric(String name, int expected) {
+        Await.until(name + " is " + expected, Duration.ofMinutes(1), () -> {
+            try {
+                return metric(name) == expected;
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+        });
+    }
+
+    /** Calls the JSON gateway. */
+    String post(String path, String json, String... token) throws IOException {
+        HttpURLConnection connection = open("/v3/" + path);
+        for (String value : token) {
+            connection.setRequestProperty("Authorization", value);
+        }
+        connection.setDoOutput(true);
+        try (OutputStream body = connection.getOutputStream()) {
+            body.write(json.getBytes(StandardCharsets.UTF_8));
+        }
+        return read(connection);
+    }
+
+    private HttpURLConnection open(String path) throws IOException {
+        return (HttpURLConnection) URI.create(url()).resolve(path).toURL().openConnection();
+    }
+
+    private String read(HttpURLConnection connection) throws IOException {
+        try {
+            return new String(connection.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+        } finally {
+            connection.disconnect();
+        }
+    }
+}

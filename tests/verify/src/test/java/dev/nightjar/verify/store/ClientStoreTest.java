@@ -1,0 +1,45 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.verify.store;
+
+import org.junit.jupiter.api.Nested;
+
+/** The contract through the client, on Nightjar. */
+class ClientStoreTest {
+    @Nested
+    class Requests extends StoreContract {
+        Requests() {
+            super(Backend.Kind.CLIENT);
+        }
+    }
+
+    @Nested
+    class Watches extends WatchContract {
+        Watches() {
+            super(Backend.Kind.CLIENT);
+        }
+    }
+
+    @Nested
+    class Subscriptions extends SubscriptionContract {
+        Subscriptions() {
+            super(Backend.Kind.CLIENT);
+        }
+    }
+
+    @Nested
+    class Caches extends NightjarCacheContract {
+        Caches() {
+            super(Backend.Kind.CLIENT);
+        }
+    }
+
+    @Nested
+    class Connections extends ClientContract {
+        Connections() {
+            super(Backend.Kind.CLIENT);
+        }
+    }
+}

@@ -1,0 +1,47 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.verify.store;
+
+import org.junit.jupiter.api.Nested;
+import org.junit.jupiter.api.Tag;
+
+/** The contract through the client, on etcd. */
+@Tag("full")
+class EtcdStoreTest {
+    @Nested
+    class Requests extends StoreContract {
+        Requests() {
+            super(Backend.Kind.ETCD);
+        }
+    }
+
+    @Nested
+    class Watches extends WatchContract {
+        Watches() {
+            super(Backend.Kind.ETCD);
+        }
+    }
+
+    @Nested
+    class Subscriptions extends SubscriptionContract {
+        Subscriptions() {
+            super(Backend.Kind.ETCD);
+        }
+    }
+
+    @Nested
+    class Caches extends LocalCacheContract {
+        Caches() {
+            super(Backend.Kind.ETCD);
+        }
+    }
+
+    @Nested
+    class Connections extends ClientContract {
+        Connections() {
+            super(Backend.Kind.ETCD);
+        }
+    }
+}
