@@ -29,9 +29,13 @@ class NightjarClientTest {
         assertRejected(NightjarClient.builder().endpoints(""), "no endpoint");
         assertRejected(NightjarClient.builder().endpoints("a:1,b"), "bad endpoint \"b\"");
         assertRejected(NightjarClient.builder().endpoints("https://a:1", "http://b:1"), "http://b:1 does not");
-        assertRejected(NightjarClient.builder().endpoints("http://a:1").sslContext(SSLContext.getDefault()), "http://a:1 does not");
+        assertRejected(
+                NightjarClient.builder().endpoints("http://a:1").sslContext(SSLContext.getDefault()),
+                "http://a:1 does not");
         assertRejected(NightjarClient.builder().trustedCertificates(Path.of("missing.pem")), "missing.pem");
-        assertRejected(NightjarClient.builder().trustedCertificates(Path.of("ca")).sslContext(SSLContext.getDefault()), "either");
+        assertRejected(
+                NightjarClient.builder().trustedCertificates(Path.of("ca")).sslContext(SSLContext.getDefault()),
+                "either");
     }
 
     private static void assertRejected(NightjarClient.Builder builder, String text) {

@@ -42,6 +42,7 @@ public final class Errors {
             "etcdserver: not capable",
             "etcdserver: unhealthy cluster",
             "etcdserver: re-configuration failed due to not enough started members",
+            "not a primary lessor",
             "raft proposal dropped");
 
     private static final Set<String> STALE_TOKEN = Set.of(
@@ -69,6 +70,9 @@ public final class Errors {
 
     /** Returns whether the same request may succeed later, or on another member. */
     public static boolean isTransient(Status status) {
+        if (status.getCause() instanceof Error) {
+            return false; // such as a response that does not fit into the heap
+        }
         String text = text(status);
         return TRY_AGAIN.contains(text)
                 || switch (status.getCode()) {
@@ -140,7 +144,8 @@ public final class Errors {
                 }
             }
         }
-        return Status.INVALID_ARGUMENT.withDescription(reason);
+        boolean overloaded = reason.contains("memory") || reason.contains("too many");
+        return (overloaded ? Status.RESOURCE_EXHAUSTED : Status.INVALID_ARGUMENT).withDescription(reason);
     }
 
     /** Converts the error of a request that had no effect. */

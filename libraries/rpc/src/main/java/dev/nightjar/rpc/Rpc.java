@@ -67,6 +67,9 @@ public record Rpc(Router router, CallbackThreads threads, Duration timeout) {
      * @throws RpcException if it fails; {@link #convert} gives the exception of the public API
      */
     public Response await(Request request) {
+        if (Thread.currentThread().isInterrupted()) {
+            throw new RpcException(Status.CANCELLED.withDescription("interrupted before sending the request"), false);
+        }
         Operation operation = new Operation(request);
         operation.route();
         try {

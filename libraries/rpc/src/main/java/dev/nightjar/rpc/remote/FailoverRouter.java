@@ -34,6 +34,7 @@ import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ArrayBlockingQueue;
@@ -204,7 +205,7 @@ public final class FailoverRouter implements Router, AutoCloseable {
             onCurrentChecked(connection, Health.of(LOST));
             return;
         }
-        var unused = connection.takeProgress();
+        connection.resetProgress();
         CompletableFuture<Health> check = check(connection);
         Health health;
         do {
@@ -226,9 +227,9 @@ public final class FailoverRouter implements Router, AutoCloseable {
                 .thenApply(response -> new Health(null, Rpc.parse(MemberListResponse.parser(), response.message())))
                 .exceptionally(failure -> {
                     Status status = RpcException.of(failure).status();
-                    boolean responsive = Errors.isAuthError(status)
-                            || status.getCode() == Status.Code.RESOURCE_EXHAUSTED
-                            || status.getCode() == Status.Code.UNIMPLEMENTED;
+                    // A proxy's HTTP status 401 or 403 says nothing about the member.
+                    boolean responsive =
+                            Errors.isAuthError(status) && !Errors.text(status).startsWith("HTTP");
                     return Health.of(responsive ? null : status);
                 });
     }
@@ -388,6 +389,11 @@ public final class FailoverRouter implements Router, AutoCloseable {
     /** Opens a connection and checks it. Returns the error, if any. */
     private @Nullable Status connect(CountDownLatch ended, Endpoint endpoint, InetAddress address, long nanos)
             throws InterruptedException {
+        if (isLocal(address)
+                && !options.endpoints().contains(endpoint)
+                && !isLocal(Objects.requireNonNull(current).address())) {
+            throw new IllegalArgumentException("a member on another machine advertises a local address");
+        }
         var connection =
                 new MemberConnection(endpoint, address, options, eventLoop, threads, () -> trouble.offer(true));
         connections.add(connection);
@@ -401,6 +407,10 @@ public final class FailoverRouter implements Router, AutoCloseable {
                 discard(connection);
             }
         }
+    }
+
+    private static boolean isLocal(InetAddress address) {
+        return address.isLoopbackAddress() || address.isAnyLocalAddress();
     }
 
     /** Returns whether the connection is now in use. */

@@ -53,6 +53,7 @@ public final class MemberConnection implements Transport {
     private final Runnable onTrouble;
     private final Set<RemoteCall> calls = ConcurrentHashMap.newKeySet();
     private final AtomicLong progressBytes = new AtomicLong();
+    private final AtomicLong healthChecks = new AtomicLong();
     private volatile boolean lost;
 
     /**
@@ -150,15 +151,25 @@ public final class MemberConnection implements Transport {
     public Call start(Request request, Map<String, String> headers) {
         Metadata metadata = new Metadata();
         headers.forEach((name, value) -> metadata.put(Metadata.Key.of(name, Metadata.ASCII_STRING_MARSHALLER), value));
-        RemoteCall call = new RemoteCall(channel, request, this::onBytes, this::onEnd);
+        long checksBefore = healthChecks.get();
+        RemoteCall call = new RemoteCall(channel, request, bytes -> onBytes(checksBefore, bytes), this::onEnd);
         calls.add(call);
         call.start(request.message(), metadata);
         return call;
     }
 
-    /** Progress responses of thousands of idle watches add up, but do not show that the member works. */
-    private void onBytes(long bytes) {
-        if (bytes >= MIN_DATA_BYTES) {
+    /** Call before each health check. */
+    void resetProgress() {
+        healthChecks.incrementAndGet();
+        progressBytes.set(0);
+    }
+
+    /**
+     * Counts data that may be queued ahead of the health check. A hung member can still serve serializable reads that
+     * started later, and the small progress responses of idle watches.
+     */
+    private void onBytes(long checksBefore, long bytes) {
+        if (bytes >= MIN_DATA_BYTES && checksBefore < healthChecks.get()) {
             progressBytes.addAndGet(bytes);
         }
     }

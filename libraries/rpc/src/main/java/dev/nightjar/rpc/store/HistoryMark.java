@@ -63,21 +63,29 @@ record HistoryMark(long clusterId, long revision, Bytes key, long keyRevision, i
 
     /** Finds out with a linearizable read whether the cluster still agrees with this mark. */
     CompletableFuture<Boolean> verify(Rpc rpc, Messages messages) {
-        RangeRequest read = messages.request(Op.range(KeyRange.of(key)).withRevision(keyRevision));
-        return rpc.start(Request.of(KVGrpc.getRangeMethod(), read, Request.Kind.IDEMPOTENT, true))
-                .thenApply(response -> matches(Rpc.parse(RangeResponse.parser(), response.message()), messages))
-                .exceptionallyCompose(error -> switch (Errors.text(
-                        RpcException.of(error).status())) {
-                    case Errors.COMPACTED -> new HistoryMark(clusterId, revision, key, 0, 0).verify(rpc, messages);
-                    case Errors.FUTURE_REVISION -> CompletableFuture.completedFuture(false);
-                    default -> CompletableFuture.failedFuture(error);
-                });
+        return verifyAt(keyRevision, rpc, messages);
     }
 
-    private boolean matches(RangeResponse response, Messages messages) {
+    private CompletableFuture<Boolean> verifyAt(long readRevision, Rpc rpc, Messages messages) {
+        RangeRequest read = messages.request(Op.range(KeyRange.of(key)).withRevision(readRevision));
+        return rpc.start(Request.of(KVGrpc.getRangeMethod(), read, Request.Kind.IDEMPOTENT, true))
+                .thenApply(response ->
+                        matches(Rpc.parse(RangeResponse.parser(), response.message()), readRevision == 0, messages))
+                .exceptionallyCompose(
+                        error -> switch (Errors.text(RpcException.of(error).status())) {
+                            case Errors.COMPACTED -> verifyAt(0, rpc, messages);
+                            case Errors.FUTURE_REVISION -> CompletableFuture.completedFuture(false);
+                            default -> CompletableFuture.failedFuture(error);
+                        });
+    }
+
+    /** At the current revision, a key that is newer or missing proves nothing. */
+    private boolean matches(RangeResponse response, boolean current, Messages messages) {
         return response.getHeader().getClusterId() == clusterId
                 && response.getHeader().getRevision() >= revision
-                && (keyRevision == 0
-                        || messages.result(response, 0).entries().stream().anyMatch(entry -> hashOf(entry) == hash));
+                && messages.result(response, 0).entries().stream()
+                        .findFirst()
+                        .map(entry -> entry.modRevision() > keyRevision || hashOf(entry) == hash)
+                        .orElse(current);
     }
 }

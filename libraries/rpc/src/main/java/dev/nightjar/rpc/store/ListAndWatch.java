@@ -168,6 +168,10 @@ final class ListAndWatch implements Source<SubscriptionMessage> {
             }
         } catch (CompactedException e) {
             message = reset(Reset.Reason.COMPACTED);
+        } catch (InvalidRequestException e) {
+            checkOpen(); // the revision of a listing is in the future after a restore, which has also ended the
+                         // watchers
+            throw e;
         }
         if (message != null) {
             lastMessageNanos = System.nanoTime();
@@ -192,6 +196,7 @@ final class ListAndWatch implements Source<SubscriptionMessage> {
             }
         }
         page = null;
+        checkOpen(); // otherwise the pages may be from before and after a restore
         listing = false;
         return new Synced(mark.revision(), token());
     }

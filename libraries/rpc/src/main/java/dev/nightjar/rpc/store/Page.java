@@ -70,6 +70,20 @@ final class Page implements Scan {
                     rpc.await(read.limit() > 1 ? request.withMaxResponseBytes(MAX_BYTES) : request)
                             .message());
         } catch (RpcException e) {
+            if (read.serializable() && Errors.FUTURE_REVISION.equals(e.getMessage())) {
+                // The client may have failed over to a member that lags.
+                return fetch(
+                        rpc,
+                        messages,
+                        new Op.Range(
+                                read.range(),
+                                read.revision(),
+                                read.limit(),
+                                read.sort(),
+                                false,
+                                read.content(),
+                                false));
+            }
             if (read.limit() == 1 || !Errors.isResponseTooLarge(e.status())) {
                 throw rpc.convert(e);
             }
@@ -91,10 +105,8 @@ final class Page implements Scan {
         var rest = new KeyRange(
                 Messages.successor(entries().get((int) size - 1).key()),
                 read.range().end());
-        return fetch(
-                rpc,
-                messages,
-                new Op.Range(rest, revision(), limit, read.sort(), false, read.content(), read.serializable()));
+        var next = new Op.Range(rest, revision(), limit, read.sort(), false, read.content(), read.serializable());
+        return fetch(rpc, messages, next);
     }
 
     @Override

@@ -213,7 +213,6 @@ public final class RpcStore implements Store {
             CompletableFuture<T> result = new CompletableFuture<>();
             var unusedCompletion = call.whenCompleteAsync(
                     (response, error) -> {
-                        freeBytes.release(bytes);
                         try {
                             if (error == null) {
                                 result.complete(command.decoder().apply(response.message()));
@@ -222,9 +221,17 @@ public final class RpcStore implements Store {
                             }
                         } catch (RuntimeException | Error e) {
                             result.completeExceptionally(e);
+                        } finally {
+                            freeBytes.release(bytes); // a callback that blocks still counts
                         }
                     },
                     rpc.threads());
+            var unusedCancellation = result.whenComplete((value, error) -> call.cancel(false));
+            return result;
+        }
+
+        private CompletableFuture<@Nullable Void> withoutResult(CompletableFuture<?> call) {
+            CompletableFuture<@Nullable Void> result = call.thenApply(response -> null);
             var unusedCancellation = result.whenComplete((value, error) -> call.cancel(false));
             return result;
         }
@@ -251,7 +258,7 @@ public final class RpcStore implements Store {
 
         @Override
         public CompletableFuture<@Nullable Void> compact(long revision) {
-            return submit(commands.compact(revision)).thenApply(response -> null);
+            return withoutResult(submit(commands.compact(revision)));
         }
 
         @Override
@@ -266,7 +273,7 @@ public final class RpcStore implements Store {
 
         @Override
         public CompletableFuture<@Nullable Void> revokeLease(long id) {
-            return submit(commands.revokeLease(id)).thenApply(response -> null);
+            return withoutResult(submit(commands.revokeLease(id)));
         }
 
         @Override

@@ -4,8 +4,8 @@
  */
 package dev.nightjar.verify.store;
 
-import com.google.common.io.RecursiveDeleteOption;
 import com.google.common.io.MoreFiles;
+import com.google.common.io.RecursiveDeleteOption;
 import dev.nightjar.Nightjar;
 import dev.nightjar.Store;
 import dev.nightjar.client.NightjarClient;
@@ -137,14 +137,19 @@ final class Backend implements AutoCloseable {
     public void close() {
         clients.forEach(NightjarClient::close);
         stop();
-delete(directory);
-}
+        delete(directory);
+    }
 
-/** Synchronized, because several listeners may close the server at once. */
-private synchronized void delete(Path tree) {
-try { if (tree.toFile().exists()) { MoreFiles.deleteRecursively(tree, RecursiveDeleteOption.ALLOW_INSECURE); } }
-catch (IOException e) { throw new UncheckedIOException(e); }
-}
+    /** Synchronized, because several listeners may close the server at once. */
+    private synchronized void delete(Path tree) {
+        try {
+            if (tree.toFile().exists()) {
+                MoreFiles.deleteRecursively(tree, RecursiveDeleteOption.ALLOW_INSECURE);
+            }
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
 
     double metric(String name) throws IOException {
         String line = read(open("/metrics"))

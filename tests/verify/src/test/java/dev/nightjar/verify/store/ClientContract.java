@@ -47,7 +47,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** What the client adds to the contract, as far as one server can show it. */
 @Timeout(120)
@@ -105,8 +105,9 @@ abstract class ClientContract {
     }
 
     @ParameterizedTest
-    @ValueSource(ints = {1, 2, 3})
-    void rebuilt_cluster_ends_a_watch_and_resets_a_subscription_and_a_cache(int writes) throws Exception {
+    @CsvSource({"1, 0", "2, 0", "3, 0", "2, 2"})
+    void rebuilt_cluster_ends_a_watch_and_resets_a_subscription_and_a_cache(int writes, int compactions)
+            throws Exception {
         try (Backend server = new Backend(kind)) {
             Store store = server.store();
             store.put("k/lost", "old");
@@ -134,6 +135,8 @@ abstract class ClientContract {
 
             server.rebuild();
             IntStream.range(0, writes).forEach(_ -> store.put("k/a", "new"));
+            IntStream.range(0, compactions)
+                    .forEach(_ -> store.compact(store.put("other", "").revision()));
             gate.release();
 
             assertThat(error.get()).isInstanceOf(CompactedException.class).hasMessageContaining("restored");

@@ -353,6 +353,14 @@ abstract class StoreContract {
         assertThatThrownBy(async.put("a", "2")::join).hasCauseExactlyInstanceOf(UnavailableException.class);
     }
 
+    @Test
+    void interrupted_thread_sends_no_write() {
+        Thread.currentThread().interrupt();
+        assertThatThrownBy(() -> store.put("a", "1")).isExactlyInstanceOf(UnavailableException.class);
+        assertThat(Thread.interrupted()).isTrue();
+        assertThat(store.put("b", "1").revision()).isEqualTo(2);
+    }
+
     /** jetcd#1089: a blocking call in a callback deadlocks. */
     @Test
     void callbacks_may_all_block_and_call_the_store() {
