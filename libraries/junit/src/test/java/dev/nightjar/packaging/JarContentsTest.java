@@ -169,6 +169,8 @@ class JarContentsTest {
                 .filteredOn(type -> !type.matches(".*/(epoll|tcnative|annotations)/.*"))
                 // See libraries/client/pom.xml.
                 .filteredOn(type -> !(prefix.equals(CLIENT_INTERNAL) && type.endsWith("/Slf4JLoggerFactory")))
+                // gRPC only compares a class name with this one.
+                .filteredOn(type -> !(prefix.equals(CLIENT_INTERNAL) && type.equals("com/google/protobuf/Any")))
                 // The libraries work without these.
                 .filteredOn(type ->
                         !type.matches(".*/(JavaTimeTypeAdapters|JndiResourceResolverFactory|VarHandleStringEncoder)"))
