@@ -48,7 +48,10 @@ public final class AtomicUpdate {
         while (!Thread.currentThread().isInterrupted()) {
             Bytes value = change.apply(current.map(KeyValue::value));
             Op.Txn swap = Op.when(current.map(Compare::unchanged).orElseGet(() -> LockKeys.createdAt(key, 0)))
-                    .then(Op.put(key, value).withLease(current.map(KeyValue::leaseId).orElse(0L)), read)
+                    .then(
+                            Op.put(key, value)
+                                    .withLease(current.map(KeyValue::leaseId).orElse(0L)),
+                            read)
                     .orElse(read);
             Result.Txn result;
             try {
@@ -69,7 +72,8 @@ public final class AtomicUpdate {
      * Sends a swap again; only one of the two can succeed. If this one fails, so did the first if the next version has
      * another value. An equal value proves nothing, because another writer may have computed it too.
      */
-    private static Result.Txn repeat(Store store, Op.Txn swap, KeyValue old, Bytes value, OutcomeUnknownException unknown) {
+    private static Result.Txn repeat(
+            Store store, Op.Txn swap, KeyValue old, Bytes value, OutcomeUnknownException unknown) {
         try {
             Result.Txn result = store.txn(swap);
             Optional<KeyValue> next = entry(result)

@@ -87,16 +87,19 @@ final class LockKeys {
     /** Starts deleting the abandoned keys. One request finds them, however many are suspect. */
     void sweep() {
         if (hasSuspects()) {
-            then(store.lease(leaseId), lease -> lease.map(Lease::keys).orElse(List.of()).stream()
-                    .filter(this::isAbandoned)
-                    .forEach(key -> then(store.get(key), entry -> entry.ifPresent(this::deleteIfAbandoned))));
+            then(
+                    store.lease(leaseId),
+                    lease -> lease.map(Lease::keys).orElse(List.of()).stream()
+                            .filter(this::isAbandoned)
+                            .forEach(key -> then(store.get(key), entry -> entry.ifPresent(this::deleteIfAbandoned))));
         }
     }
 
     /** Checks again, because a contender may have created the entry before it was read. */
     private void deleteIfAbandoned(KeyValue entry) {
         if (isAbandoned(entry.key())) {
-            then(store.txn(deletion(entry.key(), entry.createRevision())),
+            then(
+                    store.txn(deletion(entry.key(), entry.createRevision())),
                     result -> LOG.debug("removed the abandoned lock key \"{}\"", entry.key()));
         }
     }

@@ -132,10 +132,11 @@ public final class ServiceRegistry {
 
     private static String encode(ServiceInstance instance) {
         StringBuilder text = new StringBuilder(instance.uri().toString());
-        new TreeMap<>(instance.metadata()).forEach((name, value) -> text.append('\n')
-                .append(URLEncoder.encode(name, StandardCharsets.UTF_8))
-                .append('=')
-                .append(URLEncoder.encode(value, StandardCharsets.UTF_8)));
+        new TreeMap<>(instance.metadata())
+                .forEach((name, value) -> text.append('\n')
+                        .append(URLEncoder.encode(name, StandardCharsets.UTF_8))
+                        .append('=')
+                        .append(URLEncoder.encode(value, StandardCharsets.UTF_8)));
         return text.toString();
     }
 
@@ -150,7 +151,9 @@ public final class ServiceRegistry {
             Map<String, String> metadata = new HashMap<>();
             for (int i = 1; i < lines.length; i++) {
                 String[] pair = splitPair(lines[i], "=");
-                metadata.put(URLDecoder.decode(pair[0], StandardCharsets.UTF_8), URLDecoder.decode(pair[1], StandardCharsets.UTF_8));
+                metadata.put(
+                        URLDecoder.decode(pair[0], StandardCharsets.UTF_8),
+                        URLDecoder.decode(pair[1], StandardCharsets.UTF_8));
             }
             return Optional.of(new ServiceInstance(key[0], key[1], URI.create(lines[0]), metadata));
         } catch (IllegalArgumentException e) {

@@ -70,7 +70,8 @@ public final class Session implements AutoCloseable {
         renewedAtNanos = sentAtNanos;
         marginNanos = lease.ttl().toNanos() / 10;
         intervalNanos = Math.min(lease.ttl().toNanos() / MIN_RENEWALS_PER_TTL, MAX_RENEWAL_INTERVAL_NANOS);
-        background = store.withTimeout(Duration.ofNanos(intervalNanos * MAX_RENEWALS_IN_FLIGHT)).async();
+        background = store.withTimeout(Duration.ofNanos(intervalNanos * MAX_RENEWALS_IN_FLIGHT))
+                .async();
         lockKeys = new LockKeys(background, lease.id());
     }
 

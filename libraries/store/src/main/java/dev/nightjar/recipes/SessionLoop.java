@@ -44,24 +44,27 @@ final class SessionLoop implements WatchListener.Registration {
     /** Starts the loop, with {@code first} as its first session if there is one. */
     void start(String role, Store store, Duration ttl, @Nullable Session first, Task task) {
         hasSession = first != null;
-        fork(role, () -> {
-            Session given = first;
-            while (given != null || !(stop.hasFired() || store.isClosed())) {
-                try (Session session = given != null ? given : Session.open(store, ttl)) {
-                    hasSession = true;
-                    if (!stop.hasFired()) {
-                        task.run(session);
+        fork(
+                role,
+                () -> {
+                    Session given = first;
+                    while (given != null || !(stop.hasFired() || store.isClosed())) {
+                        try (Session session = given != null ? given : Session.open(store, ttl)) {
+                            hasSession = true;
+                            if (!stop.hasFired()) {
+                                task.run(session);
+                            }
+                        } catch (UnavailableException | SessionLostException e) {
+                            LOG.debug("the {} needs a new session", role, e);
+                        } catch (RuntimeException | InterruptedException e) {
+                            LOG.warn("the {} failed, and starts again", role, e);
+                        }
+                        given = null;
+                        hasSession = false;
+                        stop.awaitUninterruptibly(PAUSE_NANOS);
                     }
-                } catch (UnavailableException | SessionLostException e) {
-                    LOG.debug("the {} needs a new session", role, e);
-                } catch (RuntimeException | InterruptedException e) {
-                    LOG.warn("the {} failed, and starts again", role, e);
-                }
-                given = null;
-                hasSession = false;
-                stop.awaitUninterruptibly(PAUSE_NANOS);
-            }
-        }, finished);
+                },
+                finished);
     }
 
     /** Starts a thread that may call {@link #close}, and fires {@code done} when it ends. */

@@ -1,0 +1,17 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.verify.recipes;
+
+import dev.nightjar.verify.driver.ServerKind;
+import org.junit.jupiter.api.Tag;
+
+/** The recipes on a real etcd. */
+@Tag("full")
+@Tag("go")
+class EtcdRecipesTest extends RemoteRecipeContract {
+    EtcdRecipesTest() {
+        super(ServerKind.ETCD);
+    }
+}
