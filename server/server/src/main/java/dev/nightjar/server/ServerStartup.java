@@ -79,9 +79,6 @@ import org.slf4j.LoggerFactory;
  * on the startup thread; see {@link Lifecycle}.
  */
 final class ServerStartup {
-    /** Lets tests shrink the in-memory event history, so that watchers fall out of it without large writes. */
-    private static final String HISTORY_BYTES_PROPERTY = "nightjar.test.history-bytes";
-
     private static final Logger LOG = LoggerFactory.getLogger(ServerStartup.class);
 
     /** Interval for evicting expired tokens and reloading changed JWT keys. */
@@ -233,9 +230,7 @@ final class ServerStartup {
         ServerConfig.Requests requests = config.requests();
         WatchLimits.Stream stream = WatchLimits.Stream.DEFAULT;
         WatchLimits watch = new WatchLimits(
-                Math.min(
-                        Long.getLong(HISTORY_BYTES_PROPERTY, WatchLimits.DEFAULT.historyBytes()),
-                        config.budget().historyBytes()),
+                Math.min(WatchLimits.DEFAULT.historyBytes(), config.budget().historyBytes()),
                 WatchLimits.Dispatch.DEFAULT,
                 WatchLimits.CatchUp.DEFAULT,
                 WatchLimits.Revision.DEFAULT,

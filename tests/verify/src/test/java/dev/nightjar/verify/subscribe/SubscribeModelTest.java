@@ -13,8 +13,6 @@ import dev.nightjar.testkit.LocalMember;
 import dev.nightjar.verify.driver.Replicas;
 import dev.nightjar.verify.driver.Seeds;
 import java.util.EnumSet;
-import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.slf4j.Logger;
@@ -28,18 +26,12 @@ import org.slf4j.LoggerFactory;
 class SubscribeModelTest {
     private static final Logger LOG = LoggerFactory.getLogger(SubscribeModelTest.class);
     private static final int ROUNDS = Integer.getInteger("nightjar.rounds", 2);
-    private static final String HISTORY_BYTES_PROPERTY = "nightjar.test.history-bytes";
 
-    /** Compaction affects only subscribers that have fallen out of the in-memory history. */
-    @BeforeAll
-    static void shrinkHistory() {
-        System.setProperty(HISTORY_BYTES_PROPERTY, "" + ModelWriter.BULK_BYTES * 3 / 2);
-    }
-
-    @AfterAll
-    static void restoreHistory() {
-        System.clearProperty(HISTORY_BYTES_PROPERTY);
-    }
+    /**
+     * Leaves in-memory history for one bulk write, but not for two. Compaction affects only subscribers that have fallen
+     * out of it.
+     */
+    private static final long MEMORY_BUDGET_BYTES = 116 << 20;
 
     @Test
     void copy_equals_the_store_through_cuts_compactions_and_failovers() throws StartupException {
@@ -66,6 +58,7 @@ class SubscribeModelTest {
                 .with("election-timeout", "500")
                 .with("heartbeat-interval", "50")
                 .with("snapshot-count", "50")
+                .with("memory-budget-bytes", "" + MEMORY_BUDGET_BYTES)
                 .with("max-txn-ops", "" + ModelWriter.MAX_TXN_OPS));
     }
 
