@@ -22,13 +22,14 @@ import org.junit.jupiter.api.Test;
 class SnippetsTest {
     private static final Path ROOT = Path.of("../..");
     private static final Pattern MARKER =
-            Pattern.compile("<!-- from (examples/\\S+) -->(?:\\s*```\\w*\\R(.*?)```)?", Pattern.DOTALL);
+            Pattern.compile("(?<!`)<!-- from (examples/\\S+) -->(?:\\s*```\\w*\\R(.*?)```)?", Pattern.DOTALL);
 
     @Test
     void documentation_snippets_match_the_examples() throws IOException {
         List<String> stale = new ArrayList<>(staleSnippets(Files.readString(ROOT.resolve("README.md"))));
-        try (var documents = Files.newDirectoryStream(ROOT.resolve("docs/java"), "*.md")) {
-            for (Path document : documents) {
+        try (var documents = Files.walk(ROOT.resolve("docs"))) {
+            for (Path document :
+                    documents.filter(file -> file.toString().endsWith(".md")).toList()) {
                 stale.addAll(staleSnippets(Files.readString(document)));
             }
         }
