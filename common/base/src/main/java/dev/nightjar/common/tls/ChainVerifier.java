@@ -9,11 +9,7 @@ import java.nio.ByteBuffer;
 import java.security.AlgorithmParameters;
 import java.security.GeneralSecurityException;
 import java.security.PublicKey;
-import java.security.cert.CertPathValidator;
 import java.security.cert.CertificateException;
-import java.security.cert.CertificateFactory;
-import java.security.cert.PKIXParameters;
-import java.security.cert.TrustAnchor;
 import java.security.cert.X509Certificate;
 import java.security.interfaces.EdECPublicKey;
 import java.security.interfaces.RSAPublicKey;
@@ -23,14 +19,12 @@ import java.time.InstantSource;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.Date;
 import java.util.Deque;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.stream.Collectors;
-import java.util.stream.IntStream;
 
 /**
  * Builds and validates certification paths by the rules of Go's {@code crypto/x509}, which etcd uses. Immutable.
@@ -39,8 +33,7 @@ import java.util.stream.IntStream;
  * cannot make the server verify signatures with arbitrary, possibly slow, keys.
  *
  * <p>The JDK's PKIX validator cannot be configured to match Go. It checks nothing on the trust anchor and no extended
- * key usage on issuers, and it applies DNS name constraints to the common name, which here is a user name. It is used
- * only for certificate policies.
+ * key usage on issuers, and it applies DNS name constraints to the common name, which here is a user name.
  */
 final class ChainVerifier {
     /** Bounds the search: certificates with equal names form a factorial number of paths. */
@@ -48,38 +41,7 @@ final class ChainVerifier {
 
     private static final String UNKNOWN_AUTHORITY = "x509: certificate signed by unknown authority";
 
-    private static final String KEY_USAGE = "2.5.29.15";
-
-    private static final String BASIC_CONSTRAINTS = "2.5.29.19";
-
-    private static final String CRL_DISTRIBUTION_POINTS = "2.5.29.31";
-
-    private static final String CERTIFICATE_POLICIES = "2.5.29.32";
-
-    private static final String POLICY_MAPPINGS = "2.5.29.33";
-
-    private static final String POLICY_CONSTRAINTS = "2.5.29.36";
-
-    private static final String EXTENDED_KEY_USAGE = "2.5.29.37";
-
-    private static final String INHIBIT_ANY_POLICY = "2.5.29.54";
-
-    private static final Set<String> KNOWN_EXTENSIONS = Set.of(
-            KEY_USAGE,
-            GeneralName.ALTERNATIVE_NAMES,
-            BASIC_CONSTRAINTS,
-            NameConstraints.EXTENSION,
-            CRL_DISTRIBUTION_POINTS,
-            CERTIFICATE_POLICIES,
-            POLICY_MAPPINGS,
-            POLICY_CONSTRAINTS,
-            EXTENDED_KEY_USAGE,
-            INHIBIT_ANY_POLICY);
-
-    private static final String ANY_PURPOSE = "2.5.29.37.0";
-
-    private static final int KEY_CERT_SIGN = 5;
-
+    private static final String ANY_PURPOSE = "551d2500";
     private static final int MIN_RSA_BITS = 1024;
 
     private static final String RSA_PSS = "RSASSA-PSS";
@@ -96,10 +58,10 @@ final class ChainVerifier {
             "SHA512withECDSA",
             "Ed25519");
 
-    /** The extended key usage that every certificate of a path must allow. */
+    /** The extended key usage that every certificate of a path must allow, with its hexadecimal identifier. */
     enum Purpose {
-        SERVER_AUTH("1.3.6.1.5.5.7.3.1"),
-        CLIENT_AUTH("1.3.6.1.5.5.7.3.2");
+        SERVER_AUTH("2b06010505070301"),
+        CLIENT_AUTH("2b06010505070302");
 
         private final String oid;
 
@@ -133,6 +95,11 @@ final class ChainVerifier {
         for (List<X509Certificate> path : paths(Arrays.asList(presented))) {
             try {
                 validate(path, purpose, now);
+                for (X509Certificate other : presented) {
+                    if (!path.contains(other)) {
+                        ParsedCertificate.parse(other); // Go rejects a malformed certificate even if no path needs it
+                    }
+                }
                 return;
             } catch (CertificateException e) {
                 firstFailure = firstFailure == null ? e : firstFailure;
@@ -175,7 +142,9 @@ final class ChainVerifier {
 
     /** Detects loops, including those through cross-signed certificates. */
     private static boolean sameEntity(X509Certificate a, X509Certificate b) {
-        return a.getSubjectX500Principal().equals(b.getSubjectX500Principal())
+        return Arrays.equals(
+                        a.getSubjectX500Principal().getEncoded(),
+                        b.getSubjectX500Principal().getEncoded())
                 && a.getPublicKey().equals(b.getPublicKey())
                 && Arrays.equals(
                         a.getExtensionValue(GeneralName.ALTERNATIVE_NAMES),
@@ -192,38 +161,40 @@ final class ChainVerifier {
     /** Validates a path from the leaf to the trust anchor, which may be the same certificate. */
     private static void validate(List<X509Certificate> path, Purpose purpose, Instant now) throws CertificateException {
         int anchor = path.size() - 1;
+        ParsedCertificate[] parsed = new ParsedCertificate[path.size()];
+        parsed[anchor] = ParsedCertificate.parse(path.get(anchor));
         for (int i = anchor; i > 0; i--) {
-            checkIssuer(path.get(i), i == anchor, i - 1);
+            // Certificates before version 3 have no basic constraints extension.
+            if (i < anchor || path.get(i).getVersion() >= 3) {
+                checkIssuer(parsed[i].maxPathLength, i - 1);
+            }
             checkSignature(path.get(i - 1), path.get(i));
+            parsed[i - 1] = ParsedCertificate.parse(path.get(i - 1));
         }
+        List<GeneralName> namesBelow = new ArrayList<>();
         for (int i = 0; i <= anchor; i++) {
             checkValidity(path.get(i), now);
-            checkEncoding(path.get(i));
+            if (parsed[i].hasUnhandledCriticalExtension()) {
+                throw new CertificateException("x509: unhandled critical extension");
+            }
             checkKey(path.get(i).getPublicKey());
-            checkPurpose(path.get(i), purpose);
-            NameConstraints.check(path.get(i), path.subList(0, i));
+            checkPurpose(parsed[i].purposes, purpose);
+            parsed[i].nameConstraints.check(namesBelow);
+            namesBelow.addAll(parsed[i].names);
         }
-        checkPolicies(path.subList(0, anchor), path.get(path.size() - 1), now);
+        if (!CertificatePolicies.isValid(
+                Arrays.stream(parsed, 0, anchor).map(issued -> issued.policies).toList())) {
+            throw new CertificateException("x509: no valid chains built: invalid policies");
+        }
     }
 
-    private static void checkIssuer(X509Certificate issuer, boolean isAnchor, int intermediatesBelow)
-            throws CertificateException {
-        // Certificates before version 3 have no basic constraints extension.
-        int maxPathLength = isAnchor && issuer.getVersion() < 3 ? Integer.MAX_VALUE : issuer.getBasicConstraints();
-        if (maxPathLength < 0 || !canSignCertificates(issuer)) {
+    private static void checkIssuer(long maxPathLength, int intermediatesBelow) throws CertificateException {
+        if (maxPathLength < 0) {
             throw new CertificateException("x509: certificate is not authorized to sign other certificates");
         }
         if (intermediatesBelow > maxPathLength) {
             throw new CertificateException("x509: too many intermediates for path length constraint");
         }
-    }
-
-    private static boolean canSignCertificates(X509Certificate issuer) {
-        boolean[] usage = issuer.getKeyUsage();
-        if (usage == null) {
-            return !hasExtension(issuer, KEY_USAGE); // the JDK hides a malformed extension unless it is critical
-        }
-        return usage[KEY_CERT_SIGN] || IntStream.range(0, usage.length).noneMatch(bit -> usage[bit]);
     }
 
     private static void checkSignature(X509Certificate certificate, X509Certificate issuer)
@@ -264,21 +235,6 @@ final class ChainVerifier {
         }
     }
 
-    private static void checkEncoding(X509Certificate certificate) throws CertificateException {
-        Set<String> critical = certificate.getCriticalExtensionOIDs();
-        if (critical != null && !KNOWN_EXTENSIONS.containsAll(critical)) {
-            throw new CertificateException("x509: unhandled critical extension");
-        }
-        try {
-            GeneralName.alternativeNames(certificate).forEach(GeneralName::text);
-        } catch (IllegalArgumentException e) {
-            throw new CertificateException("x509: invalid subject alternative names", e);
-        }
-        if (certificate.getSerialNumber().signum() < 0) {
-            throw new CertificateException("x509: negative serial number");
-        }
-    }
-
     /** The JDK would also accept Ed448 keys, and RSA keys that are restricted to PSS. */
     private static void checkKey(PublicKey key) throws CertificateException {
         boolean supported = key instanceof EdECPublicKey edwards
@@ -292,38 +248,9 @@ final class ChainVerifier {
         }
     }
 
-    private static void checkPurpose(X509Certificate certificate, Purpose purpose) throws CertificateException {
-        List<String> allowed = certificate.getExtendedKeyUsage();
-        boolean permitted = allowed == null
-                ? !hasExtension(certificate, EXTENDED_KEY_USAGE)
-                : allowed.isEmpty() || allowed.contains(purpose.oid) || allowed.contains(ANY_PURPOSE);
-        if (!permitted) {
+    private static void checkPurpose(List<String> allowed, Purpose purpose) throws CertificateException {
+        if (!allowed.isEmpty() && !allowed.contains(purpose.oid) && !allowed.contains(ANY_PURPOSE)) {
             throw new CertificateException("x509: certificate specifies an incompatible key usage");
         }
-    }
-
-    /** Policies can invalidate only a path that has policy constraints or mappings. */
-    private static void checkPolicies(List<X509Certificate> issued, X509Certificate anchor, Instant now)
-            throws CertificateException {
-        if (issued.stream()
-                .noneMatch(
-                        member -> hasExtension(member, POLICY_CONSTRAINTS) || hasExtension(member, POLICY_MAPPINGS))) {
-            return;
-        }
-        try {
-            var parameters = new PKIXParameters(
-                    Set.of(new TrustAnchor(anchor.getSubjectX500Principal(), anchor.getPublicKey(), null)));
-            parameters.setDate(Date.from(now));
-            parameters.setRevocationEnabled(false);
-            parameters.setPolicyQualifiersRejected(false);
-            CertPathValidator.getInstance("PKIX")
-                    .validate(CertificateFactory.getInstance("X.509").generateCertPath(issued), parameters);
-        } catch (GeneralSecurityException e) {
-            throw new CertificateException("x509: no valid chains built: " + e.getMessage(), e);
-        }
-    }
-
-    private static boolean hasExtension(X509Certificate certificate, String extension) {
-        return certificate.getExtensionValue(extension) != null;
     }
 }

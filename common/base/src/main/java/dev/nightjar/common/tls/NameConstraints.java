@@ -4,13 +4,19 @@
  */
 package dev.nightjar.common.tls;
 
+import java.math.BigInteger;
 import java.security.cert.CertificateException;
 import java.security.cert.X509Certificate;
 import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Locale;
+import java.util.Objects;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The name constraints of a CA, matched as Go does: against DNS, IP, email and URI alternative names, never against the
@@ -20,51 +26,71 @@ final class NameConstraints {
     static final String EXTENSION = "2.5.29.30";
 
     private static final int MAX_COMPARISONS = 250_000;
-    private static final Pattern URI_HOST =
-            Pattern.compile("(?:[^:/?#]+:)?//(?:[^/?#]*@)?([^:/?#@%\\[]+)(?::\\d*)?(?:[/?#].*)?");
-    private static final Pattern IPV4 = Pattern.compile("\\d+\\.\\d+\\.\\d+\\.\\d+");
+
+    /** The local part, quoted or not, and the domain of an address (RFC 2821, 4.1.2). */
+    private static final Pattern MAILBOX =
+            Pattern.compile("(?:\"((?:[ !#-\\[\\]-~]|\\\\[ -~])*+)\"|((?:[\\w!#$%&'*+/=?^`{|}~.-]|\\\\[ -~])++))@(.*)");
+
+    private static final Pattern IP_LITERAL =
+            Pattern.compile("\\d+\\.\\d+\\.\\d+\\.\\d+|(\\p{XDigit}*:){2}[\\p{XDigit}:.]*");
 
     private final List<GeneralName> permitted = new ArrayList<>();
     private final List<GeneralName> excluded = new ArrayList<>();
 
-    private NameConstraints(X509Certificate issuer) throws CertificateException {
-        boolean critical = issuer.getCriticalExtensionOIDs().contains(EXTENSION);
+    /** Reads the constraints, if any. Throws {@link IllegalArgumentException} if they are malformed. */
+    NameConstraints(X509Certificate issuer) {
+        int minTag = Der.CONTEXT_TAG;
         for (Der.Element subtrees : Der.extension(issuer, EXTENSION)) {
-            for (Der.Element subtree : subtrees.children()) {
-                GeneralName base = GeneralName.of(subtree.firstChild());
-                if (critical && !base.isSupported()) {
-                    throw new CertificateException("x509: unhandled critical extension");
-                }
+            Der.require(subtrees.tag() >= minTag && subtrees.tag() <= Der.CONTEXT_TAG + 1, "name constraints");
+            minTag = subtrees.tag() + 1;
+            for (Der.Element subtree : subtrees.strictChildren()) {
+                GeneralName base = GeneralName.of(subtree.sequence(1).get(0));
+                Der.require(!base.isSupported() || isValidBase(base), "name constraint");
                 (subtrees.tag() == Der.CONTEXT_TAG ? permitted : excluded).add(base);
             }
         }
+        Der.require(!isEmpty() || issuer.getExtensionValue(EXTENSION) == null, "name constraints");
     }
 
-    /** Applies the constraints of an issuer, if it has any, to all certificates below it. */
-    static void check(X509Certificate issuer, List<X509Certificate> below) throws CertificateException {
-        if (issuer.getExtensionValue(EXTENSION) == null) {
+    private static boolean isValidBase(GeneralName base) {
+        if (base.tag() == GeneralName.IP) {
+            int length = base.value().length;
+            BigInteger mask = new BigInteger(1, Arrays.copyOfRange(base.value(), length / 2, length));
+            boolean isPrefix = mask.signum() == 0 || mask.bitCount() + mask.getLowestSetBit() == length / 2 * Byte.SIZE;
+            return (length == 8 || length == 32) && isPrefix;
+        }
+        String text = base.text();
+        if (base.tag() == GeneralName.EMAIL && text.contains("@")) {
+            return Mailbox.parse(text) != null;
+        }
+        return GeneralName.isDomain(text.replaceFirst("^\\.(?=.)", ""))
+                && !(base.tag() == GeneralName.URI && IP_LITERAL.matcher(text).matches());
+    }
+
+    private boolean isEmpty() {
+        return permitted.isEmpty() && excluded.isEmpty();
+    }
+
+    /** Returns whether all constraints are for types of names that {@link #check} matches. */
+    boolean isSupported() {
+        return Stream.concat(permitted.stream(), excluded.stream()).allMatch(GeneralName::isSupported);
+    }
+
+    /** Applies the constraints to the well-formed, supported names of all certificates below the issuer. */
+    void check(List<GeneralName> names) throws CertificateException {
+        if (isEmpty()) {
             return;
         }
-        try {
-            NameConstraints constraints = new NameConstraints(issuer);
-            List<GeneralName> names = below.stream()
-                    .flatMap(certificate -> GeneralName.alternativeNames(certificate).stream())
-                    .filter(GeneralName::isSupported)
-                    .toList();
-            constraints.check(names);
-        } catch (IllegalArgumentException e) {
-            throw unauthorized(String.valueOf(e.getMessage()));
-        }
-    }
-
-    private void check(List<GeneralName> names) throws CertificateException {
         if ((long) names.size() * (permitted.size() + excluded.size()) > MAX_COMPARISONS) {
             throw unauthorized("too many names and constraints");
         }
         for (GeneralName name : names) {
             String domain = domain(name);
             List<GeneralName> allowed = ofType(permitted, name);
-            if (!allowed.isEmpty() && allowed.stream().noneMatch(base -> matches(base, name, domain))) {
+            if (!allowed.isEmpty()
+                    && allowed.stream()
+                            .noneMatch(
+                                    base -> matches(base, name, domain) && isIpv4Mapped(base) == isIpv4Mapped(name))) {
                 throw unauthorized(describe(name) + " is not permitted by any constraint");
             }
             if (ofType(excluded, name).stream()
@@ -72,6 +98,12 @@ final class NameConstraints {
                 throw unauthorized(describe(name) + " is excluded by a constraint");
             }
         }
+    }
+
+    /** Such an address identifies an IPv4 host, so a wider IPv6 network does not permit it. */
+    private static boolean isIpv4Mapped(GeneralName name) {
+        return name.tag() == GeneralName.IP
+                && HexFormat.of().formatHex(name.value()).startsWith("00000000000000000000ffff");
     }
 
     private static List<GeneralName> ofType(List<GeneralName> bases, GeneralName name) {
@@ -85,14 +117,13 @@ final class NameConstraints {
         }
         String domain = name.text();
         if (name.tag() == GeneralName.EMAIL) {
-            int at = domain.lastIndexOf('@');
-            domain = at > 0 ? domain.substring(at + 1) : "";
+            Mailbox mailbox = Mailbox.parse(domain);
+            domain = mailbox == null ? null : mailbox.domain();
         } else if (name.tag() == GeneralName.URI) {
-            Matcher uri = URI_HOST.matcher(domain);
-            domain = uri.matches() && !IPV4.matcher(uri.group(1)).matches() ? uri.group(1) : "";
+            String host = name.uriHost();
+            domain = host.isEmpty() || IP_LITERAL.matcher(host).matches() ? null : host;
         }
-        boolean hasEmptyLabel = ("." + domain + ".").contains("..");
-        if (hasEmptyLabel || domain.chars().anyMatch(c -> c <= ' ' || c > '~')) {
+        if (domain == null || !GeneralName.isDomain(domain)) {
             throw unauthorized(describe(name) + " cannot be matched against constraints");
         }
         return domain.toLowerCase(Locale.ROOT);
@@ -103,10 +134,8 @@ final class NameConstraints {
             return inNetwork(name.value(), base.value());
         }
         String constraint = base.text().toLowerCase(Locale.ROOT);
-        int at = constraint.lastIndexOf('@');
-        if (name.tag() == GeneralName.EMAIL && at >= 0) {
-            return domain.equals(constraint.substring(at + 1))
-                    && localPart(name).equals(localPart(base));
+        if (name.tag() == GeneralName.EMAIL && constraint.contains("@")) {
+            return Objects.equals(Mailbox.parse(name.text()), Mailbox.parse(base.text()));
         }
         return constraint.isEmpty()
                 || domain.equals(constraint)
@@ -115,17 +144,28 @@ final class NameConstraints {
 
     /** For example, {@code *.example.com} is valid for the excluded {@code db.example.com}. */
     private static boolean wildcardCovers(String domain, GeneralName base) {
-        if (!domain.startsWith("*.")) {
+        if (!domain.startsWith("*")
+                || (base.tag() == GeneralName.EMAIL && base.text().contains("@"))) {
             return false;
         }
         String constraint = base.text().toLowerCase(Locale.ROOT);
         int dot = constraint.indexOf('.');
-        return dot >= 0 && domain.equals("*" + constraint.substring(dot));
+        return dot >= 0 && domain.replaceFirst("[^.]*", "").equals(constraint.substring(dot));
     }
 
-    private static String localPart(GeneralName mailbox) {
-        String text = mailbox.text();
-        return text.substring(0, text.lastIndexOf('@')).replaceAll("\\\\(.)|\"", "$1");
+    /** An email address without quoting, and with its domain in lower case. */
+    private record Mailbox(String localPart, String domain) {
+        static @Nullable Mailbox parse(String text) {
+            Matcher parts = MAILBOX.matcher(text);
+            if (!parts.matches() || !GeneralName.isDomain(parts.group(3))) {
+                return null;
+            }
+            boolean quoted = parts.group(1) != null;
+            String local = parts.group(quoted ? 1 : 2).replaceAll("\\\\(.)", "$1");
+            return !quoted && ("." + local + ".").contains("..")
+                    ? null
+                    : new Mailbox(local, parts.group(3).toLowerCase(Locale.ROOT));
+        }
     }
 
     /** Matches an address against {@code network}, which is an address followed by its mask. */
