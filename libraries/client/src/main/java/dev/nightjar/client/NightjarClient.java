@@ -239,7 +239,8 @@ public final class NightjarClient implements AutoCloseable {
 
         /**
          * Sets how long a health check may take before the client looks for another member; the default is 2 seconds.
-         * Checks are sent at half this interval. Raise it if a request can take longer than this to upload.
+         * Checks are sent at half this interval. A write of 16 KiB or more is not given up before its deadline, because
+         * it may still be uploading.
          *
          * @throws IllegalArgumentException unless {@code timeout} is between 200 milliseconds and one hour
          */

@@ -119,6 +119,10 @@ public final class FailoverRouter implements Router, AutoCloseable {
     @GuardedBy("this")
     private final Map<Endpoint, Status> errors = new LinkedHashMap<>();
 
+    /** During a search: whether the last health check of the current connection got no response. */
+    @GuardedBy("this")
+    private boolean currentIsSilent;
+
     @GuardedBy("this")
     private MemberListResponse cluster = MemberListResponse.getDefaultInstance();
 
@@ -208,21 +212,24 @@ public final class FailoverRouter implements Router, AutoCloseable {
         connection.resetProgress();
         CompletableFuture<Health> check = check(connection);
         Health health;
-        do {
-            health = await(check, timeoutNanos);
-            // On a slow link, the response may be queued behind other data.
-            if (!isTimeout(health.error()) || !connection.takeProgress()) {
-                onCurrentChecked(connection, health);
-            }
-        } while (isTimeout(health.error()) && !check.isDone());
+        boolean late;
+        do { // on a slow link or a busy member, the response is queued behind others
+            health = await(check, timeoutNanos - connection.nanosSinceProgress());
+            late = connection.nanosSinceProgress() >= timeoutNanos;
+        } while (!late && isTimeout(health.error()) && !check.isDone());
+        if (late && isTimeout(health.error())) {
+            onCurrentChecked(connection, health);
+            health = await(check, MAX_TIMEOUTS * timeoutNanos);
+        }
+        if (!isTimeout(health.error())) {
+            onCurrentChecked(connection, health);
+        }
     }
 
     private CompletableFuture<Health> check(MemberConnection connection) {
         // A wrong password is not tried again for each health check: the server would hash it every time.
         Transport member = connection.login().isRefused() ? connection.anonymous() : connection;
-        // Half a timeout less, so that it does not expire just after a wait has taken the progress.
-        Duration timeout = Duration.ofNanos(MAX_TIMEOUTS * timeoutNanos - timeoutNanos / 2);
-        return new Rpc(() -> member, threads, timeout)
+        return new Rpc(() -> member, threads, options.timeout().multipliedBy(MAX_TIMEOUTS))
                 .start(HEALTH_CHECK)
                 .thenApply(response -> new Health(null, Rpc.parse(MemberListResponse.parser(), response.message())))
                 .exceptionally(failure -> {
@@ -251,6 +258,7 @@ public final class FailoverRouter implements Router, AutoCloseable {
         if (closed || !connection.equals(current)) {
             return;
         }
+        currentIsSilent = isTimeout(error);
         if (error == null) {
             onHealthy(connection, health.members());
         } else if (connected) {
@@ -301,7 +309,16 @@ public final class FailoverRouter implements Router, AutoCloseable {
         MemberConnection previous = current;
         current = connection;
         if (previous != null && !previous.equals(connection)) {
-            threads.schedule(() -> discard(previous), timeoutNanos / 4);
+            threads.schedule(() -> drain(previous), timeoutNanos / 4);
+        }
+    }
+
+    /** An upload shows no progress and may be what has delayed the health check, so it continues until its deadline. */
+    private void drain(MemberConnection connection) {
+        if (!closed && connection.abortAllButUploads(LEFT)) {
+            threads.schedule(() -> drain(connection), timeoutNanos / 4);
+        } else {
+            discard(connection);
         }
     }
 
@@ -429,11 +446,10 @@ public final class FailoverRouter implements Router, AutoCloseable {
                 connection.endpoint(),
                 error == null ? Status.UNAVAILABLE.withDescription("not a member of this cluster") : error);
         MemberConnection previous = current;
-        boolean better = previous == null
-                || !previous.isOpen()
-                || (!isTimeout(error) && isTimeout(errors.get(previous.endpoint())));
+        boolean better = previous == null || !previous.isOpen() || (!isTimeout(error) && currentIsSilent);
         if (trusted && better && connection.isOpen()) {
             use(connection);
+            currentIsSilent = isTimeout(error);
             return true;
         }
         return false;

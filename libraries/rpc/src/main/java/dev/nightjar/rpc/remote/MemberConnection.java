@@ -40,9 +40,6 @@ public final class MemberConnection implements Transport {
     /** Fixed, because gRPC's automatic tuning would let each stalled watch buffer 8 MiB. */
     private static final int STREAM_WINDOW_BYTES = 1 << 20;
 
-    private static final int MIN_DATA_BYTES = 512;
-    private static final int MIN_PROGRESS_BYTES = 64 << 10;
-
     private static final ApplicationProtocolConfig ALPN = new ApplicationProtocolConfig(
             Protocol.ALPN, SelectorFailureBehavior.NO_ADVERTISE, SelectedListenerFailureBehavior.ACCEPT, "h2");
 
@@ -52,8 +49,8 @@ public final class MemberConnection implements Transport {
     private final Login login;
     private final Runnable onTrouble;
     private final Set<RemoteCall> calls = ConcurrentHashMap.newKeySet();
-    private final AtomicLong progressBytes = new AtomicLong();
     private final AtomicLong healthChecks = new AtomicLong();
+    private volatile long progressAtNanos;
     private volatile boolean lost;
 
     /**
@@ -142,9 +139,9 @@ public final class MemberConnection implements Transport {
         return !lost && channel.getState(false) == ConnectivityState.READY;
     }
 
-    /** Returns whether a write has succeeded or much data has arrived since the last call of this method. */
-    boolean takeProgress() {
-        return progressBytes.getAndSet(0) >= MIN_PROGRESS_BYTES;
+    /** Returns the time since the health check started, a write succeeded, or data for an earlier call arrived. */
+    long nanosSinceProgress() {
+        return System.nanoTime() - progressAtNanos;
     }
 
     @Override
@@ -152,7 +149,7 @@ public final class MemberConnection implements Transport {
         Metadata metadata = new Metadata();
         headers.forEach((name, value) -> metadata.put(Metadata.Key.of(name, Metadata.ASCII_STRING_MARSHALLER), value));
         long checksBefore = healthChecks.get();
-        RemoteCall call = new RemoteCall(channel, request, bytes -> onBytes(checksBefore, bytes), this::onEnd);
+        RemoteCall call = new RemoteCall(channel, request, () -> onData(checksBefore), this::onEnd);
         calls.add(call);
         call.start(request.message(), metadata);
         return call;
@@ -161,26 +158,29 @@ public final class MemberConnection implements Transport {
     /** Call before each health check. */
     void resetProgress() {
         healthChecks.incrementAndGet();
-        progressBytes.set(0);
+        progressAtNanos = System.nanoTime();
     }
 
-    /**
-     * Counts data that may be queued ahead of the health check. A hung member can still serve serializable reads that
-     * started later, and the small progress responses of idle watches.
-     */
-    private void onBytes(long checksBefore, long bytes) {
-        if (bytes >= MIN_DATA_BYTES && checksBefore < healthChecks.get()) {
-            progressBytes.addAndGet(bytes);
+    /** Only earlier calls can be ahead of the health check. A hung member may still serve later serializable reads. */
+    private void onData(long checksBefore) {
+        if (checksBefore < healthChecks.get()) {
+            progressAtNanos = System.nanoTime();
         }
     }
 
     private void onEnd(RemoteCall call, Status status) {
         calls.remove(call);
         if (status.isOk() && call.kind() == Request.Kind.WRITE) {
-            progressBytes.addAndGet(MIN_PROGRESS_BYTES);
+            progressAtNanos = System.nanoTime();
         } else if (status.getCode() == Status.Code.UNAVAILABLE) {
             onTrouble.run();
         }
+    }
+
+    /** Returns whether a call is left. */
+    boolean abortAllButUploads(Status reason) {
+        calls.stream().filter(call -> !call.isUpload()).forEach(call -> call.abort(reason));
+        return !calls.isEmpty();
     }
 
     List<RemoteCall> unaryCalls() {

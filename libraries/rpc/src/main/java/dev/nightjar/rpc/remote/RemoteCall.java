@@ -27,12 +27,17 @@ import java.io.UncheckedIOException;
 import java.util.ArrayDeque;
 import java.util.Queue;
 import java.util.function.BiConsumer;
-import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /** A call on a gRPC channel. It stops reading while its queue is full, so that flow control holds up the server. */
 final class RemoteCall implements Call {
     private static final int MAX_QUEUED_BYTES = 32 << 10;
+
+    /** One HTTP/2 frame, which is also the unit in which a download shows progress. */
+    private static final int MIN_UPLOAD_BYTES = 16 << 10;
+
+    /** More than a progress response or a bookmark, which a hung member still sends. */
+    private static final int MIN_DATA_BYTES = 512;
 
     private static final MethodDescriptor.Marshaller<byte[]> BYTES = new MethodDescriptor.Marshaller<>() {
         @Override
@@ -56,6 +61,7 @@ final class RemoteCall implements Call {
     };
 
     private final Request.Kind kind;
+    private final boolean upload;
     private final BiConsumer<RemoteCall, Status> onEnd;
 
     /** Also the lock for its own methods, of which only {@code request} is thread-safe. */
@@ -63,6 +69,10 @@ final class RemoteCall implements Call {
 
     private volatile Runnable listener = () -> {};
     private volatile boolean sent;
+    private volatile boolean responded;
+
+    /** Set until the reader has caught up. gRPC reports bytes when they are parsed, maybe long after their arrival. */
+    private volatile boolean backlogged;
 
     @GuardedBy("this")
     private final Queue<byte[]> messages = new ArrayDeque<>(2);
@@ -77,10 +87,11 @@ final class RemoteCall implements Call {
     @GuardedBy("this")
     private boolean aborted;
 
-    /** @param onBytes is told of received bytes, including those of incomplete messages */
-    RemoteCall(Channel channel, Request request, LongConsumer onBytes, BiConsumer<RemoteCall, Status> onEnd) {
+    /** @param onData runs when a part of the first message, or of a large one, has arrived */
+    RemoteCall(Channel channel, Request request, Runnable onData, BiConsumer<RemoteCall, Status> onEnd) {
         this.kind = request.kind();
         this.onEnd = onEnd;
+        upload = kind == Request.Kind.WRITE && request.message().length >= MIN_UPLOAD_BYTES;
         var method = MethodDescriptor.newBuilder(BYTES, BYTES)
                 .setFullMethodName(request.method())
                 .setType(
@@ -93,11 +104,15 @@ final class RemoteCall implements Call {
                 method.build(),
                 CallOptions.DEFAULT
                         .withMaxInboundMessageSize(request.maxResponseBytes())
-                        .withStreamTracerFactory(new Tracers(onBytes)));
+                        .withStreamTracerFactory(new Tracers(onData)));
     }
 
     Request.Kind kind() {
         return kind;
+    }
+
+    boolean isUpload() {
+        return upload;
     }
 
     void start(byte[] request, Metadata headers) {
@@ -126,6 +141,9 @@ final class RemoteCall implements Call {
         synchronized (this) {
             boolean wasFull = queuedBytes >= MAX_QUEUED_BYTES;
             message = messages.poll();
+            if (message == null) {
+                backlogged = false;
+            }
             queuedBytes -= message == null ? 0 : message.length;
             resume = wasFull && queuedBytes < MAX_QUEUED_BYTES;
         }
@@ -193,6 +211,10 @@ final class RemoteCall implements Call {
                 messages.add(message);
                 queuedBytes += message.length;
                 more = queuedBytes < MAX_QUEUED_BYTES;
+                responded = true;
+                if (!more) {
+                    backlogged = true;
+                }
             }
             if (more) {
                 call.request(1);
@@ -207,10 +229,10 @@ final class RemoteCall implements Call {
     }
 
     private final class Tracers extends ClientStreamTracer.Factory {
-        private final LongConsumer onBytes;
+        private final Runnable onData;
 
-        Tracers(LongConsumer onBytes) {
-            this.onBytes = onBytes;
+        Tracers(Runnable onData) {
+            this.onData = onData;
         }
 
         @Override
@@ -224,7 +246,9 @@ final class RemoteCall implements Call {
 
                 @Override
                 public void inboundWireSize(long bytes) {
-                    onBytes.accept(bytes);
+                    if (!backlogged && (!responded || bytes >= MIN_DATA_BYTES)) {
+                        onData.run();
+                    }
                 }
             };
         }
