@@ -59,12 +59,13 @@ public final class Cluster implements AutoCloseable {
             BiFunction<Path, List<String>, ServerUnderTest> newServer,
             Path directory,
             List<String> flags,
-            boolean injectFaults) {
+            boolean faultyLinks,
+            boolean faultyDisks) {
         this.newServer = newServer;
         this.directory = directory;
         this.flags = flags;
-        links = injectFaults && PeerLinks.isSupported() ? new PeerLinks() : null;
-        hasDisks = injectFaults && SmallDisk.isSupported();
+        links = faultyLinks && PeerLinks.isSupported() ? new PeerLinks() : null;
+        hasDisks = faultyDisks && SmallDisk.isSupported();
     }
 
     /**
@@ -79,7 +80,7 @@ public final class Cluster implements AutoCloseable {
     /** Starts a new cluster of the servers that {@code newServer} creates from a directory and flags. */
     public static Cluster start(
             BiFunction<Path, List<String>, ServerUnderTest> newServer, Path directory, int members, String... flags) {
-        return new Cluster(newServer, directory, List.of(flags), false).startNew(members);
+        return new Cluster(newServer, directory, List.of(flags), false, false).startNew(members);
     }
 
     /**
@@ -88,7 +89,12 @@ public final class Cluster implements AutoCloseable {
      * @param flags flags for every member
      */
     public static Cluster startWithFaultInjection(ServerKind kind, Path directory, int members, String... flags) {
-        return new Cluster(kind::newServer, directory, List.of(flags), true).startNew(members);
+        return new Cluster(kind::newServer, directory, List.of(flags), true, true).startNew(members);
+    }
+
+    /** Like {@link #startWithFaultInjection}, with ordinary disks. */
+    public static Cluster startWithPeerLinks(ServerKind kind, Path directory, int members, String... flags) {
+        return new Cluster(kind::newServer, directory, List.of(flags), true, false).startNew(members);
     }
 
     private Cluster startNew(int members) {

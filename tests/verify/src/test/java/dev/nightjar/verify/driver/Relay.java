@@ -11,15 +11,21 @@ import java.io.UncheckedIOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
 
-/** A TCP relay between clients and a server that can drop all traffic or reset all connections. Thread-safe. */
+/** A TCP relay between clients and a server that can drop or throttle traffic and reset connections. Thread-safe. */
 public final class Relay implements AutoCloseable {
     private final ServerSocket listener;
     private final int serverPort;
     private final Set<Socket> sockets = ConcurrentHashMap.newKeySet();
-    private volatile boolean dropping;
+    private volatile boolean droppingRequests;
+    private volatile boolean droppingResponses;
+    private volatile long nanosPerByte;
 
     public Relay(ServerUnderTest server) {
         serverPort = server.clientPort();
@@ -39,7 +45,25 @@ public final class Relay implements AutoCloseable {
 
     /** Silently drops all further traffic. To each side, the other appears to have lost power. */
     public void dropTraffic() {
-        dropping = true;
+        droppingRequests = true;
+        droppingResponses = true;
+    }
+
+    /** Silently drops what the server sends. It still receives requests. */
+    public void dropResponses() {
+        droppingResponses = true;
+    }
+
+    /** Limits each direction of each connection. */
+    public void throttle(long bytesPerSecond) {
+        nanosPerByte = TimeUnit.SECONDS.toNanos(1) / bytesPerSecond;
+    }
+
+    /** Removes all faults. A connection that has lost data stays silent, as after a firewall has forgotten it. */
+    public void heal() {
+        droppingRequests = false;
+        droppingResponses = false;
+        nanosPerByte = 0;
     }
 
     /** Resets all connections on both sides. */
@@ -50,30 +74,40 @@ public final class Relay implements AutoCloseable {
     private void accept() {
         try {
             while (true) {
-                Socket client = listener.accept();
-                Socket server = new Socket(InetAddress.getLoopbackAddress(), serverPort);
-                sockets.add(client);
-                sockets.add(server);
-                Thread.ofVirtual().start(() -> copy(client, server));
-                Thread.ofVirtual().start(() -> copy(server, client));
+                connect(listener.accept());
             }
         } catch (IOException e) {
-            resetConnections(); // the relay is closed or the server is down
+            resetConnections(); // the relay is closed
+        }
+    }
+
+    private void connect(Socket client) {
+        try {
+            Socket server = new Socket(InetAddress.getLoopbackAddress(), serverPort);
+            for (Socket socket : List.of(client, server)) {
+                sockets.add(socket);
+                socket.setTcpNoDelay(true);
+            }
+            Thread.ofVirtual().start(() -> copy(client, server, () -> droppingRequests));
+            Thread.ofVirtual().start(() -> copy(server, client, () -> droppingResponses));
+        } catch (IOException e) {
+            reset(client); // the server is down
         }
     }
 
     /** Copies one direction of a connection. When it ends, resets the other side unless traffic is being dropped. */
-    private void copy(Socket from, Socket to) {
-        byte[] bytes = new byte[64 << 10];
+    private void copy(Socket from, Socket to, BooleanSupplier dropping) {
+        byte[] bytes = new byte[8 << 10];
         try {
             InputStream in = from.getInputStream();
-            for (int count = in.read(bytes); count >= 0 && !dropping; count = in.read(bytes)) {
+            for (int count = in.read(bytes); count >= 0 && !dropping.getAsBoolean(); count = in.read(bytes)) {
                 to.getOutputStream().write(bytes, 0, count);
+                LockSupport.parkNanos(count * nanosPerByte);
             }
         } catch (IOException e) {
             // One side has closed; the other is reset below.
         }
-        if (!dropping) {
+        if (!dropping.getAsBoolean()) {
             reset(to);
         }
     }
