@@ -41,6 +41,7 @@ public final class AtomicUpdate {
      * @throws OutcomeUnknownException if a response was lost, and the key does not show whether the update was applied
      * @throws UnavailableException otherwise, if the connection is suspended for the request timeout or the thread is
      *     interrupted; nothing was written
+     * @throws dev.nightjar.NoSpaceException if the store is full; etcd may have applied the update nevertheless
      */
     public static KeyValue update(Store store, Bytes key, Function<Optional<Bytes>, Bytes> change) {
         Optional<KeyValue> current = store.get(key);

@@ -8,6 +8,7 @@ import dev.nightjar.Bytes;
 import dev.nightjar.KeyValue;
 import dev.nightjar.LeaseNotFoundException;
 import dev.nightjar.NightjarException;
+import dev.nightjar.NoSpaceException;
 import dev.nightjar.Op;
 import dev.nightjar.OutcomeUnknownException;
 import dev.nightjar.Result;
@@ -149,7 +150,7 @@ final class Contender {
                 step();
             }
         } catch (LeaseNotFoundException e) {
-            session.lose("its lease was revoked or has expired");
+            session.lose(Session.REVOKED);
         } catch (RuntimeException e) {
             failure = e;
         } finally {
@@ -166,9 +167,10 @@ final class Contender {
         try {
             follow(revision == 0 ? enqueue(read) : store.range(read));
         } catch (NightjarException e) {
-            if (e instanceof OutcomeUnknownException) {
-                suspectKey();
-            } else if (!acquired && !(e instanceof UnavailableException)) {
+            if (e instanceof OutcomeUnknownException || e instanceof NoSpaceException) {
+                suspectKey(); // etcd applies the write that exceeds its quota
+            }
+            if (!acquired && !(e instanceof UnavailableException)) {
                 throw e; // a holder keeps the lock even if it cannot watch its key
             }
             LOG.debug("retrying a request for \"{}\"", key, e);

@@ -86,7 +86,10 @@ public final class LeaderElection {
             if (!elected) {
                 throw session.lostException();
             }
-            return new Leadership(contender);
+            return new Leadership(contender, () -> {
+                contender.cancel();
+                session.close();
+            });
         } finally {
             if (!elected) {
                 session.close();
@@ -127,26 +130,28 @@ public final class LeaderElection {
     }
 
     private static void lead(Contender contender, Listener listener, SessionLoop loop) {
-        Signal failed = new Signal();
+        Signal resigned = new Signal();
         Signal returned = new Signal();
         Runnable elected = () -> {
             boolean succeeded = false;
             try {
-                listener.onElected(new Leadership(contender));
+                listener.onElected(new Leadership(contender, resigned::fire));
                 succeeded = true;
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
             } finally {
                 if (!succeeded) {
-                    failed.fire();
+                    resigned.fire();
                 }
             }
         };
         Thread leader = loop.fork("leader", elected, returned);
-        Signal.awaitAny(contender.ended(), failed, loop.stopSignal());
+        Signal.awaitAny(contender.ended(), resigned, loop.stopSignal());
         leader.interrupt();
         Signal.awaitAny(returned);
-        listener.onRevoked();
+        Signal revoked = new Signal();
+        loop.fork("leader", listener::onRevoked, revoked); // an error or an interrupt there must not end the loop
+        Signal.awaitAny(revoked);
     }
 
     /**

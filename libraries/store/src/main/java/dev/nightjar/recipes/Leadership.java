@@ -10,8 +10,17 @@ import dev.nightjar.UnavailableException;
 
 /** One term of the leader of a {@link LeaderElection}. Close it even if it was lost. Thread-safe. */
 public final class Leadership extends Ownership {
-    Leadership(Contender contender) {
+    private final Runnable endTerm;
+    private volatile boolean resigned;
+
+    Leadership(Contender contender, Runnable endTerm) {
         super(contender);
+        this.endTerm = endTerm;
+    }
+
+    @Override
+    public boolean isHeld() {
+        return !resigned && super.isHeld();
     }
 
     /**
@@ -25,10 +34,14 @@ public final class Leadership extends Ownership {
         return isHeld() && session().store().txn(Op.when(guard()).then(put)).succeeded();
     }
 
-    /** Ends the term and {@linkplain Session#close closes} its session, so that the next candidate leads. Idempotent. */
+    /**
+     * Ends the term and {@linkplain Session#close closes} its session, so that the next candidate leads. For a candidate
+     * that has {@linkplain LeaderElection#join joined}, this returns at once, and the session is closed after
+     * {@link LeaderElection.Listener#onRevoked}. Idempotent.
+     */
     public void resign() {
-        contender.cancel();
-        session().close();
+        resigned = true;
+        endTerm.run();
     }
 
     /** Same as {@link #resign}. */

@@ -69,7 +69,7 @@ public final class ServiceRegistry {
      * once the instance is visible; if it throws, there are no further attempts.
      *
      * <p>This replaces an instance with the same id. To change one without a gap, register the new version and then
-     * close the old handle.
+     * close the old handle. While both are open, either may restore the key once it is gone.
      *
      * @return a handle that deregisters the instance, and waits up to ten seconds for that
      */
@@ -98,7 +98,7 @@ public final class ServiceRegistry {
             try {
                 DeletionWatch.await(store, List.of(put.key()), store.txn(create).revision(), session.ended(), stop);
             } catch (LeaseNotFoundException e) {
-                session.lose("its lease was revoked or has expired");
+                session.lose(Session.REVOKED);
             } catch (UnavailableException | NoSpaceException e) {
                 LOG.debug("retrying the registration of \"{}\"", put.key(), e);
                 stop.awaitUninterruptibly(Session.RETRY_NANOS);

@@ -41,11 +41,14 @@ public final class Session implements AutoCloseable {
     /** The pause before a request is repeated; an embedded store fails some at once. */
     static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
 
+    static final String REVOKED = "its lease was revoked or has expired";
+
     private static final Logger LOG = LoggerFactory.getLogger(Session.class);
     private static final long MAX_RENEWAL_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(1);
     private static final int MIN_RENEWALS_PER_TTL = 6;
     private static final int MAX_RENEWALS_IN_FLIGHT = 10;
     private static final int MAX_ATTEMPTS = 3;
+    private static final String CLOSED = "it was closed";
 
     private final Store store;
     private final Lease lease;
@@ -55,7 +58,6 @@ public final class Session implements AutoCloseable {
     private final LockKeys lockKeys;
     private final Signal ended = new Signal();
     private final Signal lost = new Signal();
-    private final Signal closed = new Signal();
     private final Signal revoked = new Signal();
     private final AtomicReference<@Nullable String> endReason = new AtomicReference<>();
 
@@ -139,14 +141,18 @@ public final class Session implements AutoCloseable {
 
     /**
      * Revokes the lease, which deletes its keys and releases its locks. Waits at most three seconds, and does not throw:
-     * a lease that cannot be revoked expires. Idempotent.
+     * a lease that cannot be revoked expires. A lost session still gives its holders their time to stop. Idempotent.
      */
     @Override
     public void close() {
-        endReason.compareAndSet(null, "it was closed");
-        closed.fire();
+        if (remainingNanos() <= 0) {
+            lose(expiry());
+        }
+        endReason.compareAndSet(null, CLOSED);
         ended.fire();
-        revoked.awaitUninterruptibly(GRACE_NANOS);
+        if (CLOSED.equals(endReason.get())) {
+            revoked.awaitUninterruptibly(GRACE_NANOS);
+        }
     }
 
     @Override
@@ -197,8 +203,8 @@ public final class Session implements AutoCloseable {
         } finally {
             lose(expiry());
         }
-        if (!store.isClosed()) {
-            closed.awaitUninterruptibly(marginNanos); // the holders' time to stop
+        if (!store.isClosed() && !CLOSED.equals(endReason.get()) && !REVOKED.equals(endReason.get())) {
+            revoked.awaitUninterruptibly(marginNanos); // the holders' time to stop
         }
         revoke(1);
     }
@@ -213,7 +219,7 @@ public final class Session implements AutoCloseable {
                     }
                 }
             } else if (unwrap(error) instanceof LeaseNotFoundException) {
-                lose("its lease was revoked or has expired");
+                lose(REVOKED);
             } else {
                 LOG.debug("cannot renew {}", this, error);
             }

@@ -16,7 +16,9 @@ import dev.nightjar.recipes.Ownership;
 import dev.nightjar.recipes.Session;
 import java.nio.file.Path;
 import java.util.Optional;
+import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.LinkedBlockingQueue;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
@@ -86,5 +88,25 @@ class EmbeddedRecipesTest extends RecipeContract {
         }));
         assertThat(get(leaderWhenRevoked)).isPresent();
         get(threads.submit(() -> election.campaign("next"))).close();
+    }
+
+    @Test
+    void resigning_candidate_keeps_its_key_until_it_has_stopped_and_survives_an_error() throws Exception {
+        LeaderElection election = new LeaderElection(store, "a", LONG_TTL);
+        BlockingQueue<Optional<LeaderElection.Leader>> leadersWhenRevoked = new LinkedBlockingQueue<>();
+        closeLater(election.join("me", new LeaderElection.Listener() {
+            @Override
+            public void onElected(Leadership leadership) {
+                leadership.resign();
+            }
+
+            @Override
+            public void onRevoked() {
+                leadersWhenRevoked.add(election.leader());
+                throw new AssertionError("expected by the test");
+            }
+        }));
+        assertThat(next(leadersWhenRevoked)).isPresent();
+        assertThat(next(leadersWhenRevoked)).isPresent();
     }
 }
