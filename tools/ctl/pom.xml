@@ -30,13 +30,6 @@
     <dependency>
       <groupId>dev.nightjar</groupId>
       <artifactId>nightjar-fs</artifactId>
-      <exclusions>
-        <exclusion>
-          <!-- The classes that ctl uses do not log. Netty would find SLF4J and warn that it has no provider. -->
-          <groupId>org.slf4j</groupId>
-          <artifactId>slf4j-api</artifactId>
-        </exclusion>
-      </exclusions>
     </dependency>
     <dependency>
       <groupId>io.grpc</groupId>

@@ -25,7 +25,7 @@ public interface Call {
     /** Asks for backpressure even though the queue is not full. */
     default void setPaused(boolean paused) {}
 
-    /** Sends another request on a remote watch stream, unless the stream has ended or is not writable. */
+    /** Sends another request on a remote stream, unless it has ended or is a {@code WATCH} that is not writable. */
     default void offer(byte[] request) {}
 
     /** Ends the call if it is open. */

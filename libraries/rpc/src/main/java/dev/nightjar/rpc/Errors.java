@@ -26,6 +26,7 @@ public final class Errors {
     public static final Status CLIENT_CLOSED = Status.UNAVAILABLE.withDescription("the client is closed");
     public static final String COMPACTED = "etcdserver: mvcc: required revision has been compacted";
     public static final String FUTURE_REVISION = "etcdserver: mvcc: required revision is a future revision";
+    public static final String NOT_FOR_LEARNERS = "etcdserver: rpc not supported for learner";
     public static final String LEASE_NOT_FOUND = "etcdserver: requested lease not found";
 
     static final String TIMEOUT = "etcdserver: request timed out";
@@ -38,7 +39,7 @@ public final class Errors {
     private static final Set<String> TRY_AGAIN = Set.of(
             "etcdserver: no leader",
             "etcdserver: too many requests",
-            "etcdserver: rpc not supported for learner",
+            NOT_FOR_LEARNERS,
             "etcdserver: not capable",
             "etcdserver: unhealthy cluster",
             "etcdserver: re-configuration failed due to not enough started members",
@@ -116,8 +117,12 @@ public final class Errors {
         return RESPONSE_TOO_LARGE.matcher(text(status)).find();
     }
 
+    public static boolean isStaleToken(Status status) {
+        return STALE_TOKEN.contains(text(status));
+    }
+
     static boolean needsLogin(Status status, String token) {
-        return STALE_TOKEN.contains(text(status)) || (token.isEmpty() && PERMISSION_DENIED.equals(text(status)));
+        return isStaleToken(status) || (token.isEmpty() && PERMISSION_DENIED.equals(text(status)));
     }
 
     /** Returns whether an error is about credentials or permissions. */

@@ -36,7 +36,7 @@ public final class Login {
     }
 
     /** Returns the token, and logs in if there is none. */
-    synchronized CompletableFuture<String> token(
+    public synchronized CompletableFuture<String> token(
             Function<AuthenticateRequest, CompletableFuture<Rpc.Response>> authenticate) {
         if (token == null || token.isCompletedExceptionally()) {
             var password = (Credentials.Password) credentials;

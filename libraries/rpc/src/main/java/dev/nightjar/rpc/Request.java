@@ -24,6 +24,8 @@ public record Request(String method, byte[] message, Kind kind, boolean requireL
         WRITE,
         /** Any number of responses. */
         STREAM,
+        /** A stream that accepts further requests and drops none, so the caller must limit them. */
+        BIDI_STREAM,
         /** A stream whose first response may be a rejection, and which accepts further requests. */
         WATCH;
 

@@ -4,6 +4,8 @@
  */
 package dev.nightjar.rpc;
 
+import io.grpc.Status;
+
 /** Chooses the member for each attempt of a request. Thread-safe. */
 @FunctionalInterface
 public interface Router {
@@ -14,8 +16,13 @@ public interface Router {
      */
     Transport route();
 
-    /** Returns whether a failed member is replaced. Only then are requests retried and streams resumed. */
+    /** Returns whether a failed member is replaced. If so, requests are retried and streams resumed. */
     default boolean failsOver() {
+        return false;
+    }
+
+    /** Offers a retry that is safe to a router that does not fail over. Returns whether the router will run it. */
+    default boolean scheduleRetry(Status error, Runnable retry) {
         return false;
     }
 

@@ -266,7 +266,7 @@ public record Rpc(Router router, CallbackThreads threads, Duration timeout) {
             if (retryable && router.failsOver()) {
                 lastError = status;
                 threads.schedule(this::route, TimeUnit.MILLISECONDS.toNanos(backoff.nextMillis()));
-            } else {
+            } else if (!retryable || !router.scheduleRetry(status, this::route)) {
                 fail(status);
             }
         }

@@ -11,6 +11,8 @@ import dev.nightjar.ctl.client.RpcErrors;
 import dev.nightjar.ctl.command.CommandContext;
 import dev.nightjar.ctl.command.Console;
 import io.grpc.StatusRuntimeException;
+import io.netty.util.internal.logging.InternalLoggerFactory;
+import io.netty.util.internal.logging.JdkLoggerFactory;
 import java.io.BufferedOutputStream;
 import java.io.FileDescriptor;
 import java.io.FileOutputStream;
@@ -45,6 +47,8 @@ public final class Ctl {
     /** Runs one command and exits the JVM. */
     public static void main(String[] args) {
         Locale.setDefault(Locale.ROOT);
+        // SLF4J has no provider here, so Netty need not spend time looking for one.
+        InternalLoggerFactory.setDefaultFactory(JdkLoggerFactory.INSTANCE);
         SILENCED_LOGGERS.forEach(logger -> logger.setLevel(Level.OFF));
         PrintStream out = new PrintStream(
                 new BufferedOutputStream(new FileOutputStream(FileDescriptor.out)), false, StandardCharsets.UTF_8);

@@ -31,6 +31,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
 
 /**
  * One connection to one address of a member. Once it is lost it is replaced, not used again. It has its own token,
@@ -65,22 +66,38 @@ public final class MemberConnection implements Transport {
             EventLoopGroup eventLoop,
             Executor executor,
             Runnable onTrouble) {
+        this(
+                endpoint,
+                address,
+                options.tls(),
+                options.credentials(),
+                builder -> builder.eventLoopGroup(eventLoop)
+                        .channelFactory(NioSocketChannel::new)
+                        .offloadExecutor(executor),
+                onTrouble);
+    }
+
+    /** Prepares a connection with the caller's own channel settings. */
+    public MemberConnection(
+            Endpoint endpoint,
+            InetAddress address,
+            TlsSource tls,
+            Credentials credentials,
+            Consumer<NettyChannelBuilder> settings,
+            Runnable onTrouble) {
         this.endpoint = endpoint;
         this.address = address;
         this.onTrouble = onTrouble;
-        login = new Login(options.credentials());
+        login = new Login(credentials);
         NettyChannelBuilder builder = NettyChannelBuilder.forAddress(new InetSocketAddress(address, endpoint.port()))
                 .overrideAuthority(endpoint.authority())
-                .eventLoopGroup(eventLoop)
-                .channelFactory(NioSocketChannel::new)
                 .directExecutor()
-                .offloadExecutor(executor)
                 .flowControlWindow(STREAM_WINDOW_BYTES)
                 .maxInboundMessageSize(Integer.MAX_VALUE)
                 .userAgent("nightjar-client");
         if (endpoint.tls()) {
             builder.sslContext(new JdkSslContext(
-                    options.tls().create(endpoint.host()),
+                    tls.create(endpoint.host()),
                     true,
                     null,
                     IdentityCipherSuiteFilter.INSTANCE,
@@ -91,6 +108,7 @@ public final class MemberConnection implements Transport {
         } else {
             builder.usePlaintext();
         }
+        settings.accept(builder);
         channel = builder.build();
         observe(ConnectivityState.IDLE);
     }
@@ -135,8 +153,13 @@ public final class MemberConnection implements Transport {
     }
 
     /** Returns whether the server has completed the HTTP/2 handshake, and the connection has not been lost since. */
-    boolean isOpen() {
+    public boolean isOpen() {
         return !lost && channel.getState(false) == ConnectivityState.READY;
+    }
+
+    /** Returns whether the connection was open and no longer is. */
+    public boolean isLost() {
+        return lost;
     }
 
     /** Returns the time since the health check started, a write succeeded, or data for an earlier call arrived. */
@@ -187,8 +210,13 @@ public final class MemberConnection implements Transport {
         return calls.stream().filter(call -> call.kind().isUnary()).toList();
     }
 
+    /** Rejects new calls, and closes the socket when the others have ended. */
+    public void shutdown() {
+        channel.shutdown();
+    }
+
     /** Ends all calls and closes the socket. Idempotent. */
-    void close(Status reason) {
+    public void close(Status reason) {
         channel.shutdown();
         calls.forEach(call -> call.abort(reason));
         channel.shutdownNow();

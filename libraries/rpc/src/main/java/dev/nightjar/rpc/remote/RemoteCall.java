@@ -98,7 +98,7 @@ final class RemoteCall implements Call {
                         switch (kind) {
                             case IDEMPOTENT, WRITE -> MethodType.UNARY;
                             case STREAM -> MethodType.SERVER_STREAMING;
-                            case WATCH -> MethodType.BIDI_STREAMING;
+                            case BIDI_STREAM, WATCH -> MethodType.BIDI_STREAMING;
                         });
         call = channel.newCall(
                 method.build(),
@@ -123,7 +123,7 @@ final class RemoteCall implements Call {
             call.start(new Responses(), headers);
             call.request(1);
             call.sendMessage(request);
-            if (kind != Request.Kind.WATCH) {
+            if (kind.isUnary() || kind == Request.Kind.STREAM) {
                 call.halfClose();
             }
         }
@@ -166,7 +166,7 @@ final class RemoteCall implements Call {
     @Override
     public void offer(byte[] request) {
         synchronized (call) {
-            if (status() == null && call.isReady()) {
+            if (status() == null && (kind == Request.Kind.BIDI_STREAM || call.isReady())) {
                 call.sendMessage(request);
             }
         }

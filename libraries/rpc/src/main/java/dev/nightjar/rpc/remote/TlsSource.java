@@ -34,17 +34,21 @@ public interface TlsSource {
     static TlsSource ofPemFiles(@Nullable Path trusted, @Nullable Path certificate, @Nullable Path key) {
         return host -> {
             try {
-                SSLContext context = SSLContext.getInstance("TLS");
-                context.init(
-                        certificate == null || key == null
-                                ? null
-                                : new KeyManager[] {KeyMaterial.load(certificate, key)},
-                        new TrustManager[] {new ChainTrustManager(trusted, host, InstantSource.system())},
-                        null);
-                return context;
+                return context(new ChainTrustManager(trusted, host, InstantSource.system()), certificate, key);
             } catch (TlsFilesException | GeneralSecurityException e) {
                 throw new IllegalArgumentException("cannot set up TLS: " + e.getMessage(), e);
             }
         };
+    }
+
+    /** Returns a context that presents the client certificate in the PEM files, if there is one. */
+    static SSLContext context(TrustManager trust, @Nullable Path certificate, @Nullable Path key)
+            throws TlsFilesException, GeneralSecurityException {
+        SSLContext context = SSLContext.getInstance("TLS");
+        context.init(
+                certificate == null || key == null ? null : new KeyManager[] {KeyMaterial.load(certificate, key)},
+                new TrustManager[] {trust},
+                null);
+        return context;
     }
 }

@@ -72,11 +72,11 @@ public final class Installation {
                 Commands.run(ToolCache.module(), Duration.ofMinutes(1), List.of("../../nightjar", "--version")));
         List<Path> classPath = NightjarProcess.classPath();
         writeClassPathJar(tree.resolve("lib/server.jar"), classPath);
-        // The shipped client has no logging library. With one, Netty would log to standard output.
+        // The shipped client has no logging provider.
         writeClassPathJar(
                 tree.resolve("lib/ctl.jar"),
                 classPath.stream()
-                        .filter(entry -> !entry.getFileName().toString().matches("(slf4j|logback)-.*"))
+                        .filter(entry -> !entry.getFileName().toString().startsWith("logback-"))
                         .toList());
         return tree;
     }

@@ -5,19 +5,15 @@
 package dev.nightjar.ctl.client;
 
 import dev.nightjar.common.tls.ChainTrustManager;
-import dev.nightjar.common.tls.KeyMaterial;
 import dev.nightjar.common.tls.TlsFilesException;
 import dev.nightjar.ctl.client.Endpoint.Security;
-import io.grpc.netty.GrpcSslContexts;
-import io.netty.handler.ssl.JdkSslContext;
-import io.netty.handler.ssl.SslContext;
-import io.netty.handler.ssl.SslContextBuilder;
-import io.netty.handler.ssl.SslProvider;
+import dev.nightjar.rpc.remote.TlsSource;
 import io.netty.handler.ssl.util.InsecureTrustManagerFactory;
+import java.security.GeneralSecurityException;
 import java.time.InstantSource;
 import java.util.List;
 import javax.net.ssl.SSLContext;
-import javax.net.ssl.SSLException;
+import javax.net.ssl.TrustManager;
 import org.jspecify.annotations.Nullable;
 
 /** Builds client TLS contexts from the connection options. */
@@ -25,39 +21,27 @@ final class ClientTls {
     private ClientTls() {}
 
     /**
-     * Returns the TLS context for gRPC, or null if the endpoints use plaintext.
+     * Returns the TLS context, or null if the endpoints use plaintext.
      *
+     * @param host the name to verify; empty for that of each connection
      * @throws CtlException if the options conflict or a certificate or key file is unusable
      */
-    static @Nullable SslContext forGrpc(ConnectionOptions options) {
+    static @Nullable SSLContext context(ConnectionOptions options, String host) {
         if (!isTlsEnabled(options)) {
             return null;
         }
-        try {
-            return GrpcSslContexts.configure(builder(options.tls(), ""), SslProvider.JDK)
-                    .build();
-        } catch (SSLException | TlsFilesException e) {
-            throw setupFailure(e);
-        }
-    }
-
-    /** Returns the equivalent of {@link #forGrpc} for HTTP requests to one endpoint. */
-    static @Nullable SSLContext forHttp(ConnectionOptions options, Endpoint endpoint) {
-        if (!isTlsEnabled(options.withEndpoint(endpoint))) {
-            return null;
+        ConnectionOptions.Tls tls = options.tls();
+        if ((tls.certificate() == null) != (tls.key() == null)) {
+            throw new CtlException(ExitCode.BAD_ARGUMENTS, "--cert and --key must be given together");
         }
         try {
-            SslContext context = builder(options.tls(), endpoint.host())
-                    .sslProvider(SslProvider.JDK)
-                    .build();
-            return ((JdkSslContext) context).context();
-        } catch (SSLException | TlsFilesException e) {
-            throw setupFailure(e);
+            TrustManager trust = tls.trustAll()
+                    ? InsecureTrustManagerFactory.INSTANCE.getTrustManagers()[0]
+                    : new ChainTrustManager(tls.trustedCertificates(), host, InstantSource.system());
+            return TlsSource.context(trust, tls.certificate(), tls.key());
+        } catch (TlsFilesException | GeneralSecurityException e) {
+            throw new CtlException(ExitCode.BAD_CONNECTION, "cannot set up TLS: " + e.getMessage(), e);
         }
-    }
-
-    private static CtlException setupFailure(Exception cause) {
-        return new CtlException(ExitCode.BAD_CONNECTION, "cannot set up TLS: " + cause.getMessage(), cause);
     }
 
     private static boolean isTlsEnabled(ConnectionOptions options) {
@@ -73,20 +57,5 @@ final class ClientTls {
             throw new CtlException(ExitCode.BAD_CONNECTION, "TLS and plaintext endpoints cannot be used together");
         }
         return modes.getFirst();
-    }
-
-    private static SslContextBuilder builder(ConnectionOptions.Tls tls, String serverName) throws TlsFilesException {
-        SslContextBuilder builder = SslContextBuilder.forClient();
-        if (tls.trustAll()) {
-            builder.trustManager(InsecureTrustManagerFactory.INSTANCE);
-        } else {
-            builder.trustManager(new ChainTrustManager(tls.trustedCertificates(), serverName, InstantSource.system()));
-        }
-        if (tls.certificate() != null && tls.key() != null) {
-            builder.keyManager(KeyMaterial.load(tls.certificate(), tls.key()));
-        } else if (tls.certificate() != null || tls.key() != null) {
-            throw new CtlException(ExitCode.BAD_ARGUMENTS, "--cert and --key must be given together");
-        }
-        return builder;
     }
 }

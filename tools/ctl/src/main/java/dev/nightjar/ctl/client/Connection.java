@@ -13,21 +13,24 @@ import dev.nightjar.api.etcdserverpb.WatchCreateRequest;
 import dev.nightjar.api.etcdserverpb.WatchGrpc;
 import dev.nightjar.api.v1.AdminGrpc;
 import dev.nightjar.api.v1.SubscriptionGrpc;
-import dev.nightjar.ctl.client.ConnectionOptions.Credentials;
-import io.grpc.ManagedChannel;
+import dev.nightjar.rpc.CallbackThreads;
+import dev.nightjar.rpc.Credentials;
+import dev.nightjar.rpc.Errors;
+import dev.nightjar.rpc.Login;
+import dev.nightjar.rpc.remote.MemberConnection;
 import io.grpc.Metadata;
+import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import io.grpc.netty.NettyChannelBuilder;
 import io.grpc.stub.AbstractStub;
 import io.grpc.stub.ClientCalls;
 import io.grpc.stub.MetadataUtils;
 import io.netty.channel.ChannelOption;
-import io.netty.handler.ssl.SslContext;
+import java.net.InetAddress;
 import java.time.Duration;
-import java.util.List;
-import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.TimeUnit;
-import org.jspecify.annotations.Nullable;
+import javax.net.ssl.SSLContext;
 
 /**
  * A gRPC channel to the cluster and a factory for its stubs. Thread-safe.
@@ -37,50 +40,31 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Connection implements AutoCloseable {
 
-    private static final Metadata.Key<String> CLIENT_VERSION = key("client-api-version");
-    private static final Metadata.Key<String> HAS_LEADER = key("hasleader");
     private static final String API_VERSION = "3.7";
-    private static final String DESCRIPTION_SEPARATOR = " desc = ";
 
-    /**
-     * Service config that retries idempotent calls on UNAVAILABLE. Writes are not retried because they could be applied
-     * twice.
-     */
-    private static final Map<String, ?> RETRY_READS = Map.of(
-            "methodConfig",
-            List.of(Map.of(
-                    "name",
-                    List.of(
-                            Map.of("service", "etcdserverpb.KV", "method", "Range"),
-                            Map.of("service", "etcdserverpb.Cluster", "method", "MemberList"),
-                            Map.of("service", "etcdserverpb.Lease", "method", "LeaseKeepAlive"),
-                            Map.of("service", "etcdserverpb.Lease", "method", "LeaseLeases"),
-                            Map.of("service", "etcdserverpb.Lease", "method", "LeaseTimeToLive"),
-                            Map.of("service", "etcdserverpb.Maintenance", "method", "Status")),
-                    "retryPolicy",
-                    Map.of(
-                            "maxAttempts",
-                            5.0,
-                            "initialBackoff",
-                            "0.1s",
-                            "maxBackoff",
-                            "2s",
-                            "backoffMultiplier",
-                            2.0,
-                            "retryableStatusCodes",
-                            List.of("UNAVAILABLE")))));
+    /** Daemon threads, shared because some commands open hundreds of connections. */
+    private static final CallbackThreads THREADS = new CallbackThreads(Errors.CLIENT_CLOSED);
 
-    private final FailoverChannel channel;
+    private final RpcChannel channel;
     private final Duration commandTimeout;
-    private final Metadata headers = new Metadata();
-    private final @Nullable AuthInterceptor authInterceptor;
+    private final Login login;
 
     private Connection(ConnectionOptions options) {
-        this.channel = new FailoverChannel(options.endpoints(), endpoints -> channel(options.withEndpoints(endpoints)));
-        this.commandTimeout = options.commandTimeout();
-        headers.put(CLIENT_VERSION, API_VERSION);
-        Credentials credentials = options.credentials();
-        authInterceptor = credentials == null ? null : new AuthInterceptor(credentials, this::auth);
+        SSLContext tls = ClientTls.context(options, "");
+        var endpoints = new EndpointCursor(
+                options.endpoints(),
+                InetAddress::getAllByName,
+                THREADS,
+                (endpoint, address) -> new MemberConnection(
+                        endpoint.address(tls != null),
+                        address,
+                        _ -> Objects.requireNonNull(tls),
+                        Credentials.NONE,
+                        builder -> configure(builder, options),
+                        () -> {}));
+        commandTimeout = options.commandTimeout();
+        login = new Login(Objects.requireNonNullElse(options.credentials(), Credentials.NONE));
+        channel = new RpcChannel(endpoints, login, THREADS);
     }
 
     /**
@@ -90,9 +74,9 @@ public final class Connection implements AutoCloseable {
      */
     public static Connection open(ConnectionOptions options) {
         Connection connection = new Connection(options);
-        if (connection.authInterceptor != null) {
+        if (options.credentials() != null) {
             try {
-                connection.authInterceptor.authenticate();
+                var _ = connection.token();
             } catch (StatusRuntimeException e) {
                 connection.close();
                 throw new CtlException(ExitCode.BAD_CONNECTION, RpcErrors.format(e.getStatus()), e);
@@ -119,7 +103,7 @@ public final class Connection implements AutoCloseable {
 
     /** Returns a Maintenance stub without a deadline, which fails fast if no server is reachable. */
     public MaintenanceGrpc.MaintenanceStub maintenanceWithoutDeadline() {
-        return withHeaders(MaintenanceGrpc.newStub(channel));
+        return MaintenanceGrpc.newStub(channel);
     }
 
     public LeaseGrpc.LeaseBlockingStub leases() {
@@ -132,7 +116,7 @@ public final class Connection implements AutoCloseable {
 
     /** Returns a Watch stub without a deadline. Its streams fail when the member loses its leader. */
     public WatchGrpc.WatchStub watch() {
-        return requireLeader(withHeaders(WatchGrpc.newStub(channel)).withWaitForReady());
+        return requireLeader(WatchGrpc.newStub(channel).withWaitForReady());
     }
 
     /**
@@ -140,7 +124,7 @@ public final class Connection implements AutoCloseable {
      * loses its leader.
      */
     public SubscriptionGrpc.SubscriptionBlockingV2Stub subscriptions() {
-        return requireLeader(withHeaders(SubscriptionGrpc.newBlockingV2Stub(channel)));
+        return requireLeader(SubscriptionGrpc.newBlockingV2Stub(channel));
     }
 
     /** Creates a single watcher on a dedicated stream. */
@@ -160,16 +144,16 @@ public final class Connection implements AutoCloseable {
      * @return whether the watcher should be created again on a new stream
      */
     public boolean tryReauthenticate(String cancelReason) {
-        int reasonIndex = cancelReason.indexOf(DESCRIPTION_SEPARATOR);
-        if (authInterceptor == null || reasonIndex < 0) {
-            return false;
-        }
+        Status status = Errors.ofCancelReason(cancelReason);
         try {
-            return authInterceptor.tryReauthenticate(
-                    cancelReason.substring(reasonIndex + DESCRIPTION_SEPARATOR.length()), authInterceptor.token());
+            if (!Errors.isStaleToken(status) || !login.invalidate(token(), status)) {
+                return false;
+            }
+            var _ = token();
+            return true;
         } catch (StatusRuntimeException e) {
             if (RpcErrors.isUnavailable(e.getStatus())) {
-                return true; // the next call fails with the stale token and triggers another attempt
+                return true; // the next call logs in
             }
             throw e;
         }
@@ -177,42 +161,32 @@ public final class Connection implements AutoCloseable {
 
     @Override
     public void close() {
-        channel.shutdownNow();
+        channel.close();
     }
 
     /** Adds the {@code hasleader} header, which makes a member without a leader reject the call. */
     static <S extends AbstractStub<S>> S requireLeader(S stub) {
-        Metadata metadata = new Metadata();
-        metadata.put(HAS_LEADER, "true");
-        return stub.withInterceptors(MetadataUtils.newAttachHeadersInterceptor(metadata));
+        return stub.withOption(RpcChannel.REQUIRE_LEADER, true);
     }
 
     private <S extends AbstractStub<S>> S withDeadline(S stub) {
-        return withHeaders(stub).withWaitForReady().withDeadlineAfter(commandTimeout.toNanos(), TimeUnit.NANOSECONDS);
+        return stub.withWaitForReady().withDeadlineAfter(commandTimeout.toNanos(), TimeUnit.NANOSECONDS);
     }
 
-    private <S extends AbstractStub<S>> S withHeaders(S stub) {
-        S versioned = stub.withInterceptors(MetadataUtils.newAttachHeadersInterceptor(headers));
-        return authInterceptor == null ? versioned : versioned.withInterceptors(authInterceptor);
+    private String token() {
+        return channel.token(auth().getCallOptions());
     }
 
-    private static ManagedChannel channel(ConnectionOptions options) {
-        NettyChannelBuilder builder = NettyChannelBuilder.forTarget(
-                        EndpointResolverProvider.target(options.endpoints()))
-                .withOption(
+    private static void configure(NettyChannelBuilder builder, ConnectionOptions options) {
+        Metadata headers = new Metadata();
+        headers.put(Metadata.Key.of("client-api-version", Metadata.ASCII_STRING_MARSHALLER), API_VERSION);
+        builder.withOption(
                         ChannelOption.CONNECT_TIMEOUT_MILLIS,
-                        Math.toIntExact(Math.clamp(options.dialTimeout().toMillis(), 1, Integer.MAX_VALUE)))
+                        Math.clamp(options.dialTimeout().toMillis(), 1, Integer.MAX_VALUE))
                 .keepAliveTime(options.keepAliveTime().toNanos(), TimeUnit.NANOSECONDS)
                 .keepAliveTimeout(options.keepAliveTimeout().toNanos(), TimeUnit.NANOSECONDS)
-                .defaultServiceConfig(RETRY_READS)
-                .maxInboundMessageSize(Integer.MAX_VALUE);
-        SslContext tls = ClientTls.forGrpc(options);
-        return tls == null
-                ? builder.usePlaintext().build()
-                : builder.sslContext(tls).build();
-    }
-
-    private static Metadata.Key<String> key(String name) {
-        return Metadata.Key.of(name, Metadata.ASCII_STRING_MARSHALLER);
+                .initialFlowControlWindow(NettyChannelBuilder.DEFAULT_FLOW_CONTROL_WINDOW) // grows on long links
+                .userAgent("nightjar-ctl")
+                .intercept(MetadataUtils.newAttachHeadersInterceptor(headers));
     }
 }

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.ctl.client;
 
+import dev.nightjar.rpc.Credentials;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -43,27 +44,6 @@ public record ConnectionOptions(
 
         boolean isConfigured() {
             return trustedCertificates != null || certificate != null || key != null || trustAll;
-        }
-    }
-
-    /** Client credentials. {@code toString} never reveals the secret. */
-    public sealed interface Credentials {}
-
-    /** A user name and plaintext password. */
-    public record Password(String user, String password) implements Credentials {
-
-        @Override
-        public String toString() {
-            return "Password[user=" + user + "]";
-        }
-    }
-
-    /** A previously issued auth token. */
-    public record Token(String token) implements Credentials {
-
-        @Override
-        public String toString() {
-            return "Token[]";
         }
     }
 

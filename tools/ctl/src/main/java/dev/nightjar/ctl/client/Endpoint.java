@@ -5,8 +5,6 @@
 package dev.nightjar.ctl.client;
 
 import java.util.List;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 
 /**
  * The client address of a member.
@@ -27,29 +25,20 @@ public record Endpoint(String text, String host, int port, Security security) {
         UNSPECIFIED
     }
 
-    private static final Pattern PATTERN =
-            Pattern.compile("(?:(?<scheme>https?)://)?(?<host>\\[[^\\[\\]]+]|[^:/\\[\\]]+):(?<port>\\d{1,5})/?");
-    private static final int MAX_PORT = 65_535;
-
     /**
      * Parses {@code host:port}, {@code http://host:port} or {@code https://host:port}.
      *
      * @throws CtlException if the text is malformed
      */
     public static Endpoint parse(String text) {
-        Matcher matcher = PATTERN.matcher(text.strip());
-        if (!matcher.matches() || Integer.parseInt(matcher.group("port")) > MAX_PORT) {
-            throw new CtlException(
-                    ExitCode.BAD_ARGUMENTS,
-                    "bad endpoint \"" + text + "\", expecting host:port, http://host:port or https://host:port");
+        try {
+            var address = dev.nightjar.rpc.remote.Endpoint.parse(text, false);
+            Security security =
+                    address.tls() ? Security.TLS : text.contains("://") ? Security.PLAIN : Security.UNSPECIFIED;
+            return new Endpoint(text.strip(), address.host(), address.port(), security);
+        } catch (IllegalArgumentException e) {
+            throw new CtlException(ExitCode.BAD_ARGUMENTS, String.valueOf(e.getMessage()), e);
         }
-        String host = matcher.group("host");
-        String scheme = matcher.group("scheme");
-        return new Endpoint(
-                text.strip(),
-                host.startsWith("[") ? host.substring(1, host.length() - 1) : host,
-                Integer.parseInt(matcher.group("port")),
-                scheme == null ? Security.UNSPECIFIED : scheme.equals("https") ? Security.TLS : Security.PLAIN);
     }
 
     /**
@@ -70,6 +59,10 @@ public record Endpoint(String text, String host, int port, Security security) {
 
     /** Returns {@code host:port}, with an IPv6 address in brackets. */
     public String authority() {
-        return (host.contains(":") ? "[" + host + "]" : host) + ":" + port;
+        return address(false).authority();
+    }
+
+    dev.nightjar.rpc.remote.Endpoint address(boolean tls) {
+        return new dev.nightjar.rpc.remote.Endpoint(tls, host, port);
     }
 }

@@ -52,8 +52,8 @@ public final class MemberHttpClient {
     /** {@code java.net.http.HttpClient} is not used because it rejects host names with an underscore. */
     private static HttpURLConnection open(ConnectionOptions options, Endpoint endpoint, String path)
             throws IOException {
-        SSLContext tls = ClientTls.forHttp(options, endpoint);
-        URI uri = URI.create((tls == null ? "http://" : "https://") + endpoint.authority() + path);
+        SSLContext tls = ClientTls.context(options.withEndpoint(endpoint), endpoint.host());
+        URI uri = URI.create(endpoint.address(tls != null) + path);
         var connection = (HttpURLConnection) uri.toURL().openConnection();
         if (tls != null) {
             ((HttpsURLConnection) connection).setSSLSocketFactory(tls.getSocketFactory());

@@ -7,22 +7,13 @@ package dev.nightjar.ctl.client;
 import io.grpc.Status;
 import io.grpc.StatusException;
 import io.grpc.StatusRuntimeException;
-import java.util.Set;
-import org.jspecify.annotations.Nullable;
 
 /** Classifies gRPC errors and formats them like etcdctl. */
 public final class RpcErrors {
 
     private static final String SERVER_PREFIX = "etcdserver: ";
 
-    /** Text that grpc-java adds to DEADLINE_EXCEEDED if the call was still waiting for a connection. */
-    private static final String STILL_WAITING = "was_still_waiting";
-
-    /** Only the message text distinguishes these from other errors. */
-    private static final Set<String> TOKEN_ERRORS = Set.of(
-            "etcdserver: invalid auth token",
-            "etcdserver: revision of auth store is old",
-            "etcdserver: user name is empty");
+    static final Status CONNECT_TIMEOUT = Status.DEADLINE_EXCEEDED.withDescription("no connection");
 
     private RpcErrors() {}
 
@@ -57,20 +48,12 @@ public final class RpcErrors {
 
     /** Returns whether the deadline expired before any connection was established. */
     public static boolean isConnectTimeout(Status status) {
-        String description = status.getDescription();
-        return status.getCode() == Status.Code.DEADLINE_EXCEEDED
-                && description != null
-                && description.contains(STILL_WAITING);
+        return status.equals(CONNECT_TIMEOUT);
     }
 
     /** Returns whether the call failed because the cluster was temporarily unavailable. */
     public static boolean isUnavailable(Status status) {
         return status.getCode() == Status.Code.UNAVAILABLE || status.getCode() == Status.Code.DEADLINE_EXCEEDED;
-    }
-
-    /** Returns whether a server's error message reports a stale or missing auth token. */
-    public static boolean isTokenError(@Nullable String message) {
-        return message != null && TOKEN_ERRORS.contains(message);
     }
 
     /** Returns whether a stream failed because of the connection or the server rather than the request. */

@@ -6,13 +6,13 @@ package dev.nightjar.ctl.command;
 
 import dev.nightjar.ctl.client.Connection;
 import dev.nightjar.ctl.client.ConnectionOptions;
-import dev.nightjar.ctl.client.ConnectionOptions.Credentials;
 import dev.nightjar.ctl.client.ConnectionOptions.Tls;
-import dev.nightjar.ctl.client.ConnectionOptions.Token;
 import dev.nightjar.ctl.client.Endpoint;
 import dev.nightjar.ctl.print.Output;
 import dev.nightjar.ctl.print.OutputFormat;
 import dev.nightjar.ctl.print.Printer;
+import dev.nightjar.rpc.Credentials;
+import dev.nightjar.rpc.Credentials.Token;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;

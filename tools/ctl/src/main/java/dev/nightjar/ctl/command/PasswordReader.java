@@ -4,9 +4,9 @@
  */
 package dev.nightjar.ctl.command;
 
-import dev.nightjar.ctl.client.ConnectionOptions.Password;
 import dev.nightjar.ctl.client.CtlException;
 import dev.nightjar.ctl.client.ExitCode;
+import dev.nightjar.rpc.Credentials.Password;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;

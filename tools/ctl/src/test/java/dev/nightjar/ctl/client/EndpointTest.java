@@ -8,8 +8,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
 import dev.nightjar.ctl.client.Endpoint.Security;
-import java.util.List;
-import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -49,12 +47,5 @@ class EndpointTest {
                 .isThrownBy(() -> Endpoint.parse(text))
                 .withMessageContaining(text)
                 .matches(e -> e.exitCode() == ExitCode.BAD_ARGUMENTS);
-    }
-
-    @Test
-    void target_lists_all_endpoints() {
-        List<Endpoint> endpoints = Endpoint.parseAll(List.of("a:1", "", "[::1]:2"));
-
-        assertThat(EndpointResolverProvider.target(endpoints)).isEqualTo("nightjar-endpoints:///a:1,%5B::1%5D:2");
     }
 }

@@ -7,12 +7,13 @@ package dev.nightjar.ctl.command.watch;
 import dev.nightjar.api.v1.SubscribeResponse;
 import dev.nightjar.ctl.client.Connection;
 import dev.nightjar.ctl.client.ConnectionOptions;
-import dev.nightjar.ctl.client.ConnectionOptions.Password;
 import dev.nightjar.ctl.client.CtlException;
 import dev.nightjar.ctl.client.Endpoint;
 import dev.nightjar.ctl.client.ExitCode;
 import dev.nightjar.ctl.client.RpcErrors;
 import dev.nightjar.ctl.command.Console;
+import dev.nightjar.rpc.Credentials.Password;
+import dev.nightjar.rpc.Errors;
 import io.grpc.Status;
 import io.grpc.StatusException;
 import io.grpc.StatusRuntimeException;
@@ -99,8 +100,7 @@ final class SubscribeRunner {
                     ExitCode.ERROR,
                     "the server does not support subscriptions, which are a Nightjar extension; with etcd, use get and watch");
         }
-        if (!isTransient(status)
-                && !(RpcErrors.isTokenError(status.getDescription()) && options.credentials() instanceof Password)) {
+        if (!isTransient(status) && !(Errors.isStaleToken(status) && options.credentials() instanceof Password)) {
             throw RpcErrors.failure(status.asException());
         }
     }

@@ -1,0 +1,116 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.ctl.client;
+
+import dev.nightjar.rpc.Backoff;
+import dev.nightjar.rpc.Call;
+import dev.nightjar.rpc.CallbackThreads;
+import dev.nightjar.rpc.Errors;
+import dev.nightjar.rpc.Login;
+import dev.nightjar.rpc.Request;
+import dev.nightjar.rpc.Router;
+import dev.nightjar.rpc.RpcException;
+import dev.nightjar.rpc.Transport;
+import dev.nightjar.rpc.remote.MemberConnection;
+import io.grpc.Status;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Routes the attempts of one request, which follow each other.
+ *
+ * <p>The Java client's router looks for a healthy member. An operator must also reach unhealthy ones and see their errors,
+ * so this one sends no health checks, and leaves an endpoint only if it is unreachable or rejects the request as a learner.
+ */
+final class RequestRouter implements Router, Transport {
+    private static final Status RESOLVING = Status.UNAVAILABLE.withDescription("the address is not yet known");
+    private static final int MAX_READ_ATTEMPTS = 5;
+    private static final long FIRST_READ_DELAY_MILLIS = 100;
+
+    private final EndpointCursor endpoints;
+    private final Login login;
+    private final CallbackThreads threads;
+    private final Request.Kind kind;
+    private final boolean waitForReady;
+    private final Backoff connectBackoff = new Backoff(200, 2000);
+    private volatile CompletableFuture<MemberConnection> member = new CompletableFuture<>();
+    private volatile @Nullable Call lastCall;
+    private long roundStart;
+    private int learnerRejections;
+    private int failedReads;
+
+    /** @param waitForReady whether to start again after every endpoint was unreachable */
+    RequestRouter(
+            EndpointCursor endpoints, Login login, CallbackThreads threads, Request.Kind kind, boolean waitForReady) {
+        this.endpoints = endpoints;
+        this.login = login;
+        this.threads = threads;
+        this.kind = kind;
+        this.waitForReady = waitForReady;
+        roundStart = endpoints.position();
+    }
+
+    @Override
+    public Transport route() {
+        lastCall = null;
+        member = endpoints.current();
+        return switch (member.state()) {
+            case SUCCESS -> this;
+            case FAILED -> throw RpcException.of(member.exceptionNow());
+            case RUNNING, CANCELLED -> throw new RpcException(RESOLVING, false);
+        };
+    }
+
+    @Override
+    public Call start(Request request, Map<String, String> headers) {
+        Call call = member.resultNow().start(request, headers);
+        lastCall = call;
+        return call;
+    }
+
+    @Override
+    public Login login() {
+        return login;
+    }
+
+    @Override
+    public boolean isConnected() {
+        CompletableFuture<MemberConnection> last = member;
+        return last.state() == Future.State.SUCCESS && last.resultNow().isOpen();
+    }
+
+    @Override
+    public boolean scheduleRetry(Status error, Runnable retry) {
+        if (error.equals(RESOLVING)) {
+            var _ = member.whenComplete((_, _) -> retry.run());
+            return true;
+        }
+        Call call = lastCall;
+        if (call == null ? !isConnected() : !call.wasSent()) {
+            endpoints.advance(member, false);
+            if (endpoints.position() - roundStart < endpoints.size()) {
+                return schedule(retry, 0);
+            }
+            roundStart = endpoints.position();
+            return waitForReady && schedule(retry, connectBackoff.nextMillis());
+        }
+        if (Errors.NOT_FOR_LEARNERS.equals(error.getDescription()) && ++learnerRejections < endpoints.size()) {
+            endpoints.advance(member, true);
+            return schedule(retry, 0);
+        }
+        return kind == Request.Kind.IDEMPOTENT
+                && error.getCode() == Status.Code.UNAVAILABLE
+                && ++failedReads < MAX_READ_ATTEMPTS
+                && schedule(retry, FIRST_READ_DELAY_MILLIS << (failedReads - 1));
+    }
+
+    private boolean schedule(Runnable retry, long delayMillis) {
+        threads.schedule(retry, TimeUnit.MILLISECONDS.toNanos(delayMillis));
+        return true;
+    }
+}
