@@ -4,6 +4,8 @@
  */
 package dev.nightjar.bench;
 
+import dev.nightjar.bench.client.ClientRecoveryScenario;
+import dev.nightjar.bench.client.ClientSpeedScenario;
 import dev.nightjar.bench.kv.KvScenarios;
 import dev.nightjar.bench.recovery.FailoverScenario;
 import dev.nightjar.bench.recovery.RestartScenario;
@@ -35,7 +37,9 @@ final class Scenarios {
                 new FailoverScenario(),
                 new DistanceScenario(),
                 new DegradedScenario(),
-                new ReplicaScenario()));
+                new ReplicaScenario(),
+                new ClientSpeedScenario(),
+                new ClientRecoveryScenario()));
         return all;
     }
 }

@@ -12,6 +12,7 @@ import dev.nightjar.api.etcdserverpb.LeaseGrpc;
 import dev.nightjar.api.etcdserverpb.LeaseLeasesRequest;
 import dev.nightjar.api.etcdserverpb.RangeRequest;
 import dev.nightjar.api.mvccpb.KeyValue;
+import dev.nightjar.bench.client.ClientSpeedScenario;
 import dev.nightjar.bench.cluster.Client;
 import dev.nightjar.bench.cluster.Cluster;
 import dev.nightjar.bench.cluster.ClusterSpec;
@@ -111,6 +112,20 @@ class ScenariosTest {
                 .filteredOn(row -> row.title().equals("Put of 500 new keys"))
                 .singleElement()
                 .satisfies(row -> assertThat(row.values()).containsKeys(Metric.P99_MILLIS, Metric.SERVER_CPU_MICROS));
+        assertNothingIsLeft();
+    }
+
+    @Test
+    void client_scenario_measures_both_libraries() throws IOException, InterruptedException {
+        StringWriter output = new StringWriter();
+
+        int failures = runner(output).run(List.of(new ClientSpeedScenario()));
+
+        assertThat(failures).as(output.toString()).isZero();
+        assertThat(Results.read(directory).rows())
+                .extracting(Row::title)
+                .hasSize(10)
+                .contains("Put until its event, NightjarClient", "Put until its event, jetcd");
         assertNothingIsLeft();
     }
 

@@ -86,6 +86,17 @@ public final class Member {
         }
     }
 
+    /** Stops the process with SIGSTOP. Its connections stay open until it is killed. */
+    public void suspend() throws IOException, InterruptedException {
+        if (new ProcessBuilder("sh", "-c", "kill -STOP " + pid()).start().waitFor() != 0) {
+            throw failure("could not be stopped");
+        }
+    }
+
+    public URI clientUrl() {
+        return URI.create("http://127.0.0.1:" + clientPort);
+    }
+
     public synchronized boolean isRunning() {
         return process != null && process.isAlive();
     }
@@ -108,9 +119,7 @@ public final class Member {
 
     /** Returns the sum of all series of a Prometheus metric. */
     public double metric(String name) throws IOException {
-        try (InputStream body = URI.create("http://127.0.0.1:" + clientPort + "/metrics")
-                .toURL()
-                .openStream()) {
+        try (InputStream body = clientUrl().resolve("/metrics").toURL().openStream()) {
             return new String(body.readAllBytes(), StandardCharsets.UTF_8)
                     .lines()
                     .filter(line -> line.startsWith(name + " ") || line.startsWith(name + "{"))
