@@ -82,7 +82,9 @@ sealed interface Library extends AutoCloseable {
             var _ = client.store()
                     .watch(
                             Watch.key(key).withStartRevision(startRevision),
-                            batch -> batch.events().forEach(event -> revisions.accept(event.entry().modRevision())));
+                            batch -> batch.events()
+                                    .forEach(event ->
+                                            revisions.accept(event.entry().modRevision())));
         }
 
         @Override

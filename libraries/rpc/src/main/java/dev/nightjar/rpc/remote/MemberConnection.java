@@ -89,7 +89,9 @@ public final class MemberConnection implements Transport {
         this.address = address;
         this.onTrouble = onTrouble;
         login = new Login(credentials);
-        NettyChannelBuilder builder = NettyChannelBuilder.forAddress(new InetSocketAddress(address, endpoint.port()))
+        // Without the host name, which gRPC rejects here if it has an underscore.
+        var socketAddress = new InetSocketAddress(address.getHostAddress(), endpoint.port());
+        NettyChannelBuilder builder = NettyChannelBuilder.forAddress(socketAddress)
                 .overrideAuthority(endpoint.authority())
                 .directExecutor()
                 .flowControlWindow(STREAM_WINDOW_BYTES)

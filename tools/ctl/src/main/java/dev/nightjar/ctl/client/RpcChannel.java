@@ -6,7 +6,10 @@ package dev.nightjar.ctl.client;
 
 import com.google.common.util.concurrent.MoreExecutors;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import com.google.protobuf.CodedInputStream;
+import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
+import com.google.protobuf.UnsafeByteOperations;
 import dev.nightjar.api.etcdserverpb.AuthGrpc;
 import dev.nightjar.rpc.Call;
 import dev.nightjar.rpc.CallbackThreads;
@@ -20,11 +23,9 @@ import io.grpc.CallOptions;
 import io.grpc.Channel;
 import io.grpc.ClientCall;
 import io.grpc.Deadline;
-import io.grpc.KnownLength;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
-import java.io.ByteArrayInputStream;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -45,6 +46,9 @@ final class RpcChannel extends Channel {
 
     private static final Set<String> IDEMPOTENT_METHODS =
             Set.of("Range", "MemberList", "LeaseKeepAlive", "LeaseLeases", "LeaseTimeToLive", "Status");
+
+    /** The keys and values of a larger response refer to its bytes, because the heap may not hold them twice. */
+    private static final int MAX_COPIED_BYTES = 32 << 20;
 
     private final EndpointCursor endpoints;
     private final Login login;
@@ -129,11 +133,12 @@ final class RpcChannel extends Channel {
         endpoints.close();
     }
 
-    /** Lets protobuf read a message in one step. */
-    private static final class MessageStream extends ByteArrayInputStream implements KnownLength {
-        MessageStream(byte[] message) {
-            super(message);
-        }
+    private static <R> R parse(MethodDescriptor<?, R> method, byte[] message) throws InvalidProtocolBufferException {
+        var marshaller = (MethodDescriptor.PrototypeMarshaller<R>) method.getResponseMarshaller();
+        var prototype = (Message) Objects.requireNonNull(marshaller.getMessagePrototype());
+        CodedInputStream input = UnsafeByteOperations.unsafeWrap(message).newCodedInput();
+        input.enableAliasing(message.length > MAX_COPIED_BYTES);
+        return marshaller.getMessageClass().cast(prototype.getParserForType().parseFrom(input));
     }
 
     private final class StubCall<Q, R> extends ClientCall<Q, R> {
@@ -236,8 +241,8 @@ final class RpcChannel extends Channel {
                 }
                 demand--;
                 try {
-                    listener.onMessage(method.parseResponse(new MessageStream(message)));
-                } catch (RuntimeException e) {
+                    listener.onMessage(parse(method, message));
+                } catch (InvalidProtocolBufferException | RuntimeException | OutOfMemoryError e) {
                     cancel("Failed to read message.", e);
                 }
             }
