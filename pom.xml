@@ -33,6 +33,7 @@
     <module>libraries/client</module>
     <module>libraries/embedded</module>
     <module>libraries/junit</module>
+    <module>libraries/spring-boot-starter</module>
     <module>tools/ctl</module>
     <module>bench</module>
     <module>tests/verify</module>

@@ -16,6 +16,11 @@
 
   <dependencies>
     <dependency>
+      <groupId>dev.nightjar</groupId>
+      <artifactId>nightjar-spring-boot-starter</artifactId>
+      <version>0.1.0</version>
+    </dependency>
+    <dependency>
       <groupId>org.springframework.boot</groupId>
       <artifactId>spring-boot-starter-actuator</artifactId>
     </dependency>

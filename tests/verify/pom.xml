@@ -142,7 +142,7 @@
         <dependency>
           <!-- Declared only to order the reactor build. -->
           <groupId>dev.nightjar</groupId>
-          <artifactId>nightjar-junit</artifactId>
+          <artifactId>nightjar-spring-boot-starter</artifactId>
           <version>${project.version}</version>
           <type>pom</type>
           <scope>test</scope>
@@ -209,7 +209,7 @@
         <!-- Declared so that all other modules of a parallel build finish before this one starts. -->
         <dependency>
           <groupId>dev.nightjar</groupId>
-          <artifactId>nightjar-junit</artifactId>
+          <artifactId>nightjar-spring-boot-starter</artifactId>
           <version>${project.version}</version>
           <type>pom</type>
           <scope>test</scope>

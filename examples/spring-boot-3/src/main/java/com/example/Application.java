@@ -13,7 +13,7 @@ public class Application {
     }
 
     @Bean
-    Client etcd(@Value("${etcd.endpoints:http://localhost:2379}") String[] endpoints) {
+    Client etcd(@Value("${nightjar.endpoints:http://localhost:2379}") String[] endpoints) {
         return Client.builder().endpoints(endpoints).build();
     }
 }

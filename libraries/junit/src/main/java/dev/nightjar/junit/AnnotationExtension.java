@@ -5,6 +5,7 @@
 package dev.nightjar.junit;
 
 import dev.nightjar.junit.NightjarTest.Scope;
+import dev.nightjar.junit.internal.ClassCluster;
 import dev.nightjar.junit.internal.ClusterSpec;
 import dev.nightjar.junit.internal.Launcher;
 import java.lang.reflect.AnnotatedElement;
@@ -64,6 +65,8 @@ final class AnnotationExtension
     public ConditionEvaluationResult evaluateExecutionCondition(ExtensionContext context) {
         if (context.getTestMethod().isEmpty()) {
             injectStatics(context, true);
+            Cleanup.register(
+                    context, ClassCluster.publish(context.getRequiredTestClass(), () -> classCluster(context)));
         }
         return ConditionEvaluationResult.enabled("Nightjar disables no test");
     }
@@ -110,6 +113,21 @@ final class AnnotationExtension
                 ? getOrCreate(declaration, declaration.context(), declaration.constructorKey())
                 : fixture(context);
         return Injection.resolve(parameter, fixture.cluster());
+    }
+
+    private static ClassCluster classCluster(ExtensionContext context) {
+        Declaration declaration = nearest(context);
+        if (declaration.isPerMethod()) {
+            throw new ExtensionConfigurationException("the Spring context of " + context.getDisplayName()
+                    + " would outlive the cluster of @NightjarTest(scope = METHOD); use resetBeforeEach instead");
+        }
+        Fixture fixture = fixture(context);
+        return new ClassCluster(
+                spec(declaration.annotation()), fixture.cluster().backend(), action -> {
+                    if (!fixture.isShared()) {
+                        Cleanup.register(declaration.context(), action);
+                    }
+                });
     }
 
     private static void injectStatics(ExtensionContext context, boolean handlesOnly) {

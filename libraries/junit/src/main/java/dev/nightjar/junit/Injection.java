@@ -12,6 +12,7 @@ import java.lang.reflect.Type;
 import java.net.URI;
 import java.util.List;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.extension.ExtensionConfigurationException;
 import org.junit.jupiter.api.extension.ExtensionContext;
@@ -25,7 +26,19 @@ final class Injection {
 
     static boolean supports(ParameterContext parameter) {
         Class<?> type = parameter.getParameter().getType();
-        return type == NightjarCluster.class || type == Store.class || parameter.isAnnotated(Endpoints.class);
+        return type == NightjarCluster.class
+                || (type == Store.class && !isAutowired(parameter))
+                || parameter.isAnnotated(Endpoints.class);
+    }
+
+    /** Returns whether Spring resolves a parameter. JUnit fails a test if two extensions claim the same one. */
+    private static boolean isAutowired(ParameterContext parameter) {
+        return Stream.of(
+                        parameter.getParameter().getAnnotations(),
+                        parameter.getDeclaringExecutable().getAnnotations())
+                .flatMap(Stream::of)
+                .map(annotation -> annotation.annotationType().getPackageName())
+                .anyMatch("org.springframework.beans.factory.annotation"::equals);
     }
 
     static Object resolve(ParameterContext parameter, NightjarCluster cluster) {

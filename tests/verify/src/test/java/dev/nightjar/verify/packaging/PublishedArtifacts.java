@@ -17,7 +17,7 @@ public final class PublishedArtifacts {
     public static final String TAG = "packaged";
 
     /** The published modules, by their directories in {@code libraries}. */
-    static final List<String> MODULES = List.of("store", "client", "embedded", "junit");
+    static final List<String> MODULES = List.of("store", "client", "embedded", "junit", "spring-boot-starter");
 
     private PublishedArtifacts() {}
 

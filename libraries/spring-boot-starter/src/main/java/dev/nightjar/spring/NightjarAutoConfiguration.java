@@ -1,0 +1,126 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.spring;
+
+import dev.nightjar.Store;
+import dev.nightjar.client.NightjarClient;
+import io.micrometer.core.instrument.binder.MeterBinder;
+import java.util.Map;
+import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.boot.autoconfigure.AutoConfiguration;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnBean;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnExpression;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
+import org.springframework.boot.context.properties.EnableConfigurationProperties;
+import org.springframework.boot.health.contributor.AbstractHealthIndicator;
+import org.springframework.boot.health.contributor.Health;
+import org.springframework.boot.health.contributor.HealthIndicator;
+import org.springframework.boot.ssl.DefaultSslBundleRegistry;
+import org.springframework.boot.ssl.SslBundles;
+import org.springframework.cloud.context.scope.refresh.RefreshScope;
+import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Configuration;
+
+/** Provides the client and its store, and what the class path allows of health, metrics and live refresh. */
+@AutoConfiguration(afterName = "org.springframework.cloud.autoconfigure.RefreshAutoConfiguration")
+@EnableConfigurationProperties(NightjarProperties.class)
+public final class NightjarAutoConfiguration {
+    private static final String HEALTH_ENABLED =
+            "${management.health.nightjar.enabled:${management.health.defaults.enabled:true}}";
+
+    NightjarAutoConfiguration() {}
+
+    @Bean
+    @ConditionalOnMissingBean
+    NightjarClient nightjarClient(NightjarProperties properties, ObjectProvider<SslBundles> bundles) {
+        return connect(properties, bundles);
+    }
+
+    @Bean
+    @ConditionalOnMissingBean
+    Store nightjarStore(NightjarClient client) {
+        return client.store();
+    }
+
+    private static NightjarClient connect(NightjarProperties properties, ObjectProvider<SslBundles> bundles) {
+        // Resolved here, because the bean factory may be locked when a thread of the client needs the bundle.
+        return properties.connect(bundles.getIfAvailable(DefaultSslBundleRegistry::new)::getBundle);
+    }
+
+    /** Returns the details of a healthy client, or throws. */
+    private static Map<String, String> checkHealth(NightjarClient client, NightjarProperties properties) {
+        client.awaitConnected(properties.failoverTimeout());
+        // Looking up an absent lease needs a valid login, but no permission.
+        client.store().withTimeout(properties.failoverTimeout()).lease(0);
+        return client.endpoint().map(uri -> Map.of("endpoint", uri.toString())).orElse(Map.of());
+    }
+
+    @Configuration(proxyBeanMethods = false)
+    @ConditionalOnClass(org.springframework.boot.actuate.health.HealthIndicator.class)
+    @ConditionalOnExpression(HEALTH_ENABLED)
+    static class Boot3Health {
+        @Bean
+        @ConditionalOnMissingBean(name = "nightjarHealthIndicator")
+        org.springframework.boot.actuate.health.HealthIndicator nightjarHealthIndicator(
+                NightjarClient client, NightjarProperties properties) {
+            return new org.springframework.boot.actuate.health.AbstractHealthIndicator() {
+                @Override
+                protected void doHealthCheck(org.springframework.boot.actuate.health.Health.Builder health) {
+                    health.withDetails(checkHealth(client, properties)).up();
+                }
+            };
+        }
+    }
+
+    @Configuration(proxyBeanMethods = false)
+    @ConditionalOnClass(HealthIndicator.class)
+    @ConditionalOnExpression(HEALTH_ENABLED)
+    static class Boot4Health {
+        @Bean
+        @ConditionalOnMissingBean(name = "nightjarHealthIndicator")
+        HealthIndicator nightjarHealthIndicator(NightjarClient client, NightjarProperties properties) {
+            return new AbstractHealthIndicator() {
+                @Override
+                protected void doHealthCheck(Health.Builder health) {
+                    health.withDetails(checkHealth(client, properties)).up();
+                }
+            };
+        }
+    }
+
+    @Configuration(proxyBeanMethods = false)
+    @ConditionalOnClass(MeterBinder.class)
+    static class Metrics {
+        @Bean
+        ClientMetrics nightjarMetrics(NightjarClient client) {
+            return new ClientMetrics(client);
+        }
+
+        /** Replaces the plain store, because Spring processes nested configurations first. */
+        @Bean
+        @ConditionalOnMissingBean
+        Store nightjarStore(ClientMetrics metrics) {
+            return metrics.timedStore();
+        }
+    }
+
+    @Configuration(proxyBeanMethods = false)
+    @ConditionalOnClass(RefreshScope.class)
+    @ConditionalOnProperty(name = "nightjar.config.refresh", matchIfMissing = true)
+    static class Refresh {
+        @Bean
+        @ConditionalOnBean(RefreshScope.class)
+        ConfigRefresher nightjarConfigRefresher(
+                ConfigurableApplicationContext context,
+                RefreshScope scope,
+                NightjarProperties properties,
+                ObjectProvider<SslBundles> bundles) {
+            return new ConfigRefresher(context, scope, () -> connect(properties, bundles));
+        }
+    }
+}

@@ -1,0 +1,172 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.spring;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.nightjar.Op;
+import dev.nightjar.Store;
+import dev.nightjar.UnavailableException;
+import dev.nightjar.junit.NightjarCluster;
+import dev.nightjar.junit.NightjarTest;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.HashSet;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.springframework.beans.factory.BeanCreationException;
+import org.springframework.boot.builder.SpringApplicationBuilder;
+import org.springframework.cloud.context.environment.EnvironmentChangeEvent;
+import org.springframework.cloud.context.refresh.ContextRefresher;
+import org.springframework.context.ApplicationContext;
+
+@NightjarTest(
+        seed = {"/app/min=1", "/shared/max=2"},
+        resetBeforeEach = true)
+class ConfigTest {
+    private static final String IMPORT = "--spring.config.import=nightjar:/shared/,nightjar:/app";
+
+    private static Object limits(ApplicationContext context) {
+        return context.getBean("limits", Supplier.class).get();
+    }
+
+    private static void awaitLimits(ApplicationContext context, String expected) {
+        Application.eventually()
+                .ignoreException(BeanCreationException.class)
+                .untilAsserted(() -> assertThat(limits(context)).isEqualTo(expected));
+    }
+
+    private static void setLimits(Store store, int min, int max) {
+        store.txn(Op.when().then(Op.put("/app/min", "" + min), Op.put("/shared/max", "" + max)));
+    }
+
+    @Test
+    void imports_use_the_endpoints_of_a_profile_and_have_the_usual_precedence(
+            NightjarCluster cluster, @TempDir Path directory) throws IOException {
+        Files.writeString(
+                directory.resolve("application.properties"),
+                IMPORT.substring(2) + "\nnightjar.endpoints=unused\nmin=7");
+        Files.writeString(
+                directory.resolve("application-prod.properties"), "nightjar.endpoints=" + cluster.connectString());
+        cluster.put("/shared/db/url", "shared");
+        cluster.put("/app/db/url", "app");
+        cluster.put("/apple", "other");
+        cluster.put("/app/nightjar.namespace", "other");
+
+        try (var context = Application.run(
+                cluster,
+                "--spring.config.additional-location=" + directory.toUri(),
+                "--spring.profiles.active=prod",
+                "--max=9")) {
+            assertThat(limits(context)).isEqualTo("1..9");
+            assertThat(context.getEnvironment().getProperty("db.url")).isEqualTo("app");
+            assertThat(context.getEnvironment().getProperty("le")).isNull();
+            assertThat(context.getBean(NightjarProperties.class).namespace()).isEmpty();
+        }
+    }
+
+    @Test
+    void one_transaction_is_one_refresh_and_deleted_keys_vanish(NightjarCluster cluster, Store store) {
+        try (var context = Application.run(cluster, IMPORT)) {
+            setLimits(store, 3, 4);
+            awaitLimits(context, "3..4");
+            setLimits(store, 3, 4);
+            store.delete("/app/min");
+            awaitLimits(context, "0..4");
+
+            assertThat(context.getBean(Application.class).changes).containsExactly(Set.of("min", "max"), Set.of("min"));
+        }
+    }
+
+    @Test
+    void a_bean_in_use_never_has_half_a_transaction(NightjarCluster cluster, Store store) {
+        setLimits(store, 0, 0);
+        try (var context = Application.run(cluster, IMPORT)) {
+            CompletableFuture<?> writer = CompletableFuture.runAsync(() -> {
+                for (int i = 1; i <= 50; i++) {
+                    setLimits(store, i, i);
+                }
+                awaitLimits(context, "50..50");
+            });
+            Set<String> seen = new HashSet<>();
+            do {
+                seen.add(limits(context).toString());
+            } while (!writer.isDone());
+            writer.join();
+
+            assertThat(seen).allMatch(limits -> limits.matches("(\\d+)\\.\\.\\1"));
+        }
+    }
+
+    @Test
+    void a_change_during_startup_is_applied_even_if_compacted(NightjarCluster cluster, Store store) {
+        SpringApplicationBuilder application = Application.builder(cluster).initializers(starting -> {
+            assertThat(starting.getEnvironment().getProperty("min")).isEqualTo("1");
+            setLimits(store, 3, 4);
+            store.delete("/app/min");
+            cluster.compact();
+        });
+        try (var context = application.run(IMPORT)) {
+            awaitLimits(context, "0..4");
+        }
+    }
+
+    @Test
+    void an_outage_during_a_refresh_loses_nothing(NightjarCluster cluster, Store store) {
+        try (var context = Application.run(cluster, IMPORT)) {
+            CompletableFuture<Boolean> written = new CompletableFuture<>();
+            context.addApplicationListener(event -> {
+                if (event instanceof EnvironmentChangeEvent change
+                        && change.getKeys().contains("max")
+                        && written.join()) {
+                    cluster.member(0).kill();
+                }
+            });
+            setLimits(store, 3, 4);
+            written.complete(true);
+            awaitLimits(context, "3..4");
+            assertThat(cluster.member(0).isRunning()).isFalse();
+
+            assertThat(context.getBean(ContextRefresher.class).refresh()).isEmpty();
+            assertThat(limits(context)).isEqualTo("3..4");
+
+            cluster.member(0).start();
+            cluster.put("/app/min", "2");
+            awaitLimits(context, "2..4");
+        }
+    }
+
+    @Test
+    void refreshes_continue_after_an_invalid_value(NightjarCluster cluster) {
+        try (var context = Application.run(cluster, IMPORT)) {
+            cluster.put("/app/min", "many");
+            Application.eventually()
+                    .untilAsserted(
+                            () -> assertThatThrownBy(() -> limits(context)).isInstanceOf(BeanCreationException.class));
+            cluster.put("/app/min", "2");
+            awaitLimits(context, "2..2");
+        }
+    }
+
+    @Test
+    void an_unreachable_cluster_fails_the_start_unless_the_import_is_optional(NightjarCluster cluster) {
+        String timeout = "--nightjar.request-timeout=500ms";
+        cluster.member(0).stop();
+        assertThatThrownBy(() -> Application.run(cluster, IMPORT, timeout))
+                .hasMessageContainingAll("nightjar:/app/", cluster.connectString())
+                .hasCauseInstanceOf(UnavailableException.class);
+
+        try (var context = Application.run(cluster, "--spring.config.import=optional:nightjar:/app/", timeout)) {
+            assertThat(limits(context)).isEqualTo("0..0");
+            cluster.member(0).start();
+            awaitLimits(context, "1..0");
+        }
+    }
+}
