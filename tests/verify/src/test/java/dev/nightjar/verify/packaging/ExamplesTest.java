@@ -28,6 +28,7 @@ import org.junit.jupiter.api.TestFactory;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.FieldSource;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
@@ -39,7 +40,7 @@ class ExamplesTest {
     private static final Path ROOT = ToolCache.module().resolve("../..").normalize();
     private static final Path REPOSITORY = ToolCache.module().resolve("target/tools/maven-repository");
     private static final Duration BUILD_TIMEOUT = Duration.ofMinutes(10);
-    private static final String OLDER_JAVA = "java-17";
+    private static final List<String> OLDER_JAVA = List.of("java-17", "spring-boot-3");
     private static final String BASELINE = "-without-nightjar";
     private static final String DEPENDENCIES = "target/dependencies.txt";
     private static final Pattern TEST_CASE =
@@ -71,8 +72,11 @@ class ExamplesTest {
                 """.formatted(modules));
 
         String java25 = System.getProperty("java.home");
-        maven(java25, "--threads=2", "--projects=!" + OLDER_JAVA);
-        maven(HostApplications.olderJdk(), "--projects=" + OLDER_JAVA, "-Dnightjar.java.home=" + java25);
+        maven(java25, "--threads=2", "--projects=!" + String.join(",!", OLDER_JAVA));
+        maven(
+                HostApplications.olderJdk(),
+                "--projects=" + String.join(",", OLDER_JAVA),
+                "-Dnightjar.java.home=" + java25);
     }
 
     static List<String> examples() throws IOException {
@@ -119,18 +123,22 @@ class ExamplesTest {
         List<String> command = new ArrayList<>(List.of(
                 ROOT.resolve("mvnw").toString(),
                 "--batch-mode",
-                "-Dmaven.repo.local=" + REPOSITORY,
-                "-Dmaven.repo.local.tail=" + System.getProperty("nightjar.maven.repository"),
                 "-Dmaven.test.failure.ignore=true",
                 "-DoutputFile=" + DEPENDENCIES,
                 "test",
                 "org.apache.maven.plugins:maven-dependency-plugin:3.7.0:list"));
-        String settings = System.getProperty("nightjar.maven.settings", "");
-        if (Files.isRegularFile(Path.of(settings))) {
-            command.add("--settings=" + settings);
-        }
         command.addAll(List.of(arguments));
+        run(javaHome, command);
+    }
+
+    /** Runs a command in which Maven uses the artifacts of this build, and returns its output. */
+    private static String run(String javaHome, List<String> command) {
+        String settings = System.getProperty("nightjar.maven.settings", "");
         Map<String, String> environment = Map.of(
+                "MAVEN_ARGS",
+                System.getenv().getOrDefault("MAVEN_ARGS", "") + " -Dmaven.repo.local=" + REPOSITORY
+                        + " -Dmaven.repo.local.tail=" + System.getProperty("nightjar.maven.repository")
+                        + (Files.isRegularFile(Path.of(settings)) ? " --settings=" + settings : ""),
                 "JAVA_HOME",
                 javaHome,
                 "MAVEN_OPTS",
@@ -139,6 +147,7 @@ class ExamplesTest {
         assertThat(result.exitCode())
                 .as("%s%n%s", result.output(), result.errors())
                 .isZero();
+        return result.output();
     }
 
     /** Reports each test of each example as a dynamic test, so that it appears in the results. */
@@ -159,8 +168,18 @@ class ExamplesTest {
     }
 
     @Test
-    void java_17_example_ran_on_an_older_jdk() throws IOException {
-        assertThat(reports(OLDER_JAVA)).containsPattern("name=\"java.specification.version\" value=\"(17|21)\"");
+    void leader_election_script_shows_that_the_instances_survive() {
+        String script = ROOT.resolve("examples/leader-election/run").toString();
+
+        assertThat(run(System.getProperty("java.home"), List.of(script, "--no-install")))
+                .containsSubsequence("a: elected", "Killing", "a: color is blue", "a: no longer the leader")
+                .containsSubsequence("b: color is green (follower)", "Killing", "b: color is blue", "b: elected");
+    }
+
+    @ParameterizedTest
+    @FieldSource("OLDER_JAVA")
+    void example_ran_on_an_older_jdk(String example) throws IOException {
+        assertThat(reports(example)).containsPattern("name=\"java.specification.version\" value=\"(17|21)\"");
     }
 
     private static String reports(String example) throws IOException {
