@@ -153,8 +153,8 @@ class ClientFailoverTest extends OnBothClusters {
         NightjarClient client = cluster.connect(settings().failoverTimeout(Duration.ofSeconds(1)));
         int events = 150;
         AtomicInteger received = new AtomicInteger();
-        var _ = client.store().watch(Watch.key("key"), batch -> {
-            received.addAndGet(batch.events().size());
+        var _ = client.store().watch(Watch.key("key"), _ -> {
+            received.incrementAndGet();
             LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(200));
         });
         Store direct = directStore();

@@ -113,7 +113,7 @@ class ClientRoundsTest extends OnBothClusters {
         awaitDelivery(moving, copies);
         awaitDelivery(bystander, copies);
         long recoveryMillis = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - start);
-        if (fault.lasts()) {
+        if (fault.blocksRenewals()) {
             awaitLock(moving); // the stranded owner has to lose it
         }
         if (kind.isEtcd() && fault == Fault.PAUSE) {

@@ -45,9 +45,9 @@ final class FaultyCluster implements AutoCloseable {
         DROP_RESPONSES,
         RESTART_ALL;
 
-        /** Returns whether the member is unusable until the cluster is healed. */
-        boolean lasts() {
-            return this != RESET_CONNECTIONS && this != RESTART_ALL;
+        /** Returns whether renewals through the member have no effect until the cluster is healed. */
+        boolean blocksRenewals() {
+            return this == KILL || this == PAUSE || this == ISOLATE || this == DROP_TRAFFIC;
         }
     }
 
