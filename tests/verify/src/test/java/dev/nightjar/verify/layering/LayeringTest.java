@@ -125,6 +125,7 @@ class LayeringTest {
                 .onlyDependOnClassesThat()
                 .resideInAnyPackage("dev.nightjar", "dev.nightjar.recipes", "java..", "org.slf4j", "..annotations..")
                 .check(new ClassFileImporter()
+                        .withImportOption(ImportOption.Predefined.DO_NOT_INCLUDE_TESTS)
                         .withImportOption(location -> location.matches(STORE_CLASS))
                         .importPackages("dev.nightjar"));
     }
