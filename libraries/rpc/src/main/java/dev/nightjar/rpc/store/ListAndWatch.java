@@ -169,8 +169,8 @@ final class ListAndWatch implements Source<SubscriptionMessage> {
         } catch (CompactedException e) {
             message = reset(Reset.Reason.COMPACTED);
         } catch (InvalidRequestException e) {
-            checkOpen(); // the revision of a listing is in the future after a restore, which has also ended the
-                         // watchers
+            // After a restore, the revision of a listing is in the future and the watchers have ended.
+            checkOpen();
             throw e;
         }
         if (message != null) {
