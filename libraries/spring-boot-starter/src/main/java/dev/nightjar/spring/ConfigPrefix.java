@@ -9,11 +9,13 @@ import dev.nightjar.KeyValue;
 import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import org.springframework.boot.context.properties.source.ConfigurationPropertyName;
 import org.springframework.core.env.MapPropertySource;
 
 /** An imported key prefix, and the mapping of its keys to a property source. */
 record ConfigPrefix(String prefix) {
     static final String SCHEME = "nightjar:";
+    private static final ConfigurationPropertyName CONNECTION = ConfigurationPropertyName.of("nightjar");
 
     /** Parses a location or the name of a source. A slash is added, so that {@code app} excludes {@code apple/}. */
     static ConfigPrefix parse(String location) {
@@ -30,7 +32,7 @@ record ConfigPrefix(String prefix) {
         for (KeyValue entry : entries) {
             String name = entry.key().toString().substring(prefix.length()).replace('/', '.');
             // With imported connection settings, a refresh would read other keys than the import did.
-            if (!name.isEmpty() && !name.startsWith("nightjar.")) {
+            if (!name.isEmpty() && !CONNECTION.isAncestorOf(ConfigurationPropertyName.adapt(name, '.'))) {
                 properties.put(name, entry.value().toString());
             }
         }

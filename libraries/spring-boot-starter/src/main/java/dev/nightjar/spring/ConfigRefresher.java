@@ -111,12 +111,15 @@ final class ConfigRefresher implements LocalCache.Listener {
     private void refresh(Set<String> changed, long revision) {
         Thread.currentThread().setContextClassLoader(context.getClassLoader());
         try {
-            context.publishEvent(new EnvironmentChangeEvent(context, changed));
-            scope.refreshAll();
+            try {
+                context.publishEvent(new EnvironmentChangeEvent(context, changed));
+            } finally {
+                scope.refreshAll(); // one bean that cannot be rebound must not keep all others stale
+            }
             // Creates the beans now. One created on demand during the next change could read from two revisions.
             scope.start(new ContextRefreshedEvent(context));
             LOG.info("refreshed {} at revision {}", changed, revision);
-        } catch (RuntimeException e) {
+        } catch (Throwable e) { // other JVM languages throw checked exceptions here
             LOG.error("failed to refresh {} at revision {}", changed, revision, e);
         }
     }

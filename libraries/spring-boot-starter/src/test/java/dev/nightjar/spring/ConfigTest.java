@@ -156,6 +156,28 @@ class ConfigTest {
     }
 
     @Test
+    void a_failing_listener_does_not_keep_beans_stale(NightjarCluster cluster) {
+        try (var context = Application.run(cluster, IMPORT)) {
+            context.addApplicationListener(event -> {
+                if (event instanceof EnvironmentChangeEvent) {
+                    throw new AssertionError("expected by the test");
+                }
+            });
+            cluster.put("/app/min", "2");
+            awaitLimits(context, "2..2");
+        }
+    }
+
+    @Test
+    void connection_settings_are_not_imported_in_any_spelling(NightjarCluster cluster) {
+        cluster.put("/app/Night-Jar/namespace", "other/");
+        try (var context = Application.run(cluster, IMPORT)) {
+            assertThat(context.getEnvironment().getProperty("nightjar.namespace"))
+                    .isNull();
+        }
+    }
+
+    @Test
     void an_unreachable_cluster_fails_the_start_unless_the_import_is_optional(NightjarCluster cluster) {
         String timeout = "--nightjar.request-timeout=500ms";
         cluster.member(0).stop();

@@ -35,6 +35,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
@@ -89,7 +90,7 @@ final class RpcChannel extends Channel {
         }
     }
 
-    /** Sends the first request of a call. The deadline applies until the first response. */
+    /** Sends the first request of a call. Fails if the first response misses the deadline. */
     private CompletableFuture<Rpc.Response> send(
             MethodDescriptor<?, ?> method, Message message, CallOptions options, Login user) {
         Deadline deadline = options.getDeadline();
@@ -157,6 +158,7 @@ final class RpcChannel extends Channel {
         private @Nullable Listener<R> listener;
         private byte @Nullable [] next;
         private long demand;
+        private @Nullable Future<?> timer;
 
         StubCall(MethodDescriptor<Q, R> method, CallOptions options) {
             this.method = method;
@@ -211,6 +213,11 @@ final class RpcChannel extends Channel {
             }
             if (method.getType() != MethodDescriptor.MethodType.UNARY) {
                 response.call().onChange(() -> callbacks.execute(this::deliver));
+                Deadline deadline = options.getDeadline();
+                if (deadline != null) {
+                    timer = threads.schedule(
+                            () -> abort(Status.DEADLINE_EXCEEDED), deadline.timeRemaining(TimeUnit.NANOSECONDS));
+                }
             }
             deliver();
         }
@@ -266,6 +273,9 @@ final class RpcChannel extends Channel {
 
         private void end(Status status) {
             calls.remove(this);
+            if (timer != null) {
+                timer.cancel(false);
+            }
             Listener<R> responses = listener;
             listener = null;
             if (responses != null) {

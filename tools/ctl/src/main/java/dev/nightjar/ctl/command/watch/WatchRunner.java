@@ -167,7 +167,8 @@ final class WatchRunner {
                 }
             }
             case "progress" -> {
-                if (stream != null) {
+                // Without a watcher there is no response, and later requests wait for a stream's first one.
+                if (stream != null && !(active.isEmpty() && pending.isEmpty())) {
                     stream.requestProgress();
                 }
             }
