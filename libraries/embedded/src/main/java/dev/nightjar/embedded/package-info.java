@@ -4,7 +4,7 @@
  */
 /**
  * The implementation of the public API; not for use outside this project. Start reading at {@link
- * dev.nightjar.embedded.EmbeddedServer} and {@link dev.nightjar.embedded.InProcessStore}.
+ * dev.nightjar.embedded.EmbeddedServer} and {@link dev.nightjar.embedded.InProcessRouter}.
  */
 @org.jspecify.annotations.NullMarked
 package dev.nightjar.embedded;
