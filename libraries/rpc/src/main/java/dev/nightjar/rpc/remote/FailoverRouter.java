@@ -129,7 +129,7 @@ public final class FailoverRouter implements Router, AutoCloseable {
     /**
      * Starts connecting in the background.
      *
-     * @param stateListener is told of each change of {@link #isConnected}, under a lock; must not block
+     * @param stateListener called on each change of {@link #isConnected}, under a lock; must not block
      */
     public FailoverRouter(Options options, CallbackThreads threads, Consumer<Boolean> stateListener) {
         this.options = options;

@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
 
 /** The items of an open stream. One thread at a time reads it; any thread may close it. */
 interface Source<T> {
-    /** Sets the listener that is told when {@link #poll} is worth calling again. It must not block. */
+    /** Sets the listener to call when {@link #poll} may have a new result. It must not block. */
     void onChange(Runnable listener);
 
     /**
