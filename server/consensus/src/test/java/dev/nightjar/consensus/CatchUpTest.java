@@ -6,6 +6,7 @@ package dev.nightjar.consensus;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.common.fs.testing.AlsoWithWindowsRules;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
@@ -13,6 +14,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests a follower that is many megabytes behind. */
+@AlsoWithWindowsRules
 class CatchUpTest {
     private static final int MEBIBYTE = 1 << 20;
 

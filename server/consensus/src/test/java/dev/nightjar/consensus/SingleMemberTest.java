@@ -6,6 +6,7 @@ package dev.nightjar.consensus;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.common.fs.testing.AlsoWithWindowsRules;
 import dev.nightjar.consensus.jraft.JraftConsensus;
 import dev.nightjar.consensus.jraft.RaftFiles;
 import java.nio.file.Files;
@@ -16,6 +17,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+@AlsoWithWindowsRules
 class SingleMemberTest {
     private static final MemberId SELF = new MemberId(0xabcdL);
 

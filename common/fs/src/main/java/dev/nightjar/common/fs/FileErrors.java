@@ -10,9 +10,19 @@ import java.nio.file.DirectoryNotEmptyException;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.NotDirectoryException;
+import java.util.List;
 
 /** Interprets the JDK's file exceptions. Thread-safe. */
 public final class FileErrors {
+    private static final List<String> OUT_OF_SPACE = List.of(
+            "No space left on device",
+            "Disk quota exceeded", // glibc
+            "Quota exceeded", // musl
+            "Disc quota exceeded", // macOS
+            "There is not enough space on the disk", // Windows: ERROR_DISK_FULL
+            "The disk is full", // ERROR_HANDLE_DISK_FULL
+            "the storage quota was exceeded"); // ERROR_DISK_QUOTA_EXCEEDED
+
     private FileErrors() {}
 
     /** Returns the path and the reason for an operator. Several exceptions state the reason only in their type. */
@@ -28,9 +38,12 @@ public final class FileErrors {
         };
     }
 
-    /** Returns whether the failure is {@code ENOSPC} or {@code EDQUOT}, which the JDK reports only as text. */
+    /**
+     * Returns whether the failure means a full disk or an exceeded quota. The JDK reports that only as the operating
+     * system's text, and only the English ones are recognized.
+     */
     public static boolean isOutOfSpace(IOException failure) {
         String message = String.valueOf(failure.getMessage());
-        return message.contains("No space left on device") || message.contains("Disk quota exceeded");
+        return OUT_OF_SPACE.stream().anyMatch(message::contains);
     }
 }

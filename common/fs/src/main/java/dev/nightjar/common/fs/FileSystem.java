@@ -67,7 +67,15 @@ public interface FileSystem {
     /** Creates a hard link. */
     void link(Path link, Path existing) throws IOException;
 
-    /** Makes a directory's entries durable. */
+    /**
+     * Returns whether a mapped file can be neither truncated nor deleted, as on Windows. That includes its hard links,
+     * so a file that may be mapped must then be copied instead.
+     */
+    default boolean locksMappedFiles() {
+        return false;
+    }
+
+    /** Makes a directory's entries durable. Does nothing on Windows, where Java cannot open a directory. */
     void syncDirectory(Path directory) throws IOException;
 
     /**
@@ -84,8 +92,8 @@ public interface FileSystem {
 
     /**
      * Allocates zeroed memory that the kernel can write out to a temporary file, so that it need not fit in RAM. The
-     * file has no directory entry, and its space is freed when the arena is closed. A file system without memory
-     * mapping returns native memory.
+     * file has no directory entry, and its space is freed when the arena is closed. A file system that cannot provide
+     * such a file returns native memory.
      *
      * @param file a name for the temporary file; an existing file is replaced
      */

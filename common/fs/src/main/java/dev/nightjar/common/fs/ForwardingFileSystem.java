@@ -70,6 +70,11 @@ public abstract class ForwardingFileSystem implements FileSystem {
     }
 
     @Override
+    public boolean locksMappedFiles() {
+        return delegate.locksMappedFiles();
+    }
+
+    @Override
     public void syncDirectory(Path directory) throws IOException {
         beforeChange(directory);
         delegate.syncDirectory(directory);

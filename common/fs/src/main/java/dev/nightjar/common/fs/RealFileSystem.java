@@ -21,22 +21,32 @@ import java.nio.channels.ClosedChannelException;
 import java.nio.channels.FileChannel;
 import java.nio.channels.FileLock;
 import java.nio.channels.OverlappingFileLockException;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.util.List;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** The operating system's file system. */
 final class RealFileSystem implements FileSystem {
+    static final boolean WINDOWS = System.getProperty("os.name", "").startsWith("Windows");
+
     /** Further readers would only wait for the disk or for memory bandwidth. */
     private static final int READ_PARALLELISM = 2;
 
     private static final int ZERO_FILL_BYTES = 64 << 10;
+
+    /** Together two seconds, which outlasts the virus scan of a segment. */
+    private static final int MAX_SHARING_RETRIES = 200;
+
+    private static final long SHARING_RETRY_NANOS = 10_000_000;
 
     private final Predicate<IOException> spaceReclaimer;
 
@@ -85,12 +95,34 @@ final class RealFileSystem implements FileSystem {
 
     @Override
     public void delete(Path path) throws IOException {
-        Files.delete(path);
+        retryWhileInUse(() -> Files.delete(path));
     }
 
     @Override
     public void rename(Path source, Path target) throws IOException {
-        Files.move(source, target, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
+        retryWhileInUse(
+                () -> Files.move(source, target, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING));
+    }
+
+    private interface Operation {
+        void run() throws IOException;
+    }
+
+    /** On Windows, virus scanners and indexers briefly open new files, which then cannot be renamed or deleted. */
+    private static void retryWhileInUse(Operation operation) throws IOException {
+        for (int retries = 0; ; retries++) {
+            try {
+                operation.run();
+                return;
+            } catch (FileSystemException e) {
+                // A sharing violation has no exception class of its own.
+                boolean mayBeInUse = e instanceof AccessDeniedException || e.getClass() == FileSystemException.class;
+                if (!WINDOWS || !mayBeInUse || retries == MAX_SHARING_RETRIES) {
+                    throw e;
+                }
+                LockSupport.parkNanos(SHARING_RETRY_NANOS);
+            }
+        }
     }
 
     @Override
@@ -99,7 +131,15 @@ final class RealFileSystem implements FileSystem {
     }
 
     @Override
+    public boolean locksMappedFiles() {
+        return WINDOWS;
+    }
+
+    @Override
     public void syncDirectory(Path directory) throws IOException {
+        if (WINDOWS) {
+            return;
+        }
         try (FileChannel channel = FileChannel.open(directory, READ)) {
             try {
                 channel.force(true);
@@ -144,6 +184,9 @@ final class RealFileSystem implements FileSystem {
 
     @Override
     public MemorySegment allocateFileBacked(Path file, long bytes, Arena arena) throws IOException {
+        if (WINDOWS) {
+            return arena.allocate(bytes); // a mapped file would keep its name; the page file serves the same purpose
+        }
         try (FileChannel channel =
                 OwnerOnlyFiles.open(file, READ, WRITE, CREATE, TRUNCATE_EXISTING, StandardOpenOption.DELETE_ON_CLOSE)) {
             // Writing to a hole through the mapping would raise SIGBUS on a full disk.

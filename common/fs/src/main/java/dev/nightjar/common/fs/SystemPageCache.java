@@ -41,7 +41,7 @@ final class SystemPageCache implements PageCache {
 
     static PageCache create() {
         // On Windows, the JDK reports every page as absent.
-        return OS.startsWith("Windows") ? RESIDENT : new SystemPageCache();
+        return RealFileSystem.WINDOWS ? RESIDENT : new SystemPageCache();
     }
 
     static void updateEpoch() {

@@ -11,11 +11,14 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import dev.nightjar.common.fs.FileSystem.OpenMode;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class RealFileSystemTest {
     private static final Path FULL_DEVICE = Path.of("/dev/full");
@@ -41,6 +44,21 @@ class RealFileSystemTest {
                     .hasMessageContaining("/dev/full")
                     .hasMessageContaining("No space left on device");
         }
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "No space left on device, true",
+        "Disk quota exceeded, true",
+        "Disc quota exceeded, true",
+        "There is not enough space on the disk., true",
+        "The disk is full., true",
+        "Input/output error, false",
+        "Access is denied., false"
+    })
+    void full_disk_is_recognized_by_the_text_of_each_system(String reason, boolean full) {
+        assertThat(FileErrors.isOutOfSpace(new FileSystemException("file", null, reason)))
+                .isEqualTo(full);
     }
 
     @Test

@@ -8,6 +8,7 @@ import dev.nightjar.common.fs.FileHandle;
 import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.common.fs.FileSystem.OpenMode;
 import dev.nightjar.common.fs.ForwardingFileSystem;
+import dev.nightjar.common.fs.testing.TestFileSystems;
 import dev.nightjar.consensus.Consensus;
 import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.StateMachine;
@@ -88,7 +89,8 @@ public final class MemberDisks {
                 config.timing(),
                 config.limits(),
                 config.fsync(),
-                new ConsensusConfig.Environment(environment.nanoClock(), environment.logObserver(), files));
+                new ConsensusConfig.Environment(
+                        environment.nanoClock(), environment.logObserver(), TestFileSystems.of(files)));
     }
 
     /** Returns an object whose monitor blocks all I/O of the log. */

@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.alipay.sofa.jraft.NodeManager;
 import com.alipay.sofa.jraft.core.NodeImpl;
 import com.alipay.sofa.jraft.util.ByteBufferCollector;
+import com.alipay.sofa.jraft.util.SystemPropertyUtil;
 import java.lang.classfile.ClassFile;
 import java.lang.classfile.ClassModel;
 import java.lang.classfile.constantpool.FieldRefEntry;
@@ -66,6 +67,12 @@ class ReplacedClassesTest {
     @Test
     void buffers_are_not_cached() {
         assertThat(ByteBufferCollector.allocateByRecyclers(1).recycle()).isFalse();
+    }
+
+    @Test
+    void jraft_sees_the_operating_system_but_no_other_system_property() {
+        assertThat(SystemPropertyUtil.get("os.name", "")).isEqualTo(System.getProperty("os.name"));
+        assertThat(SystemPropertyUtil.get("user.dir", "hidden")).isEqualTo("hidden");
     }
 
     private static boolean exists(MemberRefEntry member) throws ClassNotFoundException {

@@ -6,6 +6,7 @@ package dev.nightjar.consensus.log;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.common.fs.testing.AlsoWithWindowsRules;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -17,6 +18,7 @@ import org.junit.jupiter.api.Test;
  * Injects power loss at every step of random operation sequences. Completed operations must survive; the interrupted
  * one may be applied fully, partly or not at all.
  */
+@AlsoWithWindowsRules
 class LogCrashTest {
     private static final int HISTORIES = 15;
     private static final int OPERATIONS = 30;

@@ -8,6 +8,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.common.fs.testing.AlsoWithWindowsRules;
+import dev.nightjar.common.fs.testing.TestFileSystems;
 import dev.nightjar.consensus.LogObserver;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -17,6 +19,7 @@ import java.util.Random;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+@AlsoWithWindowsRules
 class RaftLogTest {
     private final FaultyLogFileSystem files = new FaultyLogFileSystem();
 
@@ -80,7 +83,11 @@ class RaftLogTest {
             log.append(TestLogs.group(6, 4, 1));
         }
         List<Long> reported = new ArrayList<>();
-        RaftLog.open(files, TestLogs.DIRECTORY, TestLogs.options(), entry -> reported.add(entry.index()))
+        RaftLog.open(
+                        TestFileSystems.of(files),
+                        TestLogs.DIRECTORY,
+                        TestLogs.options(),
+                        entry -> reported.add(entry.index()))
                 .close();
         assertThat(reported).containsExactly(5L);
     }
@@ -205,7 +212,7 @@ class RaftLogTest {
     @Test
     void sequential_reads_are_prefetched_and_random_reads_are_not() throws Exception {
         LogOptions options = new LogOptions(4 << 20, true, System::nanoTime, LogObserver.NONE, Runnable::run);
-        try (RaftLog log = RaftLog.open(files, TestLogs.DIRECTORY, options, entry -> {})) {
+        try (RaftLog log = RaftLog.open(TestFileSystems.of(files), TestLogs.DIRECTORY, options, entry -> {})) {
             for (int i = 0; i < 100; i++) {
                 log.append(TestLogs.group(1 + 100L * i, 100, 1));
             }
@@ -244,7 +251,7 @@ class RaftLogTest {
             }
         };
         LogOptions options = new LogOptions(TestLogs.SEGMENT_BYTES, true, System::nanoTime, observer, Runnable::run);
-        FileSystem disk = FileSystem.real();
+        FileSystem disk = TestFileSystems.real();
         Path wal = directory.resolve("new").resolve("wal");
         disk.createDirectoriesDurably(wal);
         try (RaftLog log = RaftLog.open(disk, wal, options, entry -> {})) {

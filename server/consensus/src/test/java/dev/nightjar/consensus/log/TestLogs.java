@@ -7,6 +7,7 @@ package dev.nightjar.consensus.log;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.common.fs.testing.TestFileSystems;
 import dev.nightjar.consensus.LogObserver;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -30,7 +31,7 @@ final class TestLogs {
     }
 
     static RaftLog open(FileSystem files) throws IOException {
-        return RaftLog.open(files, DIRECTORY, options(), entry -> {});
+        return RaftLog.open(TestFileSystems.of(files), DIRECTORY, options(), entry -> {});
     }
 
     static LogRecord entry(long index, long term, String payload) {

@@ -7,6 +7,7 @@ package dev.nightjar.consensus.log;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.nightjar.common.fs.testing.AlsoWithWindowsRules;
 import dev.nightjar.consensus.LogCorruptException;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -17,6 +18,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /** Corrupts every byte of a segment with the groups {@code [1 2] [3 4 5] [6 7 8]}. */
+@AlsoWithWindowsRules
 class TornTailTest {
     private static final int GROUP_2 = 3;
     private static final int GROUP_3 = 6;

@@ -499,9 +499,9 @@ public final class MvccStore implements AutoCloseable {
     public void close() throws IOException {
         switchToWriteState();
         try {
-            writeState.close();
+            retired.forEach(this::free); // while the directory is still locked
         } finally {
-            retired.forEach(this::free);
+            writeState.close();
         }
     }
 
@@ -551,7 +551,7 @@ public final class MvccStore implements AutoCloseable {
             try {
                 old.discard();
             } catch (IOException e) {
-                LOG.atWarn().setCause(e).log("failed to close the files of a replaced store");
+                LOG.atWarn().setCause(e).log("failed to remove the files of a replaced store");
             }
             retired.remove(old);
         }

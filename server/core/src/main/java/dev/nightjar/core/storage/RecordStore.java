@@ -161,7 +161,10 @@ public interface RecordStore extends AutoCloseable {
      */
     void replaceWith(RecordStore replacement);
 
-    /** Unmaps and closes the files without writing or deleting anything, regardless of open snapshots. */
+    /**
+     * Unmaps and closes the files without writing anything, regardless of open snapshots. Deletes only obsolete files
+     * that could not be deleted while they were mapped.
+     */
     void discard() throws IOException;
 
     /** Makes all records durable and unmaps the files; snapshots that are still open fail from now on. */

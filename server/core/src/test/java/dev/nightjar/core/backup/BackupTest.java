@@ -16,6 +16,8 @@ import dev.nightjar.api.etcdserverpb.AlarmRequest;
 import dev.nightjar.api.etcdserverpb.AlarmType;
 import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.api.mvccpb.KeyValue;
+import dev.nightjar.common.fs.testing.AlsoWithWindowsRules;
+import dev.nightjar.common.fs.testing.TestFileSystems;
 import dev.nightjar.core.apply.Registries;
 import dev.nightjar.core.auth.AuthSnapshot;
 import dev.nightjar.core.auth.LoginListener;
@@ -47,6 +49,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /** A restored backup must equal the original store in keys, history and metadata. */
+@AlsoWithWindowsRules
 class BackupTest {
 
     private static final String VERSION = "3.7";
@@ -70,7 +73,7 @@ class BackupTest {
     }
 
     private SegmentLog.Options files(String name) {
-        return new SegmentLog.Options(disk, Path.of(name), 64 << 10, 7, Runnable::run);
+        return new SegmentLog.Options(TestFileSystems.of(disk), Path.of(name), 64 << 10, 7, Runnable::run);
     }
 
     private void commit() {

@@ -16,6 +16,8 @@ import static dev.nightjar.core.mvcc.StoreTestUtil.range;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.nightjar.common.fs.testing.AlsoWithWindowsRules;
+import dev.nightjar.common.fs.testing.TestFileSystems;
 import dev.nightjar.core.storage.FaultyFileSystem;
 import dev.nightjar.core.storage.RecordStore.PendingCheckpoint;
 import dev.nightjar.core.storage.log.SegmentLog;
@@ -29,6 +31,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Checkpoints on a file system that refuses some or all hard links. */
+@AlsoWithWindowsRules
 class CheckpointCopyTest {
     private static final Path COPY = Path.of("/copy");
 
@@ -59,7 +62,7 @@ class CheckpointCopyTest {
             try (PendingCheckpoint checkpoint = store.beginCheckpoint(COPY)) {
                 assertThat(files.list(COPY))
                         .as("nothing is copied on the apply thread")
-                        .hasSize(links);
+                        .hasSize(TestFileSystems.of(files).locksMappedFiles() ? 0 : links);
                 assertThat(checkpoint.bytesToCopy()).isPositive();
                 overwrite(store, 100);
                 store.compact(store.currentRevision());

@@ -20,6 +20,8 @@ import static dev.nightjar.core.mvcc.StoreTestUtil.text;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.nightjar.common.fs.testing.AlsoWithWindowsRules;
+import dev.nightjar.common.fs.testing.TestFileSystems;
 import dev.nightjar.core.mvcc.index.IndexCompaction;
 import dev.nightjar.core.mvcc.index.IndexScan;
 import dev.nightjar.core.storage.FaultyFileSystem;
@@ -35,6 +37,7 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
+@AlsoWithWindowsRules
 class CompactionTest {
 
     private final MemoryRecordStore records = new MemoryRecordStore();
@@ -118,7 +121,8 @@ class CompactionTest {
     @Test
     void merge_syncs_a_large_segment_incrementally() throws IOException {
         FaultyFileSystem files = new FaultyFileSystem();
-        SegmentLog.Options options = new SegmentLog.Options(files, Path.of("/store"), 32 << 20, 7, Runnable::run);
+        SegmentLog.Options options =
+                new SegmentLog.Options(TestFileSystems.of(files), Path.of("/store"), 32 << 20, 7, Runnable::run);
         try (MvccStore store = MvccStore.open(SegmentLog.open(options))) {
             String value = "v".repeat(4096);
             for (int i = 0; i < 10_000; i++) {
@@ -138,7 +142,8 @@ class CompactionTest {
     @Test
     void long_history_is_compacted_in_steps_that_a_snapshot_waits_for() throws IOException {
         FaultyFileSystem files = new FaultyFileSystem();
-        SegmentLog.Options options = new SegmentLog.Options(files, Path.of("/store"), 32 << 20, 7, Runnable::run);
+        SegmentLog.Options options =
+                new SegmentLog.Options(TestFileSystems.of(files), Path.of("/store"), 32 << 20, 7, Runnable::run);
         int changes = 20 * IndexCompaction.MAX_DROPPED_PER_STEP;
         try (MvccStore store = MvccStore.open(SegmentLog.open(options))) {
             for (int i = 0; i < changes; i++) {

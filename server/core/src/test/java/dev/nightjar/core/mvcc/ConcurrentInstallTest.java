@@ -10,7 +10,8 @@ import static dev.nightjar.core.mvcc.StoreTestUtil.put;
 import static dev.nightjar.core.mvcc.StoreTestUtil.putMany;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.common.fs.testing.AlsoWithWindowsRules;
+import dev.nightjar.common.fs.testing.TestFileSystems;
 import dev.nightjar.core.storage.log.SegmentLog;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -30,6 +31,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Reads a store on real files while Raft snapshots are installed. */
+@AlsoWithWindowsRules
 class ConcurrentInstallTest {
     private static final int KEYS = 2000;
     private static final int SNAPSHOTS = 12;
@@ -52,7 +54,7 @@ class ConcurrentInstallTest {
 
     private MvccStore open(String name) throws IOException {
         return MvccStore.open(SegmentLog.open(new SegmentLog.Options(
-                FileSystem.real(), directory.resolve(name), 1 << 18, name.hashCode(), Runnable::run)));
+                TestFileSystems.real(), directory.resolve(name), 1 << 18, name.hashCode(), Runnable::run)));
     }
 
     @AfterEach

@@ -7,7 +7,8 @@ package dev.nightjar.core.mvcc;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.common.fs.testing.AlsoWithWindowsRules;
+import dev.nightjar.common.fs.testing.TestFileSystems;
 import dev.nightjar.core.storage.log.SegmentLog;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -24,6 +25,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs readers, history scans and compaction concurrently with the writer, on real files. */
+@AlsoWithWindowsRules
 class ConcurrentReadTest {
 
     private static final byte[] ALL = {0};
@@ -42,7 +44,7 @@ class ConcurrentReadTest {
     @Test
     void readers_see_whole_revisions_only(@TempDir Path directory) throws Exception {
         SegmentLog log =
-                SegmentLog.open(new SegmentLog.Options(FileSystem.real(), directory, 1 << 17, 7, Runnable::run));
+                SegmentLog.open(new SegmentLog.Options(TestFileSystems.real(), directory, 1 << 17, 7, Runnable::run));
         try (ExecutorService threads = Executors.newFixedThreadPool(4);
                 MvccStore store = MvccStore.open(log)) {
             write(store, 0);

@@ -15,7 +15,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.common.fs.testing.AlsoWithWindowsRules;
+import dev.nightjar.common.fs.testing.TestFileSystems;
 import dev.nightjar.core.mvcc.Change.RetainedChanges;
 import dev.nightjar.core.mvcc.offline.StoreCheck;
 import dev.nightjar.core.mvcc.offline.StoreStats;
@@ -38,6 +39,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -48,6 +50,7 @@ import org.slf4j.LoggerFactory;
 
 /** Segments on real files are mapped exactly as long as the store or a reader needs them. */
 @Timeout(120)
+@AlsoWithWindowsRules
 class MappingLifetimeTest {
     private static final Logger LOG = LoggerFactory.getLogger(MappingLifetimeTest.class);
     private static final int KEYS = 200;
@@ -66,7 +69,7 @@ class MappingLifetimeTest {
     }
 
     private static MvccStore open(Path root, Executor background) throws IOException {
-        var options = new SegmentLog.Options(FileSystem.real(), root, 1 << 15, 7, background);
+        var options = new SegmentLog.Options(TestFileSystems.real(), root, 1 << 15, 7, background);
         return MvccStore.open(SegmentLog.open(options), background, WriteBatch.DEFAULT_LISTED_BYTES);
     }
 
@@ -133,11 +136,10 @@ class MappingLifetimeTest {
             compactAndMerge(store); // up to the cursor's revision, not past it
 
             assertThat(cursor.blocksCompaction()).isTrue();
-            assertThat(deletedFilesInUse()).isNotEmpty();
             assertThat(store.deletedBytes()).isPositive();
             assertCopies(cursor);
+            assertFreesFiles(cursor::close);
         }
-        assertThat(deletedFilesInUse()).isEmpty();
     }
 
     @Test
@@ -202,9 +204,7 @@ class MappingLifetimeTest {
             overwriteAndMerge();
             background.clear();
         }
-        assertThat(deletedFilesInUse()).isNotEmpty();
-        background.forEach(Runnable::run);
-        assertThat(deletedFilesInUse()).isEmpty();
+        assertFreesFiles(() -> background.forEach(Runnable::run));
     }
 
     @Test
@@ -229,10 +229,9 @@ class MappingLifetimeTest {
             try (RangeCursor cursor = store.cursor(all(), ResponseBudget.UNLIMITED)) {
                 store.install(checkpointOf(leader));
                 store.publish();
-                assertThat(deletedFilesInUse()).isNotEmpty();
                 assertCopies(cursor);
+                assertFreesFiles(cursor::close);
             }
-            assertThat(deletedFilesInUse()).isEmpty();
 
             Path stale = checkpointOf(leader);
             assertThatThrownBy(() -> store.install(stale)).isInstanceOf(IOException.class);
@@ -273,11 +272,11 @@ class MappingLifetimeTest {
         store.checkpoint(checkpoint);
         store.close();
 
-        assertThat(StoreStats.read(FileSystem.real(), directory).keys()).isEqualTo(KEYS);
-        assertThat(StoreCheck.check(FileSystem.real(), directory, _ -> {})).isPositive();
-        assertThat(StoreCheck.checkCheckpoint(FileSystem.real(), checkpoint, _ -> {}))
+        assertThat(StoreStats.read(TestFileSystems.real(), directory).keys()).isEqualTo(KEYS);
+        assertThat(StoreCheck.check(TestFileSystems.real(), directory, _ -> {})).isPositive();
+        assertThat(StoreCheck.checkCheckpoint(TestFileSystems.real(), checkpoint, _ -> {}))
                 .isPositive();
-        Checkpoint.check(FileSystem.real(), checkpoint);
+        Checkpoint.check(TestFileSystems.real(), checkpoint);
 
         assertThat(filesInUse()).isEmpty();
         open();
@@ -421,5 +420,19 @@ class MappingLifetimeTest {
 
     private List<String> deletedFilesInUse() throws IOException {
         return filesInUse().stream().filter(line -> line.endsWith("(deleted)")).toList();
+    }
+
+    /** Counts the files that take up space. Under Windows' rules, those that a reader retains still have a name. */
+    private long fileCount() throws IOException {
+        try (Stream<Path> all = Files.walk(directory)) {
+            return all.count() + deletedFilesInUse().size();
+        }
+    }
+
+    private void assertFreesFiles(Runnable release) throws IOException {
+        long before = fileCount();
+        release.run();
+        assertThat(fileCount()).isLessThan(before);
+        assertThat(deletedFilesInUse()).isEmpty();
     }
 }

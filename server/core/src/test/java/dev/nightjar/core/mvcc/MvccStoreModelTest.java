@@ -8,6 +8,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.nightjar.common.fs.testing.AlsoWithWindowsRules;
+import dev.nightjar.common.fs.testing.TestFileSystems;
 import dev.nightjar.core.mvcc.RangeQuery.RevisionFilter;
 import dev.nightjar.core.mvcc.RangeQuery.SortOrder;
 import dev.nightjar.core.mvcc.RangeQuery.SortTarget;
@@ -30,6 +32,7 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
 /** Applies random histories to the store and to {@link Model} and compares all results. */
+@AlsoWithWindowsRules
 class MvccStoreModelTest {
 
     private static final byte[] ALL = {0};
@@ -53,14 +56,20 @@ class MvccStoreModelTest {
     void segment_store_matches_the_model() throws Exception {
         FaultyFileSystem files = new FaultyFileSystem();
         files.writeShort(new Random(seed));
-        run(() -> SegmentLog.open(new SegmentLog.Options(files, Path.of("/store"), 4096, 7, Runnable::run)), 400);
+        run(
+                () -> SegmentLog.open(
+                        new SegmentLog.Options(TestFileSystems.of(files), Path.of("/store"), 4096, 7, Runnable::run)),
+                400);
     }
 
     @Test
     void store_restarted_from_index_snapshots_matches_the_model() throws Exception {
         FaultyFileSystem files = new FaultyFileSystem();
         snapshots = true;
-        run(() -> SegmentLog.open(new SegmentLog.Options(files, Path.of("/store"), 4096, 7, Runnable::run)), 600);
+        run(
+                () -> SegmentLog.open(
+                        new SegmentLog.Options(TestFileSystems.of(files), Path.of("/store"), 4096, 7, Runnable::run)),
+                600);
         assertThat(snapshotsWritten).isGreaterThan(5);
     }
 

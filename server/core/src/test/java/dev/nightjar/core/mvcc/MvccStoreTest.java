@@ -20,6 +20,7 @@ import static dev.nightjar.core.mvcc.StoreTestUtil.text;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.nightjar.common.fs.testing.AlsoWithWindowsRules;
 import dev.nightjar.core.mvcc.WriteTxn.DeleteResult;
 import dev.nightjar.core.mvcc.index.KeyBytes;
 import dev.nightjar.core.mvcc.rows.Rows;
@@ -38,6 +39,7 @@ import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 
+@AlsoWithWindowsRules
 class MvccStoreTest {
 
     private final MemoryRecordStore records = new MemoryRecordStore();

@@ -13,6 +13,7 @@ import static dev.nightjar.core.mvcc.StoreTestUtil.writeSnapshot;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.nightjar.common.fs.testing.AlsoWithWindowsRules;
 import dev.nightjar.core.storage.CorruptStoreException;
 import dev.nightjar.core.storage.FaultyFileSystem;
 import java.io.IOException;
@@ -23,6 +24,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /** Startup does not read the sealed segments that the index snapshot lists. */
+@AlsoWithWindowsRules
 class SealedSegmentStartupTest {
 
     private static final Path DATA = Path.of("/store/data-00000001");

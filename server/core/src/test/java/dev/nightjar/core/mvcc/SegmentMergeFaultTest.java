@@ -16,6 +16,7 @@ import static dev.nightjar.core.mvcc.StoreTestUtil.range;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.nightjar.common.fs.testing.AlsoWithWindowsRules;
 import dev.nightjar.core.storage.CorruptStoreException;
 import dev.nightjar.core.storage.FaultyFileSystem;
 import dev.nightjar.core.storage.log.SegmentLog;
@@ -28,6 +29,7 @@ import java.util.Random;
 import org.junit.jupiter.api.Test;
 
 /** Segment merges lose no data when the disk fails. */
+@AlsoWithWindowsRules
 class SegmentMergeFaultTest {
 
     private static final Path DATA = Path.of("/store/data-00000001");

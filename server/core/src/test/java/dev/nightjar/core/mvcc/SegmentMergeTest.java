@@ -23,6 +23,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.nightjar.common.fs.testing.AlsoWithWindowsRules;
 import dev.nightjar.core.mvcc.WriteTxn.DeleteResult;
 import dev.nightjar.core.mvcc.rows.Rows;
 import dev.nightjar.core.storage.FaultyFileSystem;
@@ -33,6 +34,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 /** Segment merges reclaim disk space. Segments are 4096 bytes in these tests. */
+@AlsoWithWindowsRules
 class SegmentMergeTest {
 
     private static final Path DATA = Path.of("/store/data-00000001");

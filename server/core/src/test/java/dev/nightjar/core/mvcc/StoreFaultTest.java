@@ -7,6 +7,7 @@ package dev.nightjar.core.mvcc;
 import static dev.nightjar.core.mvcc.StoreTestUtil.options;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.common.fs.testing.AlsoWithWindowsRules;
 import dev.nightjar.core.storage.FaultyFileSystem;
 import dev.nightjar.core.storage.StoreFailedException;
 import dev.nightjar.core.storage.log.SegmentLog;
@@ -23,6 +24,7 @@ import org.junit.jupiter.api.Test;
  * Runs random writes, maintenance and checkpoints on a disk that can fail at any operation. The store must recover to
  * the state after some batch, lose no durable batch, and match the model.
  */
+@AlsoWithWindowsRules
 class StoreFaultTest {
 
     private static final int ROUNDS = Integer.getInteger("nightjar.rounds", 200);
@@ -206,7 +208,8 @@ class StoreFaultTest {
                 store.checkpoint(target);
                 complete.put(target, batches.size());
             } catch (IOException e) {
-                assertThat(e).hasMessageMatching(".*(No space left on device|Input/output error).*");
+                assertThat(e)
+                        .hasMessageMatching(".*(No space left on device|not enough free space|Input/output error).*");
             }
         }
 

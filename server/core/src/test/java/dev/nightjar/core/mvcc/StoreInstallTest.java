@@ -9,6 +9,7 @@ import static dev.nightjar.core.mvcc.StoreTestUtil.options;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.nightjar.common.fs.testing.AlsoWithWindowsRules;
 import dev.nightjar.core.storage.FaultyFileSystem;
 import dev.nightjar.core.storage.StoreFailedException;
 import dev.nightjar.core.storage.log.SegmentLog;
@@ -23,6 +24,7 @@ import org.junit.jupiter.api.Test;
  * its old state or the snapshot's, and reads in progress must complete on the old state.
  */
 @Tag("full")
+@AlsoWithWindowsRules
 class StoreInstallTest {
 
     private static final int ROUNDS = Integer.getInteger("nightjar.rounds", 60);

@@ -12,6 +12,7 @@ import static dev.nightjar.core.mvcc.StoreTestUtil.put;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.common.fs.testing.TestFileSystems;
 import dev.nightjar.core.storage.FaultyFileSystem;
 import dev.nightjar.core.storage.log.SegmentLog;
 import java.io.IOException;
@@ -35,7 +36,7 @@ public final class StoreTestUtil {
     }
 
     public static SegmentLog.Options options(FaultyFileSystem files, String directory) {
-        return new SegmentLog.Options(files, Path.of(directory), 4096, 7, Runnable::run);
+        return new SegmentLog.Options(TestFileSystems.of(files), Path.of(directory), 4096, 7, Runnable::run);
     }
 
     public static RangeQuery all() {

@@ -5,6 +5,8 @@
 package dev.nightjar.server.node;
 
 import dev.nightjar.api.etcdserverpb.Member;
+import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.common.fs.testing.TestFileSystems;
 import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.core.ApiError;
@@ -18,6 +20,7 @@ import dev.nightjar.server.node.datadir.MemberDisk;
 import dev.nightjar.server.node.datadir.UnusableFilesException;
 import dev.nightjar.wire.EventLoops;
 import io.netty.channel.EventLoop;
+import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -27,6 +30,8 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.function.BooleanSupplier;
+import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 
@@ -45,7 +50,7 @@ public final class ThreeNodeCluster implements AutoCloseable {
     private final Map<MemberId, Node> running = new ConcurrentSkipListMap<>();
 
     public ThreeNodeCluster(Path directory) throws UnusableFilesException {
-        this(directory, MemberDisk.REAL);
+        this(directory, disk(TestFileSystems::real));
     }
 
     ThreeNodeCluster(Path directory, MemberDisk disk) throws UnusableFilesException {
@@ -57,6 +62,21 @@ public final class ThreeNodeCluster implements AutoCloseable {
         for (MemberId member : ALL) {
             node(member).publish(List.of()).join();
         }
+    }
+
+    /** Returns a disk that stores the log and the store in the same way. */
+    static MemberDisk disk(Function<Predicate<IOException>, FileSystem> files) {
+        return new MemberDisk() {
+            @Override
+            public FileSystem log(Predicate<IOException> spaceReclaimer) {
+                return files.apply(spaceReclaimer);
+            }
+
+            @Override
+            public FileSystem store(Predicate<IOException> spaceReclaimer) {
+                return files.apply(spaceReclaimer);
+            }
+        };
     }
 
     void start(MemberId member) throws UnusableFilesException {

@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import dev.nightjar.api.etcdserverpb.PutRequest;
+import dev.nightjar.common.fs.testing.AlsoWithWindowsRules;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.CommandType;
@@ -40,6 +41,7 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Timeout(300)
 @Tag("full")
+@AlsoWithWindowsRules
 final class ThreeNodeClusterTest {
     private static final int WRITES = 300;
     private static final int ROUNDS = 4;

@@ -5,12 +5,13 @@
 package com.alipay.sofa.jraft.util;
 
 import java.util.Map;
+import java.util.Objects;
 import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Replaces JRaft's system properties with fixed values. An embedded server must not set system properties, and any that
- * are set are meant for the host's own copy of JRaft.
+ * are set are meant for the host's own copy of JRaft. The properties that describe the operating system are passed on.
  */
 @NullMarked
 public final class SystemPropertyUtil {
@@ -21,11 +22,11 @@ public final class SystemPropertyUtil {
     private SystemPropertyUtil() {}
 
     public static @Nullable String get(String key) {
-        return null;
+        return key.startsWith("os.") ? System.getProperty(key) : null;
     }
 
     public static String get(String key, String defaultValue) {
-        return defaultValue;
+        return Objects.requireNonNullElse(get(key), defaultValue);
     }
 
     public static boolean getBoolean(String key, boolean defaultValue) {

@@ -16,6 +16,7 @@ import dev.nightjar.common.fs.FileHandle;
 import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.consensus.LostStateException;
 import dev.nightjar.consensus.jraft.rpc.PeerMessages;
+import java.io.File;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -55,7 +56,7 @@ public final class SnapshotFiles {
                     directories.add(path);
                 } else if (!Files.isHidden(path)) { // left by other software, such as .DS_Store
                     table.addFilesBuilder()
-                            .setName(snapshot.relativize(path).toString())
+                            .setName(snapshot.relativize(path).toString().replace(File.separatorChar, '/'))
                             .setMeta(describe(path, meta));
                 }
             }

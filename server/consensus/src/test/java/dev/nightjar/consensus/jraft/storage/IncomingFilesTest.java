@@ -7,7 +7,8 @@ package dev.nightjar.consensus.jraft.storage;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.common.fs.testing.AlsoWithWindowsRules;
+import dev.nightjar.common.fs.testing.TestFileSystems;
 import dev.nightjar.consensus.jraft.rpc.PeerMessages;
 import dev.nightjar.consensus.jraft.storage.IncomingFiles.RemoteFile;
 import java.io.IOException;
@@ -23,6 +24,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
+@AlsoWithWindowsRules
 final class IncomingFilesTest {
     private static final int CHUNK_BYTES = PeerMessages.MAX_CHUNK_BYTES;
 
@@ -35,7 +37,7 @@ final class IncomingFilesTest {
     IncomingFilesTest(@TempDir Path snapshots) throws IOException {
         new Random(1).nextBytes(content);
         directory = snapshots.resolve("incoming");
-        incoming = new IncomingFiles(FileSystem.real(), snapshots, true);
+        incoming = new IncomingFiles(TestFileSystems.real(), snapshots, true);
         assertThat(incoming.prepare(List.of(file))).isEqualTo(content.length);
     }
 

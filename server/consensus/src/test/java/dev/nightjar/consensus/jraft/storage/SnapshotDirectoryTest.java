@@ -17,6 +17,8 @@ import com.alipay.sofa.jraft.storage.snapshot.SnapshotWriter;
 import dev.nightjar.common.fs.FileHandle;
 import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.common.fs.ForwardingFileSystem;
+import dev.nightjar.common.fs.testing.AlsoWithWindowsRules;
+import dev.nightjar.common.fs.testing.TestFileSystems;
 import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.LogObserver;
 import dev.nightjar.consensus.MemberId;
@@ -37,6 +39,7 @@ import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+@AlsoWithWindowsRules
 class SnapshotDirectoryTest {
 
     private static final String FILE = "nested/data";
@@ -152,7 +155,7 @@ class SnapshotDirectoryTest {
         SnapshotDirectory follower = open(home, disk);
         save(follower, disk, OLD_INDEX);
         var _ = disk.takeImages();
-        try (SnapshotReader offered = offer(FileSystem.real())) {
+        try (SnapshotReader offered = offer(TestFileSystems.real())) {
             download(follower, offered);
 
             List<Map<Path, byte[]>> images = disk.takeImages();
@@ -176,7 +179,7 @@ class SnapshotDirectoryTest {
     @Test
     void leader_reads_chunks_through_its_file_system() throws Exception {
         List<Path> read = new ArrayList<>();
-        FileSystem files = new ForwardingFileSystem(FileSystem.real()) {
+        FileSystem files = new ForwardingFileSystem(TestFileSystems.real()) {
             @Override
             public FileHandle open(Path path, OpenMode mode) throws IOException {
                 if (mode == OpenMode.READ) {
@@ -186,18 +189,18 @@ class SnapshotDirectoryTest {
             }
         };
         try (SnapshotReader offered = offer(files)) {
-            download(open(directory.resolve("follower"), FileSystem.real()), offered);
+            download(open(directory.resolve("follower"), TestFileSystems.real()), offered);
             assertThat(read).contains(Path.of(offered.getPath(), FILE));
         }
     }
 
     @Test
     void outdated_snapshot_is_kept_until_its_last_reader_is_closed() throws IOException {
-        SnapshotDirectory snapshots = open(directory, FileSystem.real());
-        save(snapshots, FileSystem.real(), OLD_INDEX);
+        SnapshotDirectory snapshots = open(directory, TestFileSystems.real());
+        save(snapshots, TestFileSystems.real(), OLD_INDEX);
         SnapshotReader first = requireNonNull(snapshots.open());
         SnapshotReader second = requireNonNull(snapshots.open());
-        save(snapshots, FileSystem.real(), NEW_INDEX);
+        save(snapshots, TestFileSystems.real(), NEW_INDEX);
         first.close();
         first.close();
         assertThat(SnapshotFiles.list(directory)).hasSize(2);

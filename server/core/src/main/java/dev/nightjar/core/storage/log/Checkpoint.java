@@ -125,6 +125,10 @@ public record Checkpoint(long endPosition, FrameInfo last) {
     }
 
     private static void linkOrCopy(FileSystem files, Path target, Path source) throws IOException {
+        if (files.locksMappedFiles()) {
+            copy(files, target, source);
+            return;
+        }
         try {
             files.link(target, source);
         } catch (IOException linkFailure) {

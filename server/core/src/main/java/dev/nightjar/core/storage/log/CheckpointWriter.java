@@ -19,7 +19,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Writes a {@link Checkpoint}. The constructor fixes its content and hard-links the files, which is fast enough for the
- * apply thread. Where the file system refuses links, {@link #step} copies the segments instead. Not thread-safe.
+ * apply thread. Where the file system refuses links, or could not delete them while the store has the segments mapped,
+ * {@link #step} copies the segments instead. Not thread-safe.
  *
  * <p>Copies are read from the mappings of a retained table, so a merge may delete their sources meanwhile, and
  * preallocated space is not copied. They omit the index snapshot, which is only an optimization.
@@ -61,7 +62,7 @@ final class CheckpointWriter implements RecordStore.PendingCheckpoint {
         for (int i = 0; i < active; i++) {
             uncopied.add(table.get(i));
         }
-        this.linkFailure = link(indexSnapshots);
+        this.linkFailure = files.locksMappedFiles() ? null : link(indexSnapshots);
         this.bytesToCopy = uncopied.stream().mapToLong(Segment::end).sum();
     }
 
@@ -83,7 +84,7 @@ final class CheckpointWriter implements RecordStore.PendingCheckpoint {
         }
     }
 
-    /** Returns why a file could not be linked, or null if all were. */
+    /** Returns why a file could not be linked, or null if no attempt failed. */
     @Nullable
     IOException linkFailure() {
         return linkFailure;

@@ -180,24 +180,32 @@ final class Recovery {
     private Result run(@Nullable SnapshotHeader indexSnapshot, Executor background) throws IOException {
         boolean complete = false;
         List<SegmentName> names = names(files, directory);
-        try (SegmentScanner scans = new SegmentScanner(files, directory, names, indexSnapshot, background)) {
+        try {
             int nextFileId = 1;
             for (SegmentName name : names) {
                 nextFileId = Math.max(nextFileId, name.fileId() + 1);
             }
             Damage damage = null;
-            for (int i = 0; i < names.size() && damage == null; i++) {
-                SegmentName name = names.get(i);
-                if (!segments.isEmpty()
-                        && name.firstSequence() <= segments.getLast().header().lastSequence()) {
-                    scans.skip();
-                    replaced.add(name);
-                    continue;
+            int scanned = 0;
+            try (SegmentScanner scans = new SegmentScanner(files, directory, names, indexSnapshot, background)) {
+                while (scanned < names.size() && damage == null) {
+                    SegmentName name = names.get(scanned++);
+                    if (!segments.isEmpty()
+                            && name.firstSequence()
+                                    <= segments.getLast().header().lastSequence()) {
+                        scans.skip();
+                        replaced.add(name);
+                    } else {
+                        damage = load(scans.next());
+                    }
                 }
-                damage = load(scans.next());
-                if (damage != null) {
-                    repair(damage, names.subList(i, names.size()));
-                }
+            }
+            // Windows requires that the files to delete are closed, and that the one to truncate is not mapped yet.
+            if (damage != null) {
+                repair(damage, names.subList(scanned - 1, names.size()));
+            }
+            for (Segment segment : segments) {
+                segment.mapWritten();
             }
             Result result = new Result(List.copyOf(segments), last, nextFileId, List.of());
             complete = true;
@@ -246,7 +254,6 @@ final class Recovery {
             throw new CorruptStoreException(
                     scan.path(), segment.end(), flaw == null ? "the end is missing" : flaw.description());
         }
-        segment.mapWritten();
         return flaw == null ? null : damage(segment, flaw.offset(), flaw.description());
     }
 

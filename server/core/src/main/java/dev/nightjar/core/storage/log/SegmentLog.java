@@ -87,6 +87,9 @@ public final class SegmentLog implements RecordStore {
     /** Whether this log came from {@link #openReplacement} and is not yet current. Confined to the apply thread. */
     private boolean isPendingReplacement;
 
+    /** Whether this log was replaced, but its files cannot be deleted while they are mapped. */
+    private volatile boolean deleteOnDiscard;
+
     /**
      * Settings of a log.
      *
@@ -210,6 +213,7 @@ public final class SegmentLog implements RecordStore {
     public static void restore(Options options, Path checkpoint) throws IOException {
         try (StoreDirectory directory = StoreDirectory.open(options.files, options.directory)) {
             directory.switchTo(Checkpoint.linkInto(options.files, checkpoint, directory));
+            directory.deleteStale();
         }
     }
 
@@ -508,6 +512,11 @@ public final class SegmentLog implements RecordStore {
             next.isPendingReplacement = false;
             syncer.markReplaced();
             segments.closeFiles();
+            if (options.files.locksMappedFiles()) {
+                deleteOnDiscard = true;
+            } else {
+                directory.deleteStale(segments.dataDirectory());
+            }
         } catch (IOException e) {
             throw syncer.fail("snapshot install", e);
         } finally {
@@ -542,6 +551,10 @@ public final class SegmentLog implements RecordStore {
     public void discard() throws IOException {
         try (IndexSnapshotReader _ = indexSnapshot) {
             segments.close();
+        }
+        if (deleteOnDiscard) {
+            deleteOnDiscard = false;
+            directory.deleteStale(segments.dataDirectory());
         }
     }
 

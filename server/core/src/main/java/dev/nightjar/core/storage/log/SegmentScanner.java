@@ -100,7 +100,7 @@ final class SegmentScanner implements AutoCloseable {
             if (!SegmentName.of(header).equals(name)) {
                 return invalidHeader(name, path, "the segment header belongs to " + SegmentName.of(header));
             }
-            Segment candidate = new Segment(header, path, file);
+            Segment candidate = new Segment(files, header, path, file);
             SealedSegment known = indexSnapshot == null || indexSnapshot.storeId() != header.storeId()
                     ? null
                     : indexSnapshot.sealed().get(header.fileId());

@@ -25,7 +25,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The locked directory of a store. Not thread-safe.
+ * The locked directory of a store. Not thread-safe, except for {@link #deleteStale(Path)}.
  *
  * <pre>
  *   LOCK            locked while the store is open
@@ -51,7 +51,7 @@ final class StoreDirectory implements AutoCloseable {
     private final FileSystem files;
     private final Path root;
     private final Closeable lock;
-    private @Nullable Path data;
+    private volatile @Nullable Path data;
 
     private StoreDirectory(FileSystem files, Path root, Closeable lock) {
         this.files = files;
@@ -74,6 +74,11 @@ final class StoreDirectory implements AutoCloseable {
 
     private void load() throws IOException {
         data = currentData(files, root);
+        deleteStale();
+    }
+
+    /** Deletes all data directories but the current one. */
+    void deleteStale() throws IOException {
         for (String name : files.list(root)) {
             Path path = root.resolve(name);
             if (DATA_NAME.matcher(name).matches() && !path.equals(data)) {
@@ -223,16 +228,12 @@ final class StoreDirectory implements AutoCloseable {
         return next;
     }
 
-    /** Makes {@code next} the current data directory and deletes the previous one. Its files must be durable. */
+    /** Makes {@code next} the current data directory. Its files must be durable. */
     void switchTo(Path next) throws IOException {
-        Path before = data;
         files.syncDirectory(next);
         files.syncDirectory(root);
         TextFile.write(files, root.resolve(FORMAT), KIND, Map.of(DATA, String.valueOf(next.getFileName())));
         data = next;
-        if (before != null) {
-            deleteStale(before);
-        }
     }
 
     @Override

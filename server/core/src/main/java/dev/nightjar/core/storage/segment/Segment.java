@@ -83,6 +83,7 @@ public final class Segment implements StoredRecord.Source {
 
     private final BlockChecksums blocks = new BlockChecksums();
     private final PageCache pages;
+    private final boolean truncatableWhileMapped;
 
     // The last read from disk. A race affects only the size of the next one.
     private volatile long loadedFrom;
@@ -90,7 +91,8 @@ public final class Segment implements StoredRecord.Source {
 
     private volatile Consumer<CorruptStoreException> corruptionListener = finding -> {};
 
-    public Segment(SegmentHeader header, Path path, FileHandle file) {
+    public Segment(FileSystem files, SegmentHeader header, Path path, FileHandle file) {
+        this.truncatableWhileMapped = !files.locksMappedFiles();
         this.header = header;
         this.path = path;
         this.file = file;
@@ -108,7 +110,7 @@ public final class Segment implements StoredRecord.Source {
         boolean created = false;
         try {
             file.writeFully(header.encode(), 0);
-            Segment segment = new Segment(header, path, file);
+            Segment segment = new Segment(files, header, path, file);
             created = true;
             return segment;
         } finally {
@@ -252,7 +254,7 @@ public final class Segment implements StoredRecord.Source {
         return Objects.requireNonNull(mapping);
     }
 
-    /** Durably truncates the file. For recovery only, as there must be no readers. */
+    /** Durably truncates the file. For recovery only, before the file is mapped. */
     public void truncate(long offset) throws IOException {
         FileHandle target = requireFile();
         target.setSize(offset);
@@ -292,13 +294,16 @@ public final class Segment implements StoredRecord.Source {
         }
     }
 
-    /** Trims preallocated space, syncs and closes the file. The mapping stays. */
+    /**
+     * Trims preallocated space, syncs and closes the file. The mapping stays. Where that prevents trimming, the zeros
+     * remain until the segment is merged.
+     */
     public void seal() throws IOException {
         FileHandle target = file;
         if (target == null) {
             return;
         }
-        if (target.size() != end) {
+        if (truncatableWhileMapped && target.size() != end) {
             target.setSize(end);
             target.sync();
         } else {

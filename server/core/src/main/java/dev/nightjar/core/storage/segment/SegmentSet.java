@@ -12,16 +12,17 @@ import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Deque;
 import java.util.Iterator;
 import java.util.List;
-import java.util.Queue;
-import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.ConcurrentLinkedDeque;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -58,7 +59,7 @@ public final class SegmentSet {
         segments.forEach(segment -> segment.onCorruption(corruptionListener));
         this.files = files;
         this.dataDirectory = dataDirectory;
-        this.unmapper = new Unmapper(background);
+        this.unmapper = new Unmapper(files, background);
         this.table = new SegmentTable(segments, List.of(), unmapper::onTableReleased);
         this.nextFileId = new AtomicInteger(nextFileId);
     }
@@ -125,7 +126,7 @@ public final class SegmentSet {
         SegmentTable before;
         synchronized (this) {
             before = publish(SegmentTable::copy);
-            unmapper.add(oldMapping, earlierWith(full), 0);
+            unmapper.add(oldMapping, earlierWith(full), 0, null);
         }
         before.close();
     }
@@ -145,7 +146,8 @@ public final class SegmentSet {
             if (!after.contains(segment)) {
                 List<SegmentTable> tables = earlierWith(segment);
                 tables.forEach(each -> each.markFileDeleted(segment));
-                unmapper.add(segment.mapping(), tables, segment.end());
+                unmapper.add(
+                        segment.mapping(), tables, segment.end(), files.locksMappedFiles() ? segment.path() : null);
             }
         }
         return before;
@@ -175,12 +177,17 @@ public final class SegmentSet {
         publish(before -> before.replace(sources, merged)).close();
     }
 
-    /** Deletes the sources of a merge, once the index no longer points to them. */
+    /**
+     * Deletes the sources of a merge, once the index no longer points to them. Where mapped files cannot be deleted,
+     * that happens after their last reader has finished.
+     */
     public void retire(List<Segment> sources) throws IOException {
         publish(SegmentTable::withoutRetired).close();
         unmapper.unmapUnused();
-        for (Segment segment : sources) {
-            files.delete(segment.path());
+        if (!files.locksMappedFiles()) {
+            for (Segment segment : sources) {
+                files.delete(segment.path());
+            }
         }
     }
 
@@ -211,12 +218,18 @@ public final class SegmentSet {
     private static final class Unmapper {
         private static final Logger LOG = LoggerFactory.getLogger(Unmapper.class);
 
-        private record Obsolete(Arena mapping, List<SegmentTable> tables, long diskBytes) {}
+        private record Obsolete(
+                Arena mapping,
+                List<SegmentTable> tables,
+                long diskBytes,
+                @Nullable Path file) {}
 
+        private final FileSystem files;
         private final Executor background;
-        private final Queue<Obsolete> obsolete = new ConcurrentLinkedQueue<>();
+        private final Deque<Obsolete> obsolete = new ConcurrentLinkedDeque<>();
 
-        Unmapper(Executor background) {
+        Unmapper(FileSystem files, Executor background) {
+            this.files = files;
             this.background = background;
         }
 
@@ -224,9 +237,10 @@ public final class SegmentSet {
          * Takes over a mapping that only readers of the given tables can still use.
          *
          * @param diskBytes the disk space that unmapping frees
+         * @param file the file to delete afterwards, if any
          */
-        void add(Arena mapping, List<SegmentTable> tables, long diskBytes) {
-            obsolete.add(new Obsolete(mapping, tables, diskBytes));
+        void add(Arena mapping, List<SegmentTable> tables, long diskBytes, @Nullable Path file) {
+            obsolete.add(new Obsolete(mapping, tables, diskBytes, file));
         }
 
         long diskBytes() {
@@ -255,11 +269,23 @@ public final class SegmentSet {
         }
 
         private synchronized void unmapIf(Predicate<Obsolete> due) {
-            for (Iterator<Obsolete> all = obsolete.iterator(); all.hasNext(); ) {
+            List<Path> unused = new ArrayList<>();
+            // Newest first: once a file's last mapping is due, so are its earlier ones.
+            for (Iterator<Obsolete> all = obsolete.descendingIterator(); all.hasNext(); ) {
                 Obsolete next = all.next();
                 if (due.test(next)) {
                     Segment.unmap(next.mapping);
                     all.remove();
+                    if (next.file != null) {
+                        unused.add(next.file);
+                    }
+                }
+            }
+            for (Path file : unused) {
+                try {
+                    files.delete(file);
+                } catch (IOException e) {
+                    LOG.warn("failed to delete an obsolete segment, which the next start will do: {}", e.toString());
                 }
             }
         }

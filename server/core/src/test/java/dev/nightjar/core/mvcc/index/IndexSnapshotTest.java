@@ -19,6 +19,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.common.fs.FileSystem.OpenMode;
+import dev.nightjar.common.fs.testing.AlsoWithWindowsRules;
+import dev.nightjar.common.fs.testing.TestFileSystems;
 import dev.nightjar.core.mvcc.KvView;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.RangeQuery;
@@ -36,6 +38,7 @@ import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 
+@AlsoWithWindowsRules
 class IndexSnapshotTest {
 
     private static final Path DATA = Path.of("/store/data-00000001");
@@ -131,8 +134,8 @@ class IndexSnapshotTest {
 
     @Test
     void snapshot_of_another_store_is_ignored() throws IOException {
-        try (MvccStore other = MvccStore.open(
-                SegmentLog.open(new SegmentLog.Options(files, Path.of("/other"), 4096, 8, Runnable::run)))) {
+        try (MvccStore other = MvccStore.open(SegmentLog.open(
+                new SegmentLog.Options(TestFileSystems.of(files), Path.of("/other"), 4096, 8, Runnable::run)))) {
             putMany(other, 20, "other");
             writeSnapshot(other);
         }
@@ -330,10 +333,13 @@ class IndexSnapshotTest {
             store.checkpoint(copy);
         }
         SegmentLog.restore(options(files, "/restored"), copy);
-        try (SegmentLog log = log(files, "/restored");
-                IndexSnapshotReader snapshot = snapshot(log)) {
-            log.replay((address, record) -> assertThat(record.type().isChange()).isFalse());
-            assertThat(snapshot.next()).isNotNull();
+        if (!TestFileSystems.of(files).locksMappedFiles()) { // a checkpoint that is copied omits it
+            try (SegmentLog log = log(files, "/restored");
+                    IndexSnapshotReader snapshot = snapshot(log)) {
+                log.replay((address, record) ->
+                        assertThat(record.type().isChange()).isFalse());
+                assertThat(snapshot.next()).isNotNull();
+            }
         }
         try (MvccStore store = MvccStore.open(log(files, "/restored"))) {
             assertThat(store.keyCount()).isEqualTo(300);

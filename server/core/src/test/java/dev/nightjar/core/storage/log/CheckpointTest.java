@@ -12,6 +12,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.common.fs.FileHandle;
 import dev.nightjar.common.fs.FileSystem.OpenMode;
+import dev.nightjar.common.fs.testing.AlsoWithWindowsRules;
+import dev.nightjar.common.fs.testing.TestFileSystems;
 import dev.nightjar.core.storage.FaultyFileSystem;
 import dev.nightjar.core.storage.FrameInfo;
 import dev.nightjar.core.storage.segment.SegmentHeader;
@@ -21,6 +23,7 @@ import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
+@AlsoWithWindowsRules
 class CheckpointTest {
 
     private final FaultyFileSystem files = new FaultyFileSystem();
@@ -51,7 +54,8 @@ class CheckpointTest {
             assertThat(readAll(log)).hasSize(before.size() + 1);
         }
         // Writes after the restore did not modify the checkpoint.
-        SegmentLog.restore(new SegmentLog.Options(files, Path.of("/third"), 2048, 9, Runnable::run), copy);
+        SegmentLog.restore(
+                new SegmentLog.Options(TestFileSystems.of(files), Path.of("/third"), 2048, 9, Runnable::run), copy);
     }
 
     @Test
@@ -111,7 +115,7 @@ class CheckpointTest {
     }
 
     private static SegmentLog.Options other(FaultyFileSystem files) {
-        return new SegmentLog.Options(files, Path.of("/other"), 2048, 8, Runnable::run);
+        return new SegmentLog.Options(TestFileSystems.of(files), Path.of("/other"), 2048, 8, Runnable::run);
     }
 
     private static void assertRestoreFails(FaultyFileSystem files, Path copy) throws IOException {
@@ -126,6 +130,6 @@ class CheckpointTest {
     }
 
     private SegmentLog.Options options() {
-        return new SegmentLog.Options(files, Path.of("/store"), 2048, 7, Runnable::run);
+        return new SegmentLog.Options(TestFileSystems.of(files), Path.of("/store"), 2048, 7, Runnable::run);
     }
 }

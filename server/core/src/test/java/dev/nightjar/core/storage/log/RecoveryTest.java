@@ -13,6 +13,8 @@ import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import dev.nightjar.common.fs.FileHandle;
 import dev.nightjar.common.fs.FileSystem.OpenMode;
+import dev.nightjar.common.fs.testing.AlsoWithWindowsRules;
+import dev.nightjar.common.fs.testing.TestFileSystems;
 import dev.nightjar.core.storage.CorruptStoreException;
 import dev.nightjar.core.storage.FaultyFileSystem;
 import dev.nightjar.core.storage.FrameFormat;
@@ -27,6 +29,7 @@ import java.util.Queue;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 
+@AlsoWithWindowsRules
 class RecoveryTest {
 
     private static final Path STORE = Path.of("/store");
@@ -122,8 +125,9 @@ class RecoveryTest {
             append(log, 3, "b", "x".repeat(Segment.PREALLOCATION_BYTES));
             assertThat(files.content(segment)).hasSize((int) segmentBytes);
         }
-        assertThat(files.content(DATA.resolve(files.list(DATA).getFirst())))
-                .hasSizeLessThan(Segment.PREALLOCATION_BYTES + 1000);
+        int length = files.content(DATA.resolve(files.list(DATA).getFirst())).length;
+        boolean trimmed = length < Segment.PREALLOCATION_BYTES + 1000;
+        assertThat(trimmed).isEqualTo(!TestFileSystems.of(files).locksMappedFiles());
     }
 
     @Test
@@ -139,7 +143,7 @@ class RecoveryTest {
             Path segment = DATA.resolve(name);
             boolean last = name.equals(names.getLast());
             // The last frame only records the synced position, so losing it loses no data.
-            int length = files.content(segment).length - (last ? FrameFormat.HEADER_BYTES : 0);
+            int length = writtenLength(segment) - (last ? FrameFormat.HEADER_BYTES : 0);
             for (int pos = 0; pos < length; pos++) {
                 FaultyFileSystem damaged = files.copy();
                 damaged.flip(segment, pos, 1 << (pos % 8));
@@ -151,6 +155,16 @@ class RecoveryTest {
                 assertThat(failure).hasMessageContaining(name).hasMessageContaining("offset " + failure.offset());
             }
         }
+    }
+
+    /** Returns the length of a file without the preallocated zeros that remain under Windows' rules. */
+    private int writtenLength(Path segment) throws IOException {
+        byte[] content = files.content(segment);
+        int length = content.length;
+        while (TestFileSystems.of(files).locksMappedFiles() && content[length - 1] == 0) {
+            length--;
+        }
+        return length;
     }
 
     @Test
@@ -217,7 +231,8 @@ class RecoveryTest {
         long revision = 1;
         for (int restart = 0; restart < 4; restart++) {
             Queue<Runnable> background = new ArrayDeque<>();
-            SegmentLog log = SegmentLog.open(new SegmentLog.Options(disk, STORE, 1500, 7, background::add));
+            SegmentLog log =
+                    SegmentLog.open(new SegmentLog.Options(TestFileSystems.of(disk), STORE, 1500, 7, background::add));
             long durable = log.last().appliedIndex();
             assertThat(log.last().revision())
                     .isEqualTo(log.last().appliedIndex() == 0 ? 1 : log.last().appliedIndex());
@@ -263,7 +278,8 @@ class RecoveryTest {
                 assertThat(readAll(again)).hasSize(8);
                 append(again, 10, "more", "value");
             }
-            SegmentLog.Options other = new SegmentLog.Options(after, Path.of("/other"), 1500, 8, Runnable::run);
+            SegmentLog.Options other =
+                    new SegmentLog.Options(TestFileSystems.of(after), Path.of("/other"), 1500, 8, Runnable::run);
             SegmentLog.restore(other, copy);
             try (SegmentLog restored = SegmentLog.open(other)) {
                 assertThat(readAll(restored)).as("seed %d", seed).hasSize(8);
@@ -287,7 +303,8 @@ class RecoveryTest {
             disk.setFreeBytes(budget);
             boolean restored = false;
             try {
-                SegmentLog.restore(new SegmentLog.Options(disk, STORE, 1500, 7, Runnable::run), copy);
+                SegmentLog.restore(
+                        new SegmentLog.Options(TestFileSystems.of(disk), STORE, 1500, 7, Runnable::run), copy);
                 restored = true;
             } catch (IOException e) {
                 assertThat(e).hasMessageContaining("No space left");
@@ -321,6 +338,7 @@ class RecoveryTest {
     }
 
     private static SegmentLog open(FaultyFileSystem files, long segmentBytes) throws IOException {
-        return SegmentLog.open(new SegmentLog.Options(files, STORE, segmentBytes, 7, Runnable::run));
+        return SegmentLog.open(
+                new SegmentLog.Options(TestFileSystems.of(files), STORE, segmentBytes, 7, Runnable::run));
     }
 }

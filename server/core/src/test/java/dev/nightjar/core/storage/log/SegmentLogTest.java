@@ -14,8 +14,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.common.fs.FileHandle;
-import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.common.fs.FileSystem.OpenMode;
+import dev.nightjar.common.fs.testing.AlsoWithWindowsRules;
+import dev.nightjar.common.fs.testing.TestFileSystems;
 import dev.nightjar.core.storage.CorruptStoreException;
 import dev.nightjar.core.storage.FaultyFileSystem;
 import dev.nightjar.core.storage.Frame;
@@ -35,6 +36,7 @@ import java.util.zip.CRC32C;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+@AlsoWithWindowsRules
 class SegmentLogTest {
 
     private static final Path STORE = Path.of("/store");
@@ -124,7 +126,7 @@ class SegmentLogTest {
     @Test
     void full_segments_are_sealed_in_the_background() throws IOException {
         Queue<Runnable> background = new ArrayDeque<>();
-        SegmentLog.Options options = new SegmentLog.Options(files, STORE, 2048, 7, background::add);
+        SegmentLog.Options options = new SegmentLog.Options(TestFileSystems.of(files), STORE, 2048, 7, background::add);
         try (SegmentLog log = SegmentLog.open(options)) {
             int revision = 2;
             while (background.isEmpty()) {
@@ -143,7 +145,8 @@ class SegmentLogTest {
     @Test
     void at_most_one_background_sync_is_pending() throws IOException {
         Queue<Runnable> background = new ArrayDeque<>();
-        SegmentLog.Options options = new SegmentLog.Options(files, STORE, SegmentLog.SEGMENT_BYTES, 7, background::add);
+        SegmentLog.Options options =
+                new SegmentLog.Options(TestFileSystems.of(files), STORE, SegmentLog.SEGMENT_BYTES, 7, background::add);
         try (SegmentLog log = SegmentLog.open(options)) {
             String half = "x".repeat(LogSyncer.UNSYNCED_BYTES / 2);
             append(log, 2, "k", half);
@@ -164,7 +167,8 @@ class SegmentLogTest {
         Executor shutDown = task -> {
             throw new RejectedExecutionException();
         };
-        SegmentLog.Options options = new SegmentLog.Options(files, STORE, SegmentLog.SEGMENT_BYTES, 7, shutDown);
+        SegmentLog.Options options =
+                new SegmentLog.Options(TestFileSystems.of(files), STORE, SegmentLog.SEGMENT_BYTES, 7, shutDown);
         try (SegmentLog log = SegmentLog.open(options)) {
             append(log, 2, "k", "x".repeat(LogSyncer.UNSYNCED_BYTES));
         }
@@ -193,7 +197,7 @@ class SegmentLogTest {
 
     @Test
     void second_open_of_a_real_directory_is_rejected(@TempDir Path directory) throws IOException {
-        SegmentLog.Options options = new SegmentLog.Options(FileSystem.real(), directory, 4096, 7, Runnable::run);
+        SegmentLog.Options options = new SegmentLog.Options(TestFileSystems.real(), directory, 4096, 7, Runnable::run);
         try (SegmentLog log = SegmentLog.open(options)) {
             append(log, 2, "a", "1");
             assertThatThrownBy(() -> SegmentLog.open(options))
@@ -280,7 +284,8 @@ class SegmentLogTest {
     @Test
     void failed_background_sync_fails_the_log() throws IOException {
         Queue<Runnable> background = new ArrayDeque<>();
-        SegmentLog log = SegmentLog.open(new SegmentLog.Options(files, STORE, 2048, 7, background::add));
+        SegmentLog log =
+                SegmentLog.open(new SegmentLog.Options(TestFileSystems.of(files), STORE, 2048, 7, background::add));
         int revision = 2;
         while (background.isEmpty()) {
             append(log, revision++, "key", "value");
@@ -336,6 +341,6 @@ class SegmentLogTest {
     }
 
     private SegmentLog.Options options(long segmentBytes) {
-        return new SegmentLog.Options(files, STORE, segmentBytes, 7, Runnable::run);
+        return new SegmentLog.Options(TestFileSystems.of(files), STORE, segmentBytes, 7, Runnable::run);
     }
 }

@@ -7,7 +7,8 @@ package dev.nightjar.server.node.maintenance;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.common.Throttle;
-import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.common.fs.testing.AlsoWithWindowsRules;
+import dev.nightjar.common.fs.testing.TestFileSystems;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.WriteTxn;
 import dev.nightjar.core.storage.log.SegmentLog;
@@ -32,6 +33,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
+@AlsoWithWindowsRules
 final class StoreMaintenanceTest {
     @TempDir
     Path directory;
@@ -81,7 +83,7 @@ final class StoreMaintenanceTest {
     private void reopenWithSmallSegments() throws IOException {
         close();
         store = MvccStore.open(SegmentLog.open(
-                new SegmentLog.Options(FileSystem.real(), directory, SMALL_SEGMENT_BYTES, 1, Runnable::run)));
+                new SegmentLog.Options(TestFileSystems.real(), directory, SMALL_SEGMENT_BYTES, 1, Runnable::run)));
         closed = false;
         maintenance = maintenance(TestNodes.DEFAULT_COMPACTION, () -> nanos);
     }

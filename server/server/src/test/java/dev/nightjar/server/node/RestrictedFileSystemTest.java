@@ -7,9 +7,11 @@ package dev.nightjar.server.node;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import dev.nightjar.api.etcdserverpb.CompactionRequest;
 import dev.nightjar.api.etcdserverpb.PutRequest;
 import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.common.fs.ForwardingFileSystem;
+import dev.nightjar.common.fs.testing.WindowsRules;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.Result;
@@ -23,47 +25,44 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.Predicate;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A cluster on volumes that refuse hard links, as SMB does. */
+/** A cluster on volumes that allow less than POSIX does. */
 @Timeout(300)
-final class NoHardLinksTest {
-    private static final MemberDisk NO_LINKS = new MemberDisk() {
-        @Override
-        public FileSystem log(Predicate<IOException> spaceReclaimer) {
-            return store(spaceReclaimer);
-        }
-
-        @Override
-        public FileSystem store(Predicate<IOException> spaceReclaimer) {
-            return new ForwardingFileSystem(FileSystem.real(spaceReclaimer)) {
+@Tag("platform")
+final class RestrictedFileSystemTest {
+    /** Refuses hard links, as SMB does. */
+    private static final MemberDisk NO_LINKS =
+            ThreeNodeCluster.disk(spaceReclaimer -> new ForwardingFileSystem(FileSystem.real(spaceReclaimer)) {
                 @Override
                 public void link(Path link, Path existing) throws IOException {
                     throw new FileSystemException(link.toString(), existing.toString(), "Operation not supported");
                 }
-            };
-        }
-    };
+            });
 
     @TempDir
     Path directory;
 
-    /** Retries the put, which fails if the leader changes. */
     private static void put(ThreeNodeCluster cluster, MemberId member, String key) {
         byte[] request = PutRequest.newBuilder()
                 .setKey(ByteString.copyFromUtf8(key))
                 .build()
                 .toByteArray();
+        submit(cluster, member, CommandType.PUT, request);
+    }
+
+    /** Retries the write, which fails if the leader changes. */
+    private static void submit(ThreeNodeCluster cluster, MemberId member, CommandType type, byte[] request) {
         ThreeNodeCluster.await(() -> {
             CompletableFuture<Result> result = new CompletableFuture<>();
             EventLoop loop = cluster.loop(member);
-            loop.execute(() ->
-                    cluster.node(member).submit(PendingWrite.of(CommandType.PUT, request, loop, result::complete)));
-            return result.join() instanceof Result.Put;
+            loop.execute(() -> cluster.node(member).submit(PendingWrite.of(type, request, loop, result::complete)));
+            return !(result.join() instanceof Result.Failed);
         });
     }
 
@@ -105,5 +104,44 @@ final class NoHardLinksTest {
             assertThat(store.resolve("format")).content().doesNotContain("data-00000001");
             assertThat(foreign).exists();
         }
+    }
+
+    @Test
+    void cluster_compacts_catches_up_restarts_and_cleans_up_under_windows_rules() throws Exception {
+        WindowsRules rules = new WindowsRules();
+        MemberDisk windows = ThreeNodeCluster.disk(spaceReclaimer -> rules.enforceOn(FileSystem.real(spaceReclaimer)));
+        Path root = directory.resolve("my data");
+        try (ThreeNodeCluster cluster = new ThreeNodeCluster(root, windows)) {
+            MemberId leader = cluster.awaitLeader(null);
+            List<MemberId> others = new ArrayList<>(ThreeNodeCluster.ALL);
+            MemberId lagging = others.remove(others.getFirst().equals(leader) ? 1 : 0);
+            cluster.stop(lagging);
+            for (int i = 0; i < 4; i++) {
+                put(cluster, leader, "key");
+                CompactionRequest compaction = CompactionRequest.newBuilder()
+                        .setRevision(cluster.node(leader).store().currentRevision())
+                        .build();
+                submit(cluster, leader, CommandType.COMPACTION, compaction.toByteArray());
+                for (MemberId member : others) {
+                    putAndSnapshot(cluster, member, "key");
+                }
+            }
+            cluster.start(lagging);
+            put(cluster, lagging, "caught up");
+            ThreeNodeCluster.ALL.forEach(cluster::stop);
+
+            assertThat(root.resolve(lagging + "/member/store/data-00000001")).doesNotExist();
+            try (Stream<Path> segments = Files.list(root.resolve(leader + "/member/store/data-00000001"))) {
+                assertThat(segments)
+                        .as("each of eight snapshots started a segment")
+                        .hasSizeLessThan(8);
+            }
+            for (MemberId member : ThreeNodeCluster.ALL) {
+                cluster.start(member);
+            }
+            put(cluster, lagging, "restarted");
+            assertThat(cluster.contents(lagging)).hasSize(3).isEqualTo(cluster.contents(leader));
+        }
+        assertThat(rules.violations()).isEmpty();
     }
 }
