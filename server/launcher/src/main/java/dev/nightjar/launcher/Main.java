@@ -4,6 +4,7 @@
  */
 package dev.nightjar.launcher;
 
+import dev.nightjar.cli.Platform;
 import dev.nightjar.cli.Terminal;
 import dev.nightjar.launcher.log.Logging;
 import dev.nightjar.server.config.CommandLine;
@@ -219,24 +220,17 @@ public final class Main {
         line.log(notice.message());
     }
 
-    /** Returns the CPU architecture under its Go name. */
-    static String architecture() {
-        String machine = System.getProperty("os.arch");
-        return machine.equals("aarch64") ? "arm64" : machine;
-    }
-
     /**
      * Returns the four lines that tools parse from {@code etcd --version}, plus Nightjar's version. The
      * {@code nightjar} script prints the same text.
      */
     static String version() {
-        String system = System.getProperty("os.name").toLowerCase(Locale.ROOT);
         return String.join(
                         "\n",
                         "etcd Version: " + Version.ETCD,
                         "Git SHA: none, this is not an etcd build",
                         "Go Version: none, this is Java",
-                        "Go OS/Arch: " + system + "/" + architecture(),
+                        "Go OS/Arch: " + Platform.os() + "/" + Platform.architecture(),
                         "Nightjar Version: " + Version.NIGHTJAR)
                 + "\n";
     }

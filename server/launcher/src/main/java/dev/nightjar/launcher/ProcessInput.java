@@ -4,6 +4,7 @@
  */
 package dev.nightjar.launcher;
 
+import dev.nightjar.cli.Platform;
 import dev.nightjar.server.config.ConfigException;
 import java.io.IOException;
 import java.nio.charset.Charset;
@@ -22,7 +23,7 @@ import java.util.Map;
  *
  * <p>The JVM decodes them, and encodes file names, with the charset of the locale. The start script selects a UTF-8
  * locale. If the system has none, or the JVM was started directly, non-ASCII bytes become U+FFFD and are read again
- * from procfs.
+ * from procfs. On Windows, only the arguments need recovery.
  */
 record ProcessInput(List<String> arguments, Map<String, String> environment) {
 
@@ -35,6 +36,9 @@ record ProcessInput(List<String> arguments, Map<String, String> environment) {
      * @throws ConfigException if an argument, a configuration variable or the working directory would be misread
      */
     static ProcessInput read(List<String> decoded) throws ConfigException {
+        if (Platform.isWindows()) {
+            return new ProcessInput(Platform.windowsArguments(Main.class, decoded), System.getenv());
+        }
         List<String> arguments = decoded;
         if (isGarbled(decoded)) {
             List<String> command = readProcFile("cmdline");
@@ -58,7 +62,8 @@ record ProcessInput(List<String> arguments, Map<String, String> environment) {
 
     /** Describes a path that the JVM has rejected, which on Unix means that the locale cannot encode it. */
     static String describe(InvalidPathException failure) {
-        return "invalid path \"" + failure.getInput() + "\"" + localeAdvice();
+        String reason = Platform.isWindows() ? ": " + failure.getReason() : localeAdvice();
+        return "invalid path \"" + failure.getInput() + "\"" + reason;
     }
 
     private void check() throws ConfigException {

@@ -6,11 +6,11 @@ package dev.nightjar.launcher;
 
 import static dev.nightjar.server.config.ServerUrl.toStrings;
 
+import dev.nightjar.cli.Platform;
 import dev.nightjar.server.config.Discovery;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.Version;
 import java.time.Duration;
-import java.util.Locale;
 import org.slf4j.spi.LoggingEventBuilder;
 
 /**
@@ -25,8 +25,8 @@ final class StartupConfigLog {
         LoggingEventBuilder line = builder.addKeyValue("etcd-version", Version.ETCD)
                 .addKeyValue("nightjar-version", Version.NIGHTJAR)
                 .addKeyValue("java-version", Runtime.version().toString())
-                .addKeyValue("go-os", System.getProperty("os.name").toLowerCase(Locale.ROOT))
-                .addKeyValue("go-arch", Main.architecture())
+                .addKeyValue("go-os", Platform.os())
+                .addKeyValue("go-arch", Platform.architecture())
                 .addKeyValue("max-cpu-available", Runtime.getRuntime().availableProcessors())
                 .addKeyValue("member-initialized", initialized);
         line = addMemberFields(line, config);

@@ -31,6 +31,9 @@ import io.netty.util.concurrent.EventExecutor;
 import io.netty.util.concurrent.FastThreadLocalThread;
 import io.netty.util.concurrent.ImmediateEventExecutor;
 import io.netty.util.concurrent.Promise;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.net.Socket;
 import java.net.SocketAddress;
 import java.net.StandardSocketOptions;
 import java.net.UnixDomainSocketAddress;
@@ -160,12 +163,24 @@ public final class EventLoops implements AutoCloseable {
                     .childOption(EpollChannelOption.TCP_NOTSENT_LOWAT, MAX_UNSENT_BYTES)
                     .childOption(EpollChannelOption.TCP_KEEPIDLE, TCP_KEEPALIVE_SECONDS)
                     .childOption(EpollChannelOption.TCP_KEEPINTVL, TCP_KEEPALIVE_SECONDS);
-        } else if (ModuleLayer.boot().findModule("jdk.net").isPresent()) { // an application's runtime may lack it
+        } else if (supportsKeepAliveTimes()) {
             bootstrap
                     .childOption(NioChannelOption.of(ExtendedSocketOptions.TCP_KEEPIDLE), TCP_KEEPALIVE_SECONDS)
                     .childOption(NioChannelOption.of(ExtendedSocketOptions.TCP_KEEPINTERVAL), TCP_KEEPALIVE_SECONDS);
         }
         return bootstrap;
+    }
+
+    /** An application's runtime may lack the module, and older versions of Windows lack the options. */
+    private static boolean supportsKeepAliveTimes() {
+        if (ModuleLayer.boot().findModule("jdk.net").isEmpty()) {
+            return false;
+        }
+        try (var probe = new Socket()) {
+            return probe.supportedOptions().contains(ExtendedSocketOptions.TCP_KEEPIDLE);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
     }
 
     /** Returns a bootstrap for connecting to a resolved address from one of these event loops. */

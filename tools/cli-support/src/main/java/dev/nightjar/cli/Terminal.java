@@ -33,9 +33,10 @@ public final class Terminal extends PrintStream {
     /** Returns the process's standard error: a {@code Terminal} if it can show a status line, else a plain stream. */
     public static PrintStream standardError() {
         OutputStream err = new FileOutputStream(FileDescriptor.err);
-        return isTerminal() && !"dumb".equals(System.getenv("TERM"))
-                ? new Terminal(err)
-                : new PrintStream(err, true, StandardCharsets.UTF_8);
+        // Unlike Windows Terminal, the older console prints escape sequences as text.
+        boolean dumb =
+                "dumb".equals(System.getenv("TERM")) || (Platform.isWindows() && System.getenv("WT_SESSION") == null);
+        return isTerminal() && !dumb ? new Terminal(err) : new PrintStream(err, true, StandardCharsets.UTF_8);
     }
 
     private static boolean isTerminal() {

@@ -27,9 +27,12 @@ public record ReverseResolver(Path hostsFile, @Nullable DnsClient dns) {
     /** Returns a resolver that uses the same sources as {@link InetAddress}. */
     public static ReverseResolver system() {
         String hostsFile = System.getProperty("jdk.net.hosts.file");
-        return hostsFile == null
-                ? new ReverseResolver(Path.of("/etc/hosts"), DnsClient.SYSTEM)
-                : new ReverseResolver(Path.of(hostsFile), null);
+        if (hostsFile != null) {
+            return new ReverseResolver(Path.of(hostsFile), null);
+        }
+        String windows = System.getenv("SystemRoot");
+        Path systemFile = windows == null ? Path.of("/etc/hosts") : Path.of(windows, "System32/drivers/etc/hosts");
+        return new ReverseResolver(systemFile, DnsClient.SYSTEM);
     }
 
     /**

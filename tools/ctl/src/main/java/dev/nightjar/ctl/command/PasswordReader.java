@@ -98,6 +98,7 @@ public final class PasswordReader {
         } catch (IOException e) {
             throw new CtlException(ExitCode.IO, "cannot read the password: " + e.getMessage(), e);
         }
-        return readLine.toString(StandardCharsets.UTF_8);
+        String line = readLine.toString(StandardCharsets.UTF_8);
+        return line.endsWith("\r") ? line.substring(0, line.length() - 1) : line;
     }
 }

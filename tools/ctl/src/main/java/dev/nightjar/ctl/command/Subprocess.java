@@ -4,6 +4,7 @@
  */
 package dev.nightjar.ctl.command;
 
+import dev.nightjar.cli.Platform;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintStream;
@@ -33,7 +34,7 @@ public final class Subprocess {
     public static int run(List<String> arguments, Map<String, String> variables, Console console)
             throws IOException, InterruptedException {
         Charset charset = Charset.forName(System.getProperty("sun.jnu.encoding"), StandardCharsets.UTF_8);
-        if (!charset.newEncoder().canEncode(String.join(" ", arguments))) {
+        if (!Platform.isWindows() && !charset.newEncoder().canEncode(String.join(" ", arguments))) {
             throw new IOException(
                     "the command cannot be encoded as " + charset); // the JDK would substitute question marks
         }

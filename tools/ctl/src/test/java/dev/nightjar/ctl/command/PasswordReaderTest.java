@@ -16,6 +16,8 @@ import java.nio.charset.StandardCharsets;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class PasswordReaderTest {
 
@@ -27,9 +29,10 @@ class PasswordReaderTest {
         assertThat(out.toString(StandardCharsets.UTF_8)).isEqualTo("Password: ");
     }
 
-    @Test
-    void without_a_terminal_exactly_one_line_is_consumed() throws Exception {
-        InputStream in = new ByteArrayInputStream("é\nrest".getBytes(StandardCharsets.UTF_8));
+    @ParameterizedTest
+    @ValueSource(strings = {"é\nrest", "é\r\nrest"})
+    void without_a_terminal_exactly_one_line_is_consumed(String input) throws Exception {
+        InputStream in = new ByteArrayInputStream(input.getBytes(StandardCharsets.UTF_8));
 
         assertThat(new PasswordReader(console(in, null)).prompt("Password: ")).isEqualTo("é");
         assertThat(out.toString(StandardCharsets.UTF_8)).isEqualTo("Password: \n");

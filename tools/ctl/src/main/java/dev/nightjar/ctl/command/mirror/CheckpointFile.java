@@ -5,6 +5,7 @@
 package dev.nightjar.ctl.command.mirror;
 
 import com.google.gson.JsonParseException;
+import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.common.fs.OwnerOnlyFiles;
 import dev.nightjar.ctl.client.CtlException;
 import dev.nightjar.ctl.client.ExitCode;
@@ -17,7 +18,6 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.util.Objects;
 import java.util.function.Consumer;
@@ -102,7 +102,7 @@ final class CheckpointFile implements CheckpointStore {
                     StandardOpenOption.WRITE))) {
                 out.write(json.getBytes(StandardCharsets.UTF_8));
             }
-            Files.move(temporary, file, StandardCopyOption.ATOMIC_MOVE);
+            FileSystem.real().rename(temporary, file);
         } catch (IOException e) {
             throw failure("write", e);
         }
