@@ -15,7 +15,11 @@ concurrency:
 
 jobs:
   check:
-    runs-on: ubuntu-24.04
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [ubuntu-24.04, ubuntu-24.04-arm]
+    runs-on: ${{ matrix.os }}
     timeout-minutes: 40
     steps:
       - uses: actions/checkout@v5
@@ -35,8 +39,57 @@ jobs:
         if: failure()
         uses: actions/upload-artifact@v5
         with:
-          name: test-reports
+          name: test-reports-${{ matrix.os }}
           path: |
             **/target/surefire-reports
             tests/verify/target/servers/**/*.log
+          retention-days: 14
+
+  # Many other tests read procfs or run Linux tools.
+  desktop:
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - {os: windows-2025, nightjar: ./nightjar.cmd, mvnw: ./mvnw.cmd}
+          - {os: macos-15, nightjar: ./nightjar, mvnw: ./mvnw}
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 40
+    defaults:
+      run:
+        shell: bash
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+
+      - uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: |
+            17
+            25
+          cache: maven
+
+      - name: Run the quick start
+        run: |
+          ${{ matrix.nightjar }} ctl version
+          ${{ matrix.nightjar }} --data-dir "$RUNNER_TEMP/my data" &
+          ${{ matrix.nightjar }} ctl --dial-timeout=60s --command-timeout=60s put greeting hello
+          ${{ matrix.nightjar }} ctl get greeting | grep hello
+
+      - name: Run the storage and cluster tests
+        run: ${{ matrix.mvnw }} -B -Dgroups=platform -pl server/server -am package
+
+      - name: Run the JUnit extension on Java 17
+        run: |
+          ${{ matrix.nightjar }} install
+          JAVA_HOME=${JAVA_HOME_17_X64:-$JAVA_HOME_17_ARM64} ${{ matrix.mvnw }} -B -f examples/java-17 test
+
+      - name: Upload the test reports
+        if: failure()
+        uses: actions/upload-artifact@v5
+        with:
+          name: test-reports-${{ matrix.os }}
+          path: '**/target/surefire-reports'
           retention-days: 14
