@@ -32,6 +32,7 @@
     <module>libraries/rpc</module>
     <module>libraries/client</module>
     <module>libraries/embedded</module>
+    <module>libraries/runtime</module>
     <module>libraries/junit</module>
     <module>libraries/spring-boot-starter</module>
     <module>tools/ctl</module>

@@ -34,7 +34,8 @@ import java.util.zip.ZipFile;
 public final class Sbom {
     private static final String USAGE = """
             Usage: Sbom archive VERSION ARCHIVE SERVER_JAR LAUNCHER_BUILD_DIR CTL_JAR CTL_BUILD_DIR
-                   Sbom library JAR BUILD_DIR""";
+                   Sbom library JAR BUILD_DIR
+                   Sbom runtime VERSION CLASSIFIER JAR""";
     private static final List<String> PREFIXES = List.of("", "dev/nightjar/internal/", "dev/nightjar/client/internal/");
     private static final Pattern CODE = Pattern.compile("(?!.*module-info).*\\.(class|so|js)");
     private static final Pattern ARTIFACT_ID = Pattern.compile("<artifactId>(.+)</artifactId>");
@@ -57,6 +58,10 @@ public final class Sbom {
             sbom.addPomDependencies(build);
             document = sbom.document(
                     pluginBom(build).getAsJsonObject("metadata").getAsJsonObject("component"), Path.of(args[1]));
+        } else if (args.length == 4 && args[0].equals("runtime")) {
+            Sbom sbom = new Sbom();
+            sbom.add(javaRuntime());
+            document = sbom.document(runtimeArtifact(args[1], args[2]), Path.of(args[3]));
         } else {
             throw new IllegalArgumentException(USAGE);
         }
@@ -124,13 +129,23 @@ public final class Sbom {
         return application;
     }
 
-    /** Describes the JDK that runs this program, from which {@code packaging/build} has linked the archive's runtime. */
+    private static JsonObject runtimeArtifact(String version, String classifier) {
+        String purl = "pkg:maven/dev.nightjar/nightjar-runtime@" + version + "?classifier=" + classifier + "&type=jar";
+        JsonObject artifact = object("type", "library", "bom-ref", purl, "purl", purl);
+        artifact.addProperty("group", "dev.nightjar");
+        artifact.addProperty("name", "nightjar-runtime");
+        artifact.addProperty("version", version);
+        artifact.add("licenses", javaRuntime().get("licenses"));
+        return artifact;
+    }
+
+    /** Describes the JDK that runs this program, from which the release has linked its runtimes. */
     private static JsonObject javaRuntime() {
         String version = System.getProperty("java.version");
         JsonObject runtime = object("type", "platform", "bom-ref", "openjdk", "name", "openjdk");
         runtime.addProperty("version", Runtime.version().toString());
         runtime.addProperty("publisher", System.getProperty("java.vendor"));
-        runtime.addProperty("description", "The Java runtime in runtime/: a subset of the JDK's modules");
+        runtime.addProperty("description", "The bundled Java runtime: a subset of the JDK's modules");
         runtime.addProperty("purl", "pkg:generic/openjdk@" + version);
         runtime.addProperty("cpe", "cpe:2.3:a:oracle:openjdk:" + version + ":*:*:*:*:*:*:*");
         runtime.add("licenses", array(object("expression", "GPL-2.0-only WITH Classpath-exception-2.0")));

@@ -10,6 +10,7 @@
   <properties>
     <maven.compiler.release>17</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
+    <os.detection.classifierWithLikes>alpine</os.detection.classifierWithLikes>
   </properties>
 
   <dependencies>
@@ -22,6 +23,13 @@
       <groupId>dev.nightjar</groupId>
       <artifactId>nightjar-junit</artifactId>
       <version>0.1.0</version>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>dev.nightjar</groupId>
+      <artifactId>nightjar-runtime</artifactId>
+      <version>0.1.0</version>
+      <classifier>${os.detected.classifier}</classifier>
       <scope>test</scope>
     </dependency>
     <dependency>
@@ -39,6 +47,13 @@
   </dependencies>
 
   <build>
+    <extensions>
+      <extension>
+        <groupId>kr.motd.maven</groupId>
+        <artifactId>os-maven-plugin</artifactId>
+        <version>1.7.1</version>
+      </extension>
+    </extensions>
     <plugins>
       <plugin>
         <artifactId>maven-compiler-plugin</artifactId>

@@ -30,6 +30,14 @@
       <scope>test</scope>
     </dependency>
     <dependency>
+      <!-- Orders the reactor build. Its classifier is not known yet, so Surefire adds the contents below. -->
+      <groupId>dev.nightjar</groupId>
+      <artifactId>nightjar-runtime</artifactId>
+      <version>${project.version}</version>
+      <type>pom</type>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
       <groupId>ch.qos.logback</groupId>
       <artifactId>logback-classic</artifactId>
       <scope>test</scope>
@@ -75,6 +83,12 @@
             <configuration>
               <argLine combine.self="override"/>
               <classesDirectory>${project.build.directory}/${project.build.finalName}.jar</classesDirectory>
+              <additionalClasspathElements>
+                <element>${project.basedir}/../runtime/target/contents</element>
+              </additionalClasspathElements>
+              <environmentVariables>
+                <NIGHTJAR_CACHE_DIR>${project.build.directory}/cache</NIGHTJAR_CACHE_DIR>
+              </environmentVariables>
               <classpathDependencyExcludes>
                 <exclude>dev.nightjar:nightjar-proto</exclude>
                 <exclude>dev.nightjar:nightjar-base</exclude>

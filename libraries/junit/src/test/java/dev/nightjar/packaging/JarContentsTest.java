@@ -10,7 +10,9 @@ import dev.nightjar.Nightjar;
 import dev.nightjar.client.NightjarClient;
 import dev.nightjar.junit.NightjarTest;
 import java.io.IOException;
+import java.lang.module.ModuleDescriptor;
 import java.lang.module.ModuleFinder;
+import java.lang.module.ModuleReference;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -197,15 +199,47 @@ class JarContentsTest {
                 .isEmpty();
     }
 
+    @Test
+    void runtime_has_the_modules_that_the_server_refers_to_and_their_licenses() throws IOException {
+        Set<String> packages = new TreeSet<>();
+        CLASSES.forEach((name, pool) -> pool.classes().stream()
+                .filter(type -> !name.startsWith("dev/nightjar/client/"))
+                .forEach(type -> packages.add(type.replaceFirst("/[^/]*$", "").replace('/', '.'))));
+        List<String> needed = ModuleFinder.ofSystem().findAll().stream()
+                .map(ModuleReference::descriptor)
+                .filter(module -> !Collections.disjoint(module.packages(), packages))
+                .map(ModuleDescriptor::name)
+                // Only optional features of the libraries use these; packaging/build leaves them out too.
+                .filter(module -> !module.matches("java\\.(desktop|sql)"))
+                .toList();
+        Path jar = runtimeJar();
+        String home = "META-INF/nightjar/"
+                + text(jar, "META-INF/nightjar/runtime.index").lines().findFirst().orElseThrow();
+
+        assertThat(text(jar, home + "/release").split("[\" ]")).contains("java.base").containsAll(needed);
+        // jlink writes this one as a symbolic link.
+        assertThat(text(jar, home + "/legal/java.logging/ASSEMBLY_EXCEPTION")).contains("General Public License");
+    }
+
+    private static Path runtimeJar() throws IOException {
+        String version = NightjarTest.class.getPackage().getImplementationVersion();
+        try (var jars = Files.newDirectoryStream(Path.of("../runtime/target"), "*-" + version + "-*.jar")) {
+            return jars.iterator().next();
+        }
+    }
+
     /** Deriving a module also checks that each service provider is in the jar. */
     @Test
-    void jars_are_automatic_modules_that_share_no_package() {
+    void jars_are_automatic_modules_that_share_no_package() throws IOException {
         var modules = ModuleFinder.of(STORE, CLIENT, EMBEDDED, JUNIT).findAll();
 
         assertThat(modules)
                 .extracting(module -> module.descriptor().name())
                 .containsExactlyInAnyOrder(
                         "dev.nightjar", "dev.nightjar.client", "dev.nightjar.embedded", "dev.nightjar.junit");
+        assertThat(ModuleFinder.of(runtimeJar()).findAll())
+                .singleElement()
+                .matches(module -> module.descriptor().name().startsWith("dev.nightjar.runtime."));
         assertThat(modules.stream().flatMap(module -> module.descriptor().packages().stream()))
                 .doesNotHaveDuplicates();
     }
@@ -215,7 +249,8 @@ class JarContentsTest {
         "store, slf4j-api",
         "client, nightjar-store slf4j-api",
         "embedded, nightjar-store slf4j-api",
-        "junit, nightjar-embedded"
+        "junit, nightjar-embedded",
+        "runtime, ''"
     })
     void published_pom_omits_bundled_dependencies_and_describes_the_project(String module, String dependencies)
             throws IOException {

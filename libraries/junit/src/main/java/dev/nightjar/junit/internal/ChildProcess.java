@@ -26,6 +26,7 @@ import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -46,9 +47,12 @@ final class ChildProcess {
 
     private static final long EXIT_TIMEOUT_SECONDS = 5;
 
-    /** Not passed to the child, because they may contain agents, debugger ports and flags that Java 25 rejects. */
-    private static final Set<String> JVM_OPTION_VARIABLES =
-            Set.of("JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS");
+    /**
+     * Not inherited by the child, because they may contain agents, debugger ports and flags that Java 25 rejects.
+     * Windows ignores the case of these names.
+     */
+    private static final Set<String> JVM_VARIABLES =
+            Set.of("JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS", "CLASSPATH");
 
     /** Keyed by {@code java} executable. Guarded by the class lock. */
     private static final Map<Path, ChildProcess> SHARED = new HashMap<>();
@@ -92,10 +96,11 @@ final class ChildProcess {
                     "-Xlog:disable",
                     "-Xlog:all=warning:stderr",
                     "--enable-native-access=ALL-UNNAMED",
+                    "-Dstderr.encoding=UTF-8", // the default depends on the locale or Windows' code page
                     "-Djava.io.tmpdir=" + directory,
                     ChildMain.class.getName(),
                     directory.toString());
-            builder.environment().keySet().removeAll(JVM_OPTION_VARIABLES);
+            builder.environment().keySet().removeIf(name -> JVM_VARIABLES.contains(name.toUpperCase(Locale.ROOT)));
             builder.environment().put("CLASSPATH", classPath());
             ChildProcess child = new ChildProcess(java, directory, builder.start());
             Thread errors = startDaemon("nightjar-child-stderr", child::readErrors);

@@ -4,7 +4,10 @@
  */
 package dev.nightjar.junit.internal;
 
+import static dev.nightjar.junit.internal.Host.path;
+
 import dev.nightjar.StartException;
+import dev.nightjar.server.config.Version;
 import java.io.File;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -25,7 +28,10 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** Finds a JDK that can run the server. Versions are read from the file {@code release}, so no JVM is started. */
+/**
+ * Finds a Java runtime for the child process. The versions of installed JDKs are read from the file {@code release}, so
+ * no JVM is started.
+ */
 final class JdkFinder {
     static final int MIN_VERSION = 25;
 
@@ -64,30 +70,37 @@ final class JdkFinder {
     private static final List<String> LAYOUTS =
             List.of("", "Contents/Home", "libexec/openjdk.jdk/Contents/Home", "libexec", "current");
 
+    private final Host host;
     private final Map<String, String> environment;
-    private final Properties properties;
-    private final Path root;
+    private final ClassLoader loader;
 
     /** A search location and the JDKs found there. */
     private record Source(String name, List<Jdk> jdks) {}
 
     private record Jdk(Path java, int version) {}
 
-    /** @param root the root of the file system */
-    JdkFinder(Map<String, String> environment, Properties properties, Path root) {
-        this.environment = environment;
-        this.properties = properties;
-        this.root = root;
+    /** @param loader the class loader that may have {@code nightjar-runtime} */
+    JdkFinder(Host host, ClassLoader loader) {
+        this.host = host;
+        this.environment = host.environment();
+        this.loader = loader;
     }
 
     /**
-     * Returns the {@code java} executable of the configured JDK, or else of the first JDK 25, or else of a later one.
+     * Returns the {@code java} executable of the configured JDK, or else of {@code nightjar-runtime} for this platform,
+     * or else of the first installed JDK 25, or else of a later one.
      *
      * @throws StartException if there is none
      */
-    Path findJava(@Nullable String configuredHome) {
+    Path findJava(@Nullable String configuredHome, @Nullable String configuredCache) {
         if (configuredHome != null) {
             return configured(configuredHome);
+        }
+        List<RuntimeArtifact> runtimes = RuntimeArtifact.findAll(loader);
+        for (RuntimeArtifact runtime : runtimes) {
+            if (runtime.platform().equals(host.platform())) {
+                return RuntimeCache.unpack(runtime, host, configuredCache);
+            }
         }
         List<Source> sources = sources();
         return sources.stream()
@@ -95,7 +108,7 @@ final class JdkFinder {
                 .filter(jdk -> jdk.version() >= MIN_VERSION)
                 .sorted(Comparator.comparingInt(Jdk::version))
                 .findFirst()
-                .orElseThrow(() -> new StartException(notFoundMessage(sources), null))
+                .orElseThrow(() -> new StartException(notFoundMessage(runtimes, sources), null))
                 .java();
     }
 
@@ -115,16 +128,15 @@ final class JdkFinder {
 
     private List<Source> sources() {
         List<Source> sources = new ArrayList<>();
-        sources.add(homes("this JVM", path(properties.getProperty("java.home"))));
+        sources.add(homes("this JVM", path(host.property("java.home"))));
         sources.add(homes("JAVA_HOME", path(environment.get("JAVA_HOME"))));
         sources.add(homes(
                 "JAVA_HOME_* (GitHub Actions)",
-                new TreeMap<>(environment)
-                        .entrySet().stream()
+                environment.entrySet().stream()
                                 .filter(variable -> variable.getKey().startsWith("JAVA_HOME_"))
                                 .sorted(Comparator.comparing(variable -> !isForThisCpu(variable.getKey())))
                                 .flatMap(variable -> path(variable.getValue()))));
-        Path user = Path.of(properties.getProperty("user.home", ""));
+        Path user = Path.of(host.property("user.home"));
         Path toolchains = user.resolve(".m2").resolve("toolchains.xml");
         sources.add(homes(toolchains.toString(), toolchainHomes(toolchains)));
         sources.add(homes("PATH", pathHomes()));
@@ -136,13 +148,14 @@ final class JdkFinder {
 
     private boolean isForThisCpu(String variable) {
         boolean arm = variable.endsWith("ARM64") || variable.endsWith("AARCH64");
-        return arm == properties.getProperty("os.arch", "").equals("aarch64");
+        return arm == host.property("os.arch").equals("aarch64");
     }
 
     private Stream<Path> directories(Path user) {
         return Stream.of(
-                        SYSTEM_DIRECTORIES.stream().map(root::resolve),
+                        SYSTEM_DIRECTORIES.stream().map(host.root()::resolve),
                         USER_DIRECTORIES.stream().map(user::resolve),
+                        host.scriptCache().map(cache -> cache.resolve("jdks")),
                         path(environment.get("SDKMAN_DIR")).map(sdkman -> sdkman.resolve("candidates/java")),
                         path(environment.get("GRADLE_USER_HOME")).map(gradle -> gradle.resolve("jdks")),
                         path(environment.get("ProgramFiles"))
@@ -171,19 +184,19 @@ final class JdkFinder {
                 .map(home -> PLACEHOLDER
                         .matcher(home.group(1).replace("&amp;", "&"))
                         .replaceAll(placeholder -> Matcher.quoteReplacement(lookUp(placeholder.group(1)))))
-                .flatMap(JdkFinder::path);
+                .flatMap(Host::path);
     }
 
     private String lookUp(String placeholder) {
         return placeholder.startsWith("env.")
                 ? environment.getOrDefault(placeholder.substring("env.".length()), "")
-                : properties.getProperty(placeholder, "");
+                : host.property(placeholder);
     }
 
     private Stream<Path> pathHomes() {
-        String directories = environment.getOrDefault("PATH", environment.getOrDefault("Path", ""));
+        String directories = environment.getOrDefault("PATH", "");
         return Stream.of(directories.split(File.pathSeparator, -1))
-                .flatMap(JdkFinder::path)
+                .flatMap(Host::path)
                 .flatMap(bin -> executable(bin).stream())
                 .map(java -> java.resolve("../..").normalize());
     }
@@ -224,23 +237,27 @@ final class JdkFinder {
         }
     }
 
-    private static Stream<Path> path(@Nullable String text) {
-        try {
-            return text == null || text.isBlank() ? Stream.empty() : Stream.of(Path.of(text));
-        } catch (InvalidPathException malformed) {
-            return Stream.empty();
-        }
-    }
-
-    private String notFoundMessage(List<Source> sources) {
+    private String notFoundMessage(List<RuntimeArtifact> runtimes, List<Source> sources) {
+        String platforms = runtimes.stream().map(RuntimeArtifact::platform).collect(Collectors.joining(", "));
         String searched = sources.stream()
                 .map(source -> "  " + source.name() + ": " + versions(source))
                 .collect(Collectors.joining("\n"));
         return """
                 Nightjar's server needs Java 25. The tests run on Java %s, so it has to run in a child process, \
-                but no JDK 25 was found. Your project can stay on its Java version.
+                but no Java 25 was found. Your project can stay on its Java version.
 
-                Install a JDK 25 next to it, for example:
+                %s
+                  <dependency>
+                    <groupId>dev.nightjar</groupId>
+                    <artifactId>nightjar-runtime</artifactId>
+                    <version>%3$s</version>
+                    <classifier>%4$s</classifier>
+                    <scope>test</scope>
+                  </dependency>
+                or in Gradle:
+                  testRuntimeOnly("dev.nightjar:nightjar-runtime:%3$s:%4$s")
+
+                Or install a JDK 25, for example:
                   SDKMAN:          sdk install java 25-tem
                   Debian, Ubuntu:  apt-get install openjdk-25-jre-headless
                   macOS:           brew install openjdk@25
@@ -248,13 +265,19 @@ final class JdkFinder {
                   GitHub Actions:  list 25 before your own version in java-version of actions/setup-java
 
                 Or, if you have one in another place, do one of these:
-                  set the environment variable %s=/path/to/jdk-25
-                  pass -D%s=/path/to/jdk-25 to the test JVM, or set that in junit-platform.properties
+                  set the environment variable %5$s=/path/to/jdk-25
+                  pass -D%6$s=/path/to/jdk-25 to the test JVM, or set that in junit-platform.properties
                   add it to ~/.m2/toolchains.xml
 
                 Searched:
-                %s""".formatted(
-                        properties.getProperty("java.specification.version"),
+                %7$s""".formatted(
+                        host.property("java.specification.version"),
+                        runtimes.isEmpty()
+                                ? "Add this test dependency, which contains a Java runtime for the server:"
+                                : "The class path has nightjar-runtime for " + platforms + ", but this is "
+                                        + host.platform() + ". Add this test dependency too:",
+                        Version.NIGHTJAR, // a constant, so the server's class is not loaded
+                        host.platform(),
                         Launcher.variable(Launcher.JAVA_HOME),
                         Launcher.JAVA_HOME,
                         searched);

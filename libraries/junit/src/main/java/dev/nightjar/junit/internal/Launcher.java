@@ -14,10 +14,12 @@ import org.jspecify.annotations.Nullable;
  * Decides in which JVM a cluster runs, and starts it there.
  *
  * @param javaHome the configured JDK for the child process; null to search for one
+ * @param cacheDir the configured directory for unpacking {@code nightjar-runtime}; null for the user's cache
  * @param childProcess whether to use a child process even if this JVM could run the servers
  */
-public record Launcher(@Nullable String javaHome, boolean childProcess) {
+public record Launcher(@Nullable String javaHome, @Nullable String cacheDir, boolean childProcess) {
     static final String JAVA_HOME = "nightjar.java.home";
+    static final String CACHE_DIR = "nightjar.cache.dir";
     static final String CHILD_PROCESS = "nightjar.child.process";
 
     /** Reads the settings from system properties and the environment. */
@@ -31,6 +33,7 @@ public record Launcher(@Nullable String javaHome, boolean childProcess) {
     public static Launcher from(Function<String, Optional<String>> parameters) {
         return new Launcher(
                 setting(parameters, JAVA_HOME).orElse(null),
+                setting(parameters, CACHE_DIR).orElse(null),
                 setting(parameters, CHILD_PROCESS).map(Boolean::parseBoolean).orElse(false));
     }
 
@@ -53,7 +56,7 @@ public record Launcher(@Nullable String javaHome, boolean childProcess) {
         if (!childProcess && !spec.childProcess() && Runtime.version().feature() >= JdkFinder.MIN_VERSION) {
             return LocalBackend.start(spec);
         }
-        Path java = new JdkFinder(System.getenv(), System.getProperties(), Path.of("/")).findJava(javaHome);
+        Path java = new JdkFinder(Host.current(), Launcher.class.getClassLoader()).findJava(javaHome, cacheDir);
         return ChildProcess.sharedFor(java).start(spec);
     }
 }

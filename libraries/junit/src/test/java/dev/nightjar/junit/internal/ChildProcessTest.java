@@ -24,6 +24,7 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
 class ChildProcessTest {
@@ -50,7 +51,9 @@ class ChildProcessTest {
 
     @Test
     void start_failure_includes_the_output_of_the_child(@TempDir Path directory) throws IOException {
-        Path broken = Files.writeString(directory.resolve("java"), "#!/bin/sh\necho out\necho err >&2\nexit 7\n");
+        Path broken = OS.WINDOWS.isCurrentOs()
+                ? Files.writeString(directory.resolve("java.cmd"), "@echo out\r\n@echo err >&2\r\n@exit 7\r\n")
+                : Files.writeString(directory.resolve("java"), "#!/bin/sh\necho out\necho err >&2\nexit 7\n");
         assertThat(broken.toFile().setExecutable(true)).isTrue();
 
         assertThatThrownBy(() -> ChildProcess.launch(broken).start(SPEC))

@@ -10,27 +10,34 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.nightjar.StartException;
 import java.io.File;
 import java.io.IOException;
+import java.net.URLClassLoader;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Properties;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class JdkFinderTest {
     private final Path root;
     private final Map<String, String> environment = new HashMap<>();
     private final Properties properties = new Properties();
+    private final List<Path> runtimeJars = new ArrayList<>();
 
     JdkFinderTest(@TempDir Path directory) throws IOException {
         root = directory.toRealPath();
         jdk("usr/lib/jvm/java-17", "17.0.9");
         properties.setProperty("java.home", root.resolve("usr/lib/jvm/java-17").toString());
         properties.setProperty("java.specification.version", "17");
+        properties.setProperty("os.name", "Linux");
+        properties.setProperty("os.arch", "amd64");
         properties.setProperty("user.home", root.resolve("my home").toString());
         environment.put("ProgramFiles", root.resolve("Program Files").toString());
     }
@@ -44,8 +51,17 @@ class JdkFinderTest {
         return java;
     }
 
-    private Path find(@Nullable String configured) {
-        return new JdkFinder(environment, properties, root).findJava(configured);
+    private Path find(@Nullable String configured) throws IOException {
+        try (URLClassLoader loader = RuntimeJars.loader(runtimeJars.toArray(Path[]::new))) {
+            return new JdkFinder(new Host(environment, properties, root), loader)
+                    .findJava(configured, root.resolve("cache").toString());
+        }
+    }
+
+    private void addRuntimes(String... platforms) throws IOException {
+        for (String platform : platforms) {
+            runtimeJars.add(RuntimeJars.write(root, platform, RuntimeJars.FILES));
+        }
     }
 
     @ParameterizedTest
@@ -56,6 +72,8 @@ class JdkFinderTest {
                 "opt/homebrew/opt/openjdk@25/libexec/openjdk.jdk/Contents/Home",
                 "my home/.sdkman/candidates/java/25-tem",
                 "my home/.jdks/temurin",
+                "my home/.cache/nightjar/jdks/temurin-25",
+                "my home/.cache/nightjar/jdks/temurin-25/Contents/Home",
                 "my home/.gradle/jdks/adoptium-25/jdk-25+36",
                 "Program Files/Eclipse Adoptium/jdk-25"
             })
@@ -100,6 +118,62 @@ class JdkFinderTest {
     }
 
     @Test
+    void names_of_variables_ignore_case_on_windows() throws IOException {
+        properties.setProperty("os.name", "Windows 11");
+        environment.put("PROGRAMFILES", environment.remove("ProgramFiles"));
+        Path java = jdk("Program Files/Java/jdk-25", "25");
+
+        assertThat(find(null)).isEqualTo(java);
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "Linux, amd64, debian_version, linux-x86_64, java",
+        "Linux, amd64, alpine-release, linux-x86_64-alpine, java",
+        "Linux, aarch64, debian_version, linux-aarch_64, java",
+        "Mac OS X, x86_64, hosts, osx-x86_64, java",
+        "Mac OS X, aarch64, hosts, osx-aarch_64, java",
+        "Windows Server 2025, amd64, hosts, windows-x86_64, java.exe"
+    })
+    void picks_the_runtime_dependency_for_the_platform(
+            String os, String arch, String etcFile, String platform, String executable) throws IOException {
+        properties.setProperty("os.name", os);
+        properties.setProperty("os.arch", arch);
+        Files.createFile(Files.createDirectory(root.resolve("etc")).resolve(etcFile));
+        addRuntimes(
+                "linux-x86_64-alpine",
+                "linux-x86_64",
+                "linux-aarch_64",
+                "osx-x86_64",
+                "osx-aarch_64",
+                "windows-x86_64");
+
+        Path java = find(null);
+
+        assertThat(java).hasFileName(executable).hasContent("launcher");
+        assertThat(java.getName(java.getNameCount() - 3).toString()).matches(platform + "-[-0-9a-f]{36}");
+    }
+
+    @Test
+    void runtime_dependency_comes_after_the_setting_and_before_installed_jdks() throws IOException {
+        Path installed = jdk("opt/jdk25", "25");
+        addRuntimes("osx-aarch_64");
+        assertThat(find(null)).isEqualTo(installed);
+
+        addRuntimes("linux-x86_64");
+        assertThat(find(null)).startsWith(root.resolve("cache"));
+        assertThat(find(root.resolve("opt/jdk25").toString())).isEqualTo(installed);
+    }
+
+    @Test
+    void error_names_the_runtime_dependencies_of_other_platforms() throws IOException {
+        addRuntimes("osx-aarch_64", "windows-x86_64");
+
+        assertThatThrownBy(() -> find(null))
+                .hasMessageContaining("nightjar-runtime for osx-aarch_64, windows-x86_64, but this is linux-x86_64");
+    }
+
+    @Test
     void wrong_setting_is_an_error_even_if_another_jdk_exists() throws IOException {
         jdk("opt/jdk25", "25");
 
@@ -116,6 +190,9 @@ class JdkFinderTest {
                 .isInstanceOf(StartException.class)
                 .hasMessageContainingAll(
                         "The tests run on Java 17",
+                        "<classifier>linux-x86_64</classifier>",
+                        "dev.nightjar:nightjar-runtime:"
+                                + Launcher.class.getPackage().getImplementationVersion() + ":linux-x86_64",
                         "NIGHTJAR_JAVA_HOME=",
                         "-Dnightjar.java.home=",
                         "JAVA_HOME: no JDK",

@@ -46,6 +46,20 @@ class ExamplesTest {
     private static final Pattern TEST_CASE =
             Pattern.compile("<testcase name=\"([^\"]*)\".*?(/>|</testcase>)", Pattern.DOTALL);
 
+    /** Added to the copy of an example, to record in its report which program runs the server. */
+    private static final String CHILD_JVM_TEST = """
+            package com.example;
+
+            @dev.nightjar.junit.NightjarTest
+            class ChildJvmTest {
+                @org.junit.jupiter.api.Test
+                void printsTheExecutable(@dev.nightjar.junit.Endpoints String endpoints) {
+                    ProcessHandle.current().children().forEach(child ->
+                            System.out.append("child: " + child.info().command().orElseThrow() + "\\n"));
+                }
+            }
+            """;
+
     @TempDir
     static Path copies;
 
@@ -56,6 +70,7 @@ class ExamplesTest {
         for (String module : PublishedArtifacts.MODULES) {
             install(module);
         }
+        install("runtime");
         StringBuilder modules = new StringBuilder();
         for (String example : examples()) {
             copy(ROOT.resolve("examples").resolve(example), copies.resolve(example));
@@ -71,12 +86,13 @@ class ExamplesTest {
                 </project>
                 """.formatted(modules));
 
-        String java25 = System.getProperty("java.home");
-        maven(java25, "--threads=2", "--projects=!" + String.join(",!", OLDER_JAVA));
+        Files.writeString(copies.resolve("java-17/src/test/java/com/example/ChildJvmTest.java"), CHILD_JVM_TEST);
+
+        maven(System.getProperty("java.home"), "--threads=2", "--projects=!" + String.join(",!", OLDER_JAVA));
         maven(
                 HostApplications.olderJdk(),
                 "--projects=" + String.join(",", OLDER_JAVA),
-                "-Dnightjar.java.home=" + java25);
+                "-Dnightjar.cache.dir=" + copies.resolve("my cache"));
     }
 
     static List<String> examples() throws IOException {
@@ -92,8 +108,8 @@ class ExamplesTest {
         String version = PublishedArtifacts.version();
         Path directory = Files.createDirectories(REPOSITORY.resolve("dev/nightjar/nightjar-" + module + "/" + version));
         String name = "nightjar-" + module + "-" + version;
-        Files.copy(
-                PublishedArtifacts.jar(module), directory.resolve(name + ".jar"), StandardCopyOption.REPLACE_EXISTING);
+        Path jar = module.equals("runtime") ? PublishedArtifacts.runtimeJar() : PublishedArtifacts.jar(module);
+        Files.copy(jar, directory.resolve(jar.getFileName()), StandardCopyOption.REPLACE_EXISTING);
         Files.copy(
                 PublishedArtifacts.pom(module), directory.resolve(name + ".pom"), StandardCopyOption.REPLACE_EXISTING);
     }
@@ -141,6 +157,8 @@ class ExamplesTest {
                         + (Files.isRegularFile(Path.of(settings)) ? " --settings=" + settings : ""),
                 "JAVA_HOME",
                 javaHome,
+                "JAVA_HOME_25", // for the examples without nightjar-runtime, wherever this JDK is installed
+                System.getProperty("java.home"),
                 "MAVEN_OPTS",
                 System.getenv().getOrDefault("MAVEN_OPTS", "") + " -XX:TieredStopAtLevel=1");
         Commands.Result result = Commands.tryRun(copies, BUILD_TIMEOUT, command, environment);
@@ -180,6 +198,11 @@ class ExamplesTest {
     @FieldSource("OLDER_JAVA")
     void example_ran_on_an_older_jdk(String example) throws IOException {
         assertThat(reports(example)).containsPattern("name=\"java.specification.version\" value=\"(17|21)\"");
+    }
+
+    @Test
+    void java_17_example_ran_its_server_on_the_runtime_dependency() throws IOException {
+        assertThat(reports("java-17")).contains("child: " + copies.toRealPath().resolve("my cache/runtimes"));
     }
 
     private static String reports(String example) throws IOException {

@@ -5,6 +5,8 @@
 package dev.nightjar.verify.packaging;
 
 import dev.nightjar.verify.driver.ToolCache;
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Objects;
@@ -16,7 +18,7 @@ import java.util.Objects;
 public final class PublishedArtifacts {
     public static final String TAG = "packaged";
 
-    /** The published modules, by their directories in {@code libraries}. */
+    /** The published modules with classes, by their directories in {@code libraries}. */
     static final List<String> MODULES = List.of("store", "client", "embedded", "junit", "spring-boot-starter");
 
     private PublishedArtifacts() {}
@@ -30,7 +32,14 @@ public final class PublishedArtifacts {
         return target(module).resolve("nightjar-" + module + "-" + version() + ".jar");
     }
 
-    /** Returns the published POM of one of the {@link #MODULES}. */
+    /** Returns the jar of {@code nightjar-runtime} for this platform. */
+    static Path runtimeJar() throws IOException {
+        try (var jars = Files.newDirectoryStream(target("runtime"), "*-" + version() + "-*.jar")) {
+            return jars.iterator().next();
+        }
+    }
+
+    /** Returns the published POM of one of the {@link #MODULES}, or of the runtime. */
     public static Path pom(String module) {
         return target(module).resolve("published-pom.xml");
     }
