@@ -81,6 +81,7 @@
     <jazzer.version>0.30.0</jazzer.version>
 
     <!-- Static analysis -->
+    <maven.javadoc.failOnWarnings>true</maven.javadoc.failOnWarnings>
     <errorprone.version>2.52.0</errorprone.version>
     <nullaway.version>0.14.3</nullaway.version>
     <palantir.version>2.103.0</palantir.version>
@@ -527,8 +528,8 @@
             <configuration>
               <rules>
                 <requireJavaVersion>
-                  <version>[25,26)</version>
-                  <message>Building Nightjar requires JDK 25. Set JAVA_HOME (for example, export JAVA_HOME=$(bash build-support/find-jdk)), or use ./nightjar and ./check.</message>
+                  <version>[25,)</version>
+                  <message>Building Nightjar requires JDK 25 or later. Set JAVA_HOME (for example, export JAVA_HOME=$(bash build-support/find-jdk)), or use ./nightjar and ./check.</message>
                 </requireJavaVersion>
               </rules>
             </configuration>
@@ -606,6 +607,32 @@
       <properties>
         <nightjar.excludedTags>etcdctl,full</nightjar.excludedTags>
       </properties>
+    </profile>
+    <profile>
+      <!-- Error Prone and the formatter use javac's internals, and each JDK adds warnings. They run only on JDK 25. -->
+      <id>later-jdk</id>
+      <activation>
+        <jdk>[26,)</jdk>
+      </activation>
+      <properties>
+        <spotless.skip>true</spotless.skip>
+        <maven.javadoc.failOnWarnings>false</maven.javadoc.failOnWarnings>
+      </properties>
+      <build>
+        <pluginManagement>
+          <plugins>
+            <plugin>
+              <groupId>org.apache.maven.plugins</groupId>
+              <artifactId>maven-compiler-plugin</artifactId>
+              <configuration>
+                <compilerArgs combine.self="override">
+                  <arg>-Xlint:none</arg>
+                </compilerArgs>
+              </configuration>
+            </plugin>
+          </plugins>
+        </pluginManagement>
+      </build>
     </profile>
   </profiles>
 

@@ -3,10 +3,7 @@
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd -P)
 . "$root/build-support/find-jdk"
-if ! find_jdk; then
-  explain_missing_jdk
-  exit 1
-fi
+require_jdk
 java=$jdk/bin/java
 jar=$root/bench/target/dist/nightjar-bench.jar
 

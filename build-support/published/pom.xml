@@ -261,7 +261,6 @@
         <configuration>
           <excludePackageNames>dev.nightjar.internal.*:dev.nightjar.junit.*</excludePackageNames>
           <doclint>all,-missing</doclint>
-          <failOnWarnings>true</failOnWarnings>
           <legacyMode>true</legacyMode>
           <detectOfflineLinks>false</detectOfflineLinks>
           <quiet>true</quiet>

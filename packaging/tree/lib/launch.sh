@@ -43,6 +43,14 @@ find_temporary_directory() {
   return 1
 }
 
+is_java_25() {
+  [ -r "${java%/bin/*}/release" ] || return 1
+  while IFS= read -r property; do
+    case $property in JAVA_VERSION=\"25[!0-9]*) return 0 ;; esac
+  done <"${java%/bin/*}/release"
+  return 1
+}
+
 launch() {
   case "${1:-} ${2:-}" in
     "ctl "*)
@@ -74,6 +82,7 @@ exec_server() {
   # shellcheck disable=SC2086
   set -- $memory_options "$@"
   if [ -e "$server_aot_cache" ]; then set -- "-XX:AOTCache=$server_aot_cache" "$@"; fi
+  if is_java_25; then set -- -XX:-IgnoreUnrecognizedVMOptions "$@"; fi # reports a misspelled option
   if [ -e /proc/self ]; then set -- "@$options/linux.options" "$@"; fi
   case "${JDK_JAVA_OPTIONS:-} ${JAVA_TOOL_OPTIONS:-}" in
     *-Djava.io.tmpdir=*) ;;

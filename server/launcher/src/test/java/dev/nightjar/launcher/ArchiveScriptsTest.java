@@ -117,6 +117,16 @@ class ArchiveScriptsTest {
     }
 
     @Test
+    void unknown_jvm_options_are_errors_only_on_java_25() throws Exception {
+        String strict = "-XX:-IgnoreUnrecognizedVMOptions";
+
+        Files.writeString(home.resolve("runtime/release"), "JAVA_VERSION=\"25.0.3\"\n");
+        assertThat(run(home.resolve("bin/nightjar"))).contains(strict);
+        Files.writeString(home.resolve("runtime/release"), "JAVA_VERSION=\"26\"\n");
+        assertThat(run(home.resolve("bin/nightjar"))).doesNotContain(strict);
+    }
+
+    @Test
     void temporary_directory_follows_tmpdir_if_it_is_usable() throws Exception {
         Path nightjar = home.resolve("bin/nightjar");
 

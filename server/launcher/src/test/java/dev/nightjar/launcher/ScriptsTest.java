@@ -21,6 +21,8 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests {@code ./nightjar} and {@code build-support/find-jdk}. */
 class ScriptsTest {
@@ -31,7 +33,7 @@ class ScriptsTest {
 
     private final Map<String, String> environment = new HashMap<>();
 
-    /** Sets a PATH without {@code java}. */
+    /** Sets a PATH without {@code java}, and turns the download off. */
     @BeforeEach
     void hideJava() throws IOException {
         Path tools = Files.createDirectory(directory.resolve("tools"));
@@ -39,18 +41,20 @@ class ScriptsTest {
                 Files.exists(Path.of("/usr/bin/readlink")) ? Path.of("/usr/bin/readlink") : Path.of("/bin/readlink");
         Files.createSymbolicLink(tools.resolve("readlink"), readlink);
         environment.put("PATH", tools.toString());
+        environment.put("NIGHTJAR_JDK_MIRROR", "off");
     }
 
-    @Test
-    void java_home_is_used_if_it_is_a_jdk_25() throws Exception {
-        environment.put("JAVA_HOME", jdk("home", "25.0.3").toString());
+    @ParameterizedTest
+    @ValueSource(strings = {"25.0.3", "25-ea", "26", "26-ea", "27.0.1.1", "100"})
+    void java_home_is_used_from_version_25_on(String version) throws Exception {
+        environment.put("JAVA_HOME", jdk("home", version).toString());
         jdk("jvms/other", "25.0.9");
 
         assertThat(findJdk()).isEqualTo(directory.resolve("home").toString());
     }
 
     @Test
-    void java_home_of_another_version_is_skipped() throws Exception {
+    void java_home_of_an_older_version_is_skipped() throws Exception {
         environment.put("JAVA_HOME", jdk("home", "17.0.1").toString());
         jdk("jvms/java-21", "21.0.1");
         jdk("jvms/java-25", "25");
@@ -76,6 +80,35 @@ class ScriptsTest {
         jdk("jvms/jdk-250", "250.1");
 
         assertThat(findJdk()).isEqualTo(directory.resolve("jvms/jdk-25.0.3").toString());
+    }
+
+    @Test
+    void jdk_25_is_preferred_to_a_later_one_on_the_path() throws Exception {
+        environment.put("PATH", jdk("later", "26").resolve("bin") + ":" + environment.get("PATH"));
+        Path home = jdk("jvms/jdk-25", "25");
+
+        assertThat(findJdk()).isEqualTo(home.toString());
+    }
+
+    @Test
+    void closest_later_version_is_chosen_without_a_jdk_25() throws Exception {
+        jdk("jvms/a", "28-ea");
+        Path home = jdk("jvms/b", "26.0.1");
+        jdk("jvms/c", "27");
+        jdk("jvms/d", "24.0.2");
+        jdk("jvms/e", "1.8.0_452");
+
+        assertThat(findJdk()).isEqualTo(home.toString());
+    }
+
+    /** Asks for a version that the machine's own JVM directories cannot have. */
+    @Test
+    void macos_directory_of_the_user_is_searched() throws Exception {
+        environment.put("HOME", directory.toString());
+        Path home = jdk("Library/Java/JavaVirtualMachines/some.jdk/Contents/Home", "999");
+
+        assertThat(run(List.of("bash", "-c", ". build-support/find-jdk; search_jdk 999; echo \"$jdk\"")))
+                .isEqualTo(home + "\n");
     }
 
     @Test
@@ -132,16 +165,7 @@ class ScriptsTest {
         Files.writeString(
                 java, "#!/bin/sh\nfor word; do last=$last,$word; done\necho \"$$ ${HOME-none} ${last##*Main}\"\n");
         environment.put("PATH", java.getParent() + ":/usr/bin:/bin");
-        Path home = Files.createDirectory(directory.resolve("home"));
-        for (String file : List.of(
-                "nightjar",
-                "pom.xml",
-                "build-support/find-jdk",
-                "packaging/tree/lib/launch.sh",
-                "packaging/tree/lib/memory.sh")) {
-            Files.createDirectories(home.resolve(file).getParent());
-            Files.copy(ROOT.resolve(file), home.resolve(file), StandardCopyOption.COPY_ATTRIBUTES);
-        }
+        Path home = checkout();
         Path build = Files.createDirectories(home.resolve(".build/1"));
         Files.createSymbolicLink(home.resolve(".build/current"), Path.of("1"));
         Files.createFile(build.resolve("complete"));
@@ -163,9 +187,71 @@ class ScriptsTest {
     }
 
     @Test
+    void install_builds_every_library_and_shows_each_module_on_stderr() throws Exception {
+        String script = scriptWithMaven("""
+                echo "$@"
+                echo '[INFO] Building Nightjar 0.1.0                  [1/12]'
+                echo '[INFO] Building jar: target/nightjar.jar'
+                echo '[INFO] Building Nightjar store API 1.0-SNAPSHOT [12/12]'
+                """);
+        for (String library : List.of("one", "two")) {
+            Path module = Files.createDirectories(directory.resolve("home/libraries/" + library));
+            Files.createFile(module.resolve("pom.xml"));
+        }
+
+        assertThat(run(List.of("sh", "-c", "\"$0\" install 2>&1 >/dev/null", script)))
+                .containsSubsequence("module 1 of 12: Nightjar (", "module 12 of 12: Nightjar store API (", "installed")
+                .doesNotContain("nightjar.jar");
+        assertThat(directory.resolve("home/.build/build.log"))
+                .content()
+                .contains("-pl libraries/one,libraries/two -am install");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"install", "ctl get key"})
+    void failed_build_shows_the_errors_and_leaves_stdout_empty(String command) throws Exception {
+        String script = scriptWithMaven("echo '[INFO] noise'; echo '[ERROR] broken'; exit 1");
+
+        assertThat(run(List.of("sh", "-c", "out=$(\"$0\" " + command + "); echo \"status $?, [$out]\"", script)))
+                .endsWith("[ERROR] broken\nstatus 1, []\n")
+                .doesNotContain("noise");
+    }
+
+    @Test
+    void help_for_install_needs_no_jdk() throws Exception {
+        assertThat(run(List.of("bash", "./nightjar", "install", "--help"))).contains("local Maven repository");
+    }
+
+    @Test
     void version_constant_matches_the_pom() throws IOException {
         assertThat(Files.readString(ROOT.resolve("pom.xml")))
                 .contains("<artifactId>nightjar</artifactId>\n  <version>" + Version.NIGHTJAR + "</version>");
+    }
+
+    /** Copies the script and the files that it reads. */
+    private Path checkout() throws IOException {
+        Path home = Files.createDirectory(directory.resolve("home"));
+        for (String file : List.of(
+                "nightjar",
+                "pom.xml",
+                "build-support/find-jdk",
+                "packaging/tree/lib/launch.sh",
+                "packaging/tree/lib/memory.sh")) {
+            Files.createDirectories(home.resolve(file).getParent());
+            Files.copy(ROOT.resolve(file), home.resolve(file), StandardCopyOption.COPY_ATTRIBUTES);
+        }
+        return home;
+    }
+
+    /** Returns the script of a checkout whose {@code mvnw} runs the given shell commands. */
+    private String scriptWithMaven(String commands) throws IOException {
+        environment.put("PATH", "/usr/bin:/bin");
+        environment.put("JAVA_HOME", jdk("jdk", "25").toString());
+        Path home = checkout();
+        Files.setPosixFilePermissions(
+                Files.writeString(home.resolve("mvnw"), "#!/bin/sh\n" + commands),
+                PosixFilePermissions.fromString("rwxr-xr-x"));
+        return home.resolve("nightjar").toString();
     }
 
     /** Creates a fake JDK. */

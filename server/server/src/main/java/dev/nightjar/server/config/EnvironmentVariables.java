@@ -20,8 +20,8 @@ import java.util.TreeMap;
 final class EnvironmentVariables {
     private static final List<String> PREFIXES = List.of("ETCD_", "NIGHTJAR_");
 
-    /** Read by the start script, so it is not reported as unrecognized. */
-    private static final String JAVA_OPTS = "NIGHTJAR_JAVA_OPTS";
+    /** Read by the start scripts, so they are not reported as unrecognized. */
+    private static final Set<String> SCRIPT_VARIABLES = Set.of("NIGHTJAR_JAVA_OPTS", "NIGHTJAR_JDK_MIRROR");
 
     private static final String CONFLICT_MESSAGE =
             "conflicting environment variable is shadowed by corresponding command-line"
@@ -39,9 +39,8 @@ final class EnvironmentVariables {
             throws ConfigException {
         Set<Flag<?>> onCommandLine = values.explicitFlags();
         Map<String, String> remaining = new TreeMap<>(environment);
-        remaining
-                .keySet()
-                .removeIf(name -> name.equals(JAVA_OPTS) || PREFIXES.stream().noneMatch(name::startsWith));
+        remaining.keySet().removeAll(SCRIPT_VARIABLES);
+        remaining.keySet().removeIf(name -> PREFIXES.stream().noneMatch(name::startsWith));
         for (String prefix : PREFIXES) {
             for (Flag<?> flag : Flags.ALL) {
                 String variable = flag.variable(prefix);

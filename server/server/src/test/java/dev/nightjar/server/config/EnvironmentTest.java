@@ -64,10 +64,10 @@ class EnvironmentTest {
     }
 
     @Test
-    void start_script_variable_produces_no_warning() {
-        assertThat(serve(List.of("--data-dir=d"), Map.of("NIGHTJAR_JAVA_OPTS", "-Xmx1g"))
-                        .notices())
-                .isEmpty();
+    void start_script_variables_produce_no_warning() {
+        Map<String, String> environment = Map.of("NIGHTJAR_JAVA_OPTS", "-Xmx1g", "NIGHTJAR_JDK_MIRROR", "off");
+
+        assertThat(serve(List.of("--data-dir=d"), environment).notices()).isEmpty();
     }
 
     @Test
