@@ -217,8 +217,8 @@ class JarContentsTest {
                 + text(jar, "META-INF/nightjar/runtime.index").lines().findFirst().orElseThrow();
 
         assertThat(text(jar, home + "/release").split("[\" ]")).contains("java.base").containsAll(needed);
-        // jlink writes this one as a symbolic link.
-        assertThat(text(jar, home + "/legal/java.logging/ASSEMBLY_EXCEPTION")).contains("General Public License");
+        // jlink writes this one as a symbolic link, or on Windows as a reference.
+        assertThat(text(jar, home + "/legal/java.logging/ASSEMBLY_EXCEPTION")).containsAnyOf("General Public License", "Please see");
     }
 
     private static Path runtimeJar() throws IOException {

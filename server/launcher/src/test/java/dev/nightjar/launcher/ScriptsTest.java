@@ -199,12 +199,12 @@ class ScriptsTest {
             Files.createFile(module.resolve("pom.xml"));
         }
 
-        assertThat(run(List.of("sh", "-c", "\"$0\" install 2>&1 >/dev/null", script)))
+        assertThat(run(List.of("sh", "-c", "\"$0\" install -Da=b 2>&1 >/dev/null", script)))
                 .containsSubsequence("module 1 of 12: Nightjar (", "module 12 of 12: Nightjar store API (", "installed")
                 .doesNotContain("nightjar.jar");
         assertThat(directory.resolve("home/.build/build.log"))
                 .content()
-                .contains("-pl libraries/one,libraries/two -am install");
+                .contains("-pl libraries/one,libraries/two -am install -Da=b");
     }
 
     @ParameterizedTest
