@@ -6,6 +6,7 @@ package dev.nightjar.junit.internal;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
 import dev.nightjar.StartException;
 import java.io.IOException;
@@ -37,7 +38,6 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.condition.DisabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -230,8 +230,9 @@ class RuntimeCacheTest {
     }
 
     @Test
-    @DisabledOnOs(value = OS.WINDOWS, disabledReason = "each user has a temporary directory")
     void temporary_directory_is_private_and_a_planted_link_is_refused() throws IOException {
+        // Not @DisabledOnOs, which would skip close() and leave the jar open.
+        assumeFalse(OS.WINDOWS.isCurrentOs(), "each user has a temporary directory");
         properties.remove("user.home");
         Path directory = root.resolve("tmp/nightjar-cache-_");
         assertThat(unpack(null)).startsWith(directory);
