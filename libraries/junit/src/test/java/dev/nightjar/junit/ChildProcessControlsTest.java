@@ -28,13 +28,18 @@ class ChildProcessControlsTest extends ControlsContract {
 
     @Test
     void child_runs_on_the_runtime_dependency() {
-        assertThat(ProcessHandle.current().children().map(child -> child.info().command().orElse("")))
+        assertThat(ProcessHandle.current()
+                        .children()
+                        .map(child -> child.info().command().orElse("")))
                 .anyMatch(java -> java.contains(Path.of("cache", "runtimes").toString()));
     }
 
     @Test
     void issues_signed_tokens(@TempDir Path directory) throws IOException, GeneralSecurityException {
-        byte[] key = KeyPairGenerator.getInstance("RSA").generateKeyPair().getPrivate().getEncoded();
+        byte[] key = KeyPairGenerator.getInstance("RSA")
+                .generateKeyPair()
+                .getPrivate()
+                .getEncoded();
         Path pem = Files.writeString(
                 directory.resolve("key.pem"),
                 "-----BEGIN PRIVATE KEY-----\n" + Base64.getMimeEncoder().encodeToString(key)

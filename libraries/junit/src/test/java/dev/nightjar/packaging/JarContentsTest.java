@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.nightjar.Nightjar;
 import dev.nightjar.client.NightjarClient;
 import dev.nightjar.junit.NightjarTest;
+import dev.nightjar.server.config.Version;
 import java.io.IOException;
 import java.lang.module.ModuleDescriptor;
 import java.lang.module.ModuleFinder;
@@ -214,16 +215,21 @@ class JarContentsTest {
                 .toList();
         Path jar = runtimeJar();
         String home = "META-INF/nightjar/"
-                + text(jar, "META-INF/nightjar/runtime.index").lines().findFirst().orElseThrow();
+                + text(jar, "META-INF/nightjar/runtime.index")
+                        .lines()
+                        .findFirst()
+                        .orElseThrow();
 
-        assertThat(text(jar, home + "/release").split("[\" ]")).contains("java.base").containsAll(needed);
+        assertThat(text(jar, home + "/release").split("[\" ]"))
+                .contains("java.base")
+                .containsAll(needed);
         // jlink writes this one as a symbolic link, or on Windows as a reference.
-        assertThat(text(jar, home + "/legal/java.logging/ASSEMBLY_EXCEPTION")).containsAnyOf("General Public License", "Please see");
+        assertThat(text(jar, home + "/legal/java.logging/ASSEMBLY_EXCEPTION"))
+                .containsAnyOf("General Public License", "Please see");
     }
 
     private static Path runtimeJar() throws IOException {
-        String version = NightjarTest.class.getPackage().getImplementationVersion();
-        try (var jars = Files.newDirectoryStream(Path.of("../runtime/target"), "*-" + version + "-*.jar")) {
+        try (var jars = Files.newDirectoryStream(Path.of("../runtime/target"), "*-" + Version.NIGHTJAR + "-*.jar")) {
             return jars.iterator().next();
         }
     }

@@ -13,15 +13,12 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
-import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Properties;
-import java.util.TreeMap;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -133,9 +130,9 @@ final class JdkFinder {
         sources.add(homes(
                 "JAVA_HOME_* (GitHub Actions)",
                 environment.entrySet().stream()
-                                .filter(variable -> variable.getKey().startsWith("JAVA_HOME_"))
-                                .sorted(Comparator.comparing(variable -> !isForThisCpu(variable.getKey())))
-                                .flatMap(variable -> path(variable.getValue()))));
+                        .filter(variable -> variable.getKey().startsWith("JAVA_HOME_"))
+                        .sorted(Comparator.comparing(variable -> !isForThisCpu(variable.getKey())))
+                        .flatMap(variable -> path(variable.getValue()))));
         Path user = Path.of(host.property("user.home"));
         Path toolchains = user.resolve(".m2").resolve("toolchains.xml");
         sources.add(homes(toolchains.toString(), toolchainHomes(toolchains)));

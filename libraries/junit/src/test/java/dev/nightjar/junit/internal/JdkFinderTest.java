@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.StartException;
+import dev.nightjar.server.config.Version;
 import java.io.File;
 import java.io.IOException;
 import java.net.URLClassLoader;
@@ -191,8 +192,7 @@ class JdkFinderTest {
                 .hasMessageContainingAll(
                         "The tests run on Java 17",
                         "<classifier>linux-x86_64</classifier>",
-                        "dev.nightjar:nightjar-runtime:"
-                                + Launcher.class.getPackage().getImplementationVersion() + ":linux-x86_64",
+                        "dev.nightjar:nightjar-runtime:" + Version.NIGHTJAR + ":linux-x86_64",
                         "NIGHTJAR_JAVA_HOME=",
                         "-Dnightjar.java.home=",
                         "JAVA_HOME: no JDK",
