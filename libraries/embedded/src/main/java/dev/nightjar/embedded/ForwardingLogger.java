@@ -87,8 +87,9 @@ final class ForwardingLogger extends LegacyAbstractLogger implements LoggingEven
             separator = " ";
         }
         String message = line.toString();
-        System.Logger.Level level =
+        System.Logger.Level usual =
                 library && ROUTINE.matcher(message).find() ? System.Logger.Level.TRACE : hostLevel(original);
+        System.Logger.Level level = ServerLog.levelOf(name, usual, message);
         Throwable thrown = cause == null ? formatted.getThrowable() : cause;
         host.log(level, message, thrown);
         ServerLog.add(level, message, thrown);

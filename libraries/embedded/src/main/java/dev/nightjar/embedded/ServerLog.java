@@ -11,39 +11,53 @@ import java.time.LocalTime;
 import java.time.ZoneId;
 import java.time.format.DateTimeFormatter;
 import java.util.concurrent.Callable;
-import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** Captures the log of a server regardless of the host's logger configuration. Effective in the shaded jar only. */
 public final class ServerLog {
     private static final DateTimeFormatter TIME = DateTimeFormatter.ofPattern("HH:mm:ss.SSS");
-    private static final InheritableThreadLocal<@Nullable Consumer<String>> LINES = new InheritableThreadLocal<>();
+    private static final InheritableThreadLocal<@Nullable Listener> LISTENER = new InheritableThreadLocal<>();
 
     private ServerLog() {}
 
-    /**
-     * Runs an action. Lines of level INFO and above also go to {@code lines} if this thread logs them during the action,
-     * or if a thread that descends from the action logs them at any time.
-     *
-     * @param lines called by many threads; must not block or throw
-     */
-    public static <T extends @Nullable Object> T capture(Consumer<String> lines, Callable<T> action) throws Exception {
-        Consumer<String> outer = LINES.get();
-        LINES.set(lines);
-        try {
-            return action.call();
-        } finally {
-            LINES.set(outer);
+    /** Receives the log. Called by many threads; must not block or throw. */
+    @FunctionalInterface
+    public interface Listener {
+        /** Receives a line of level INFO or above. */
+        void onLine(String line);
+
+        /** Returns the level of an event, for this listener and for the host's log. */
+        default Level levelOf(String logger, Level level, String message) {
+            return level;
         }
     }
 
+    /**
+     * Runs an action. The listener receives what this thread logs during the action, and what a thread that descends
+     * from the action logs at any time.
+     */
+    public static <T extends @Nullable Object> T capture(Listener listener, Callable<T> action) throws Exception {
+        Listener outer = LISTENER.get();
+        LISTENER.set(listener);
+        try {
+            return action.call();
+        } finally {
+            LISTENER.set(outer);
+        }
+    }
+
+    static Level levelOf(String logger, Level level, String message) {
+        Listener listener = LISTENER.get();
+        return listener == null ? level : listener.levelOf(logger, level, message);
+    }
+
     static boolean isCaptured(Level level) {
-        return level != Level.OFF && level.getSeverity() >= Level.INFO.getSeverity() && LINES.get() != null;
+        return level != Level.OFF && level.getSeverity() >= Level.INFO.getSeverity() && LISTENER.get() != null;
     }
 
     static void add(Level level, String message, @Nullable Throwable cause) {
-        Consumer<String> lines = LINES.get();
-        if (lines == null || !isCaptured(level)) {
+        Listener listener = LISTENER.get();
+        if (listener == null || !isCaptured(level)) {
             return;
         }
         StringWriter line = new StringWriter();
@@ -55,6 +69,6 @@ public final class ServerLog {
         if (cause != null) {
             cause.printStackTrace(new PrintWriter(line.append(System.lineSeparator())));
         }
-        lines.accept(line.toString().stripTrailing());
+        listener.onLine(line.toString().stripTrailing());
     }
 }

@@ -11,6 +11,9 @@ import dev.nightjar.junit.internal.Launcher;
 import java.lang.reflect.AnnotatedElement;
 import java.lang.reflect.Constructor;
 import java.lang.reflect.Field;
+import java.net.URI;
+import java.net.URL;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.BiConsumer;
@@ -208,6 +211,16 @@ final class AnnotationExtension
         if (annotation.tls()) {
             builder.tls();
         }
+        if (!(annotation.certFile() + annotation.keyFile() + annotation.caFile()).isEmpty()) {
+            if (annotation.certFile().isEmpty() || annotation.keyFile().isEmpty()) {
+                throw new ExtensionConfigurationException("@NightjarTest needs both certFile and keyFile");
+            }
+            String caFile = annotation.caFile().isEmpty() ? annotation.certFile() : annotation.caFile();
+            builder.tls(file(annotation.certFile()), file(annotation.keyFile()), file(caFile));
+        }
+        if (!annotation.clientCaFile().isEmpty()) {
+            builder.clientCertAuth(file(annotation.clientCaFile()));
+        }
         if (annotation.auth() || annotation.users().length > 0) {
             builder.auth(annotation.rootPassword());
         }
@@ -215,6 +228,13 @@ final class AnnotationExtension
             builder.user(user.name(), user.password(), user.prefixes());
         }
         return builder.spec();
+    }
+
+    private static Path file(String name) {
+        URL resource = ClusterBuilder.resourceLoader().getResource(name.replaceFirst("^/", ""));
+        return resource != null && resource.getProtocol().equals("file")
+                ? Path.of(URI.create(resource.toString()))
+                : Path.of(name);
     }
 
     private static void forEachPair(String[] pairs, BiConsumer<String, String> action) {

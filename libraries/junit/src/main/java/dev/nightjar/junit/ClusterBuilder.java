@@ -10,6 +10,7 @@ import java.io.InputStream;
 import java.io.InputStreamReader;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -32,6 +33,7 @@ public abstract sealed class ClusterBuilder<B extends ClusterBuilder<B>>
     private static final Set<String> MANAGED_FLAGS = Set.of(
             "name",
             "data-dir",
+            "wal-dir",
             "listen-client-urls",
             "advertise-client-urls",
             "listen-peer-urls",
@@ -44,6 +46,7 @@ public abstract sealed class ClusterBuilder<B extends ClusterBuilder<B>>
     private final Map<String, ClusterSpec.User> users = new LinkedHashMap<>();
     private int members = 1;
     private boolean tls;
+    private @Nullable String caFile;
     private @Nullable String rootPassword;
     private boolean childProcess;
 
@@ -84,10 +87,8 @@ public abstract sealed class ClusterBuilder<B extends ClusterBuilder<B>>
      * @throws IllegalArgumentException if there is no such resource
      */
     public final B seedResource(String name) {
-        ClassLoader loader = Objects.requireNonNullElse(
-                Thread.currentThread().getContextClassLoader(), ClusterBuilder.class.getClassLoader());
         Properties properties = new Properties();
-        try (InputStream in = loader.getResourceAsStream(name.replaceFirst("^/", ""))) {
+        try (InputStream in = resourceLoader().getResourceAsStream(name.replaceFirst("^/", ""))) {
             if (in == null) {
                 throw new IllegalArgumentException("the seed resource " + name + " is not on the class path");
             }
@@ -97,6 +98,11 @@ public abstract sealed class ClusterBuilder<B extends ClusterBuilder<B>>
         }
         properties.stringPropertyNames().forEach(key -> seed(key, properties.getProperty(key, "")));
         return self();
+    }
+
+    static ClassLoader resourceLoader() {
+        return Objects.requireNonNullElse(
+                Thread.currentThread().getContextClassLoader(), ClusterBuilder.class.getClassLoader());
     }
 
     /**
@@ -124,6 +130,38 @@ public abstract sealed class ClusterBuilder<B extends ClusterBuilder<B>>
     public final B tls() {
         tls = true;
         return self();
+    }
+
+    /**
+     * Serves clients over TLS, with the same certificate on all members. The endpoints stay at {@code 127.0.0.1}, so if
+     * the certificate names only other hosts, clients have to override the authority that they verify. The files are in
+     * PEM format; if one is unusable, the start fails with a {@link dev.nightjar.StartException} that names it.
+     *
+     * @param certFile the certificate, followed by any intermediate certificates
+     * @param keyFile its unencrypted private key
+     * @param caFile becomes {@link NightjarCluster#caFile}; for a self-signed certificate, {@code certFile} again
+     */
+    public final B tls(Path certFile, Path keyFile, Path caFile) {
+        this.caFile = absolute(caFile);
+        return flag("cert-file", absolute(certFile))
+                .flag("key-file", absolute(keyFile))
+                .tls();
+    }
+
+    /**
+     * Enables TLS, and rejects clients without a certificate that one of the given authorities has issued. With
+     * authentication, a client that sends no token acts as the user in its certificate's common name.
+     *
+     * @param clientCaFile the certificates of the authorities, in PEM format
+     */
+    public final B clientCertAuth(Path clientCaFile) {
+        return flag("trusted-ca-file", absolute(clientCaFile))
+                .flag("client-cert-auth", "true")
+                .tls();
+    }
+
+    private static String absolute(Path file) {
+        return file.toAbsolutePath().toString();
     }
 
     /** Enables authentication, with the user {@code root} and the password {@value #DEFAULT_ROOT_PASSWORD}. */
@@ -166,6 +204,7 @@ public abstract sealed class ClusterBuilder<B extends ClusterBuilder<B>>
                 Map.copyOf(flags),
                 Map.copyOf(seed),
                 tls,
+                caFile,
                 rootPassword,
                 List.copyOf(users.values()),
                 childProcess);

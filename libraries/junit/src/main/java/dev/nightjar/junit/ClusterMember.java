@@ -28,6 +28,16 @@ public final class ClusterMember {
         return index;
     }
 
+    /** Returns the name in etcd's member list: {@code m0}, {@code m1} and so on. */
+    public String name() {
+        return "m" + index;
+    }
+
+    /** Returns the URL at which the other members reach this one, as configured at the start. */
+    public URI peerUrl() {
+        return URI.create(backend.get().peerUrls().get(index));
+    }
+
     /** Returns the client URL. */
     public URI endpoint() {
         return URI.create(backend.get().endpoints().get(index));
@@ -84,9 +94,9 @@ public final class ClusterMember {
         backend.get().partition(List.of(index));
     }
 
-    /** Returns the member's name, such as {@code m0}. */
+    /** Returns the {@link #name}. */
     @Override
     public String toString() {
-        return "m" + index;
+        return name();
     }
 }

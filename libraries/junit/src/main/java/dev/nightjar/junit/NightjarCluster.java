@@ -16,6 +16,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.security.KeyStore;
+import java.security.cert.Certificate;
 import java.security.cert.CertificateFactory;
 import java.time.Duration;
 import java.util.Arrays;
@@ -75,31 +76,39 @@ public final class NightjarCluster implements AutoCloseable {
         return backend.get().endpoints().stream().map(URI::create).toList();
     }
 
+    /** Returns the {@linkplain ClusterMember#peerUrl peer URLs}, one for each member. */
+    public List<URI> peerUrls() {
+        return backend.get().peerUrls().stream().map(URI::create).toList();
+    }
+
     /** Returns the client URLs separated by commas, the form for configuration properties and {@code etcdctl}. */
     public String connectString() {
         return String.join(",", backend.get().endpoints());
     }
 
     /**
-     * Returns the PEM file with the self-signed certificate that clients have to trust.
+     * Returns the PEM file with the certificates that clients have to trust.
      *
-     * @throws IllegalStateException without {@link ClusterBuilder#tls}
+     * @throws IllegalStateException without {@link ClusterBuilder#tls()}
      */
     public Path caFile() {
         return Path.of(backend.get().caFile());
     }
 
     /**
-     * Returns a context that trusts {@link #caFile}, for clients that use the JDK's TLS API.
+     * Returns a context that trusts {@link #caFile}, for clients that use the JDK's TLS API. It has no client
+     * certificate.
      *
-     * @throws IllegalStateException without {@link ClusterBuilder#tls}
+     * @throws IllegalStateException without {@link ClusterBuilder#tls()}
      */
     public SSLContext sslContext() {
         try (InputStream pem = Files.newInputStream(caFile())) {
             KeyStore trusted = KeyStore.getInstance(KeyStore.getDefaultType());
             trusted.load(null, null);
-            trusted.setCertificateEntry(
-                    "nightjar", CertificateFactory.getInstance("X.509").generateCertificate(pem));
+            for (Certificate certificate :
+                    CertificateFactory.getInstance("X.509").generateCertificates(pem)) {
+                trusted.setCertificateEntry("ca" + trusted.size(), certificate);
+            }
             TrustManagerFactory trust = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
             trust.init(trusted);
             SSLContext context = SSLContext.getInstance("TLS");
@@ -147,18 +156,43 @@ public final class NightjarCluster implements AutoCloseable {
     }
 
     /**
-     * Restores the initial state, normally in milliseconds: partitions are healed, all members run, alarms are cleared,
-     * leases are revoked, and the keys are exactly the seed.
+     * Undoes the injected faults and what clients have done through the API, normally in milliseconds. All members run,
+     * with the first leader; there are no alarms, leases or downgrade; and the keys, the users, the roles and whether
+     * authentication is enabled are as configured.
      *
      * <p>Endpoints and client connections are preserved. Revisions keep increasing, and open watches see the deletions
-     * and then the seed as ordinary events. History is kept, unless the store has used more than half of its quota, in
-     * which case it is compacted and defragmented. Changes to users, roles and membership are not undone.
+     * and then the seed as ordinary events. History is neither erased nor restored after a compaction. If the store has
+     * used more than half of its quota, it is compacted and defragmented.
+     *
+     * <p>If the member list has changed, the members restart with new data, at the same endpoints and with their first
+     * IDs. Clients then have to reconnect, and find all earlier revisions compacted.
      */
     public void reset() {
         backend.get().reset();
     }
 
     // Members
+
+    /** Stops all members gracefully. They keep their endpoints and their data for {@link #start}. */
+    public void stop() {
+        backend.get().stopAll();
+    }
+
+    /**
+     * Starts the members that are down, except those that were removed from the cluster. Waits until they are ready,
+     * unless the injected faults leave no quorum.
+     *
+     * @throws dev.nightjar.StartException if a member cannot start
+     */
+    public void start() {
+        backend.get().startAll();
+    }
+
+    /** Calls {@link #stop} and then {@link #start}, so that all members are down at the same time. */
+    public void restart() {
+        stop();
+        start();
+    }
 
     /** Returns all members, including those that are down. */
     public List<ClusterMember> members() {
@@ -326,7 +360,7 @@ public final class NightjarCluster implements AutoCloseable {
         /**
          * Starts the cluster and waits until all members serve.
          *
-         * @throws dev.nightjar.StartException for an invalid flag, or if a JDK 25 is needed and none is found
+         * @throws dev.nightjar.StartException for an invalid flag or TLS file, or if a JDK 25 is needed and none is found
          */
         public NightjarCluster start() {
             NightjarCluster cluster = new NightjarCluster(spec(), Launcher.fromSystemProperties());

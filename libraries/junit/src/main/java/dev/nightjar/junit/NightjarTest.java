@@ -62,8 +62,24 @@ public @interface NightjarTest {
     /** Server flags, each as {@code name=value}; see {@link ClusterBuilder#flag}. */
     String[] flags() default {};
 
-    /** Whether clients connect with TLS; see {@link ClusterBuilder#tls}. */
+    /** Whether clients connect with TLS; see {@link ClusterBuilder#tls()}. */
     boolean tls() default false;
+
+    /**
+     * The server's own certificate, which implies {@link #tls}; see {@link ClusterBuilder#tls(java.nio.file.Path,
+     * java.nio.file.Path, java.nio.file.Path)}. Like the other TLS files, it is looked up in the directories of the class
+     * path, and then as a path.
+     */
+    String certFile() default "";
+
+    /** The private key of {@link #certFile}. */
+    String keyFile() default "";
+
+    /** The authority that has issued {@link #certFile}. By default that certificate itself. */
+    String caFile() default "";
+
+    /** The authority of the certificates that clients must present; see {@link ClusterBuilder#clientCertAuth}. */
+    String clientCaFile() default "";
 
     /** Whether authentication is enabled; see {@link ClusterBuilder#auth}. Implied by {@link #users}. */
     boolean auth() default false;

@@ -6,6 +6,7 @@ package dev.nightjar.junit;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import dev.nightjar.LeaseNotFoundException;
 import dev.nightjar.StartException;
@@ -24,29 +25,39 @@ import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.io.TempDir;
 
-/** Tests the fault controls through a network client. The tests share one cluster, so each also exercises the reset. */
+/**
+ * Tests the fault controls through a network client. The tests share one cluster, so each also exercises the reset. None
+ * may log a warning.
+ */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 abstract class ControlsContract {
     private NightjarCluster cluster;
+    Warnings warnings;
 
     abstract NightjarCluster.Builder builder();
 
     @BeforeAll
     void start() {
+        warnings = new Warnings();
         cluster = builder().members(3).seed("seed", "value").start();
     }
 
@@ -55,9 +66,24 @@ abstract class ControlsContract {
         cluster.reset();
     }
 
+    @AfterEach
+    void assertNoWarnings() {
+        assertThat(warnings.drain()).isEmpty();
+        assertThat(warningsOf(cluster)).isEmpty();
+    }
+
+    /** Also works for a child process, whose log does not reach SLF4J. */
+    private static List<String> warningsOf(NightjarCluster cluster) {
+        return cluster.log().stream()
+                .filter(line -> line.contains(" WARN  [") || line.contains(" ERROR ["))
+                .toList();
+    }
+
     @AfterAll
     void close() {
         cluster.close();
+        warnings.close();
+        assertThat(warnings.drain()).isEmpty();
     }
 
     private void assertOnEveryMember(String key, Optional<String> value) {
@@ -189,7 +215,7 @@ abstract class ControlsContract {
     }
 
     @Test
-    void advanced_lease_time_expires_due_leases_and_survives_a_leader_change() throws Exception {
+    void advanced_lease_time_expires_due_leases_and_survives_a_leader_change() {
         try (Jetcd client = Jetcd.of(cluster)) {
             client.putLeased("lease/short", 600);
             client.putLeased("lease/long", 1000);
@@ -209,14 +235,8 @@ abstract class ControlsContract {
     }
 
     /** Over HTTP, because jetcd's keepAliveOnce sends a second renewal after it has returned. */
-    private String renewOnce(long lease) throws Exception {
-        HttpRequest request = HttpRequest.newBuilder(cluster.endpoints().get(0).resolve("/v3/lease/keepalive"))
-                .version(HttpClient.Version.HTTP_1_1)
-                .POST(HttpRequest.BodyPublishers.ofString("{\"ID\":\"" + lease + "\"}"))
-                .build();
-        return HttpClient.newHttpClient()
-                .send(request, HttpResponse.BodyHandlers.ofString())
-                .body();
+    private String renewOnce(long lease) {
+        return Gateway.of(cluster.member(0)).call("lease/keepalive", "{'ID':'" + lease + "'}");
     }
 
     @Test
@@ -327,7 +347,7 @@ abstract class ControlsContract {
     }
 
     @Test
-    void reset_frees_a_full_store() {
+    void full_store_logs_a_warning_and_reset_frees_it() {
         try (NightjarCluster small = builder()
                 .flag("quota-backend-bytes", "1000000")
                 .seed("seed", "value")
@@ -335,11 +355,225 @@ abstract class ControlsContract {
             String value = "x".repeat(100_000);
             assertThatThrownBy(() -> IntStream.range(0, 100).forEach(i -> small.put("key", value)))
                     .hasMessageContaining("database space exceeded");
+            assertThat(warningsOf(small)).anyMatch(line -> line.contains("raising alarm"));
 
             small.reset();
 
             small.put("key", value);
             assertThat(small.getPrefix("")).containsOnlyKeys("key", "seed");
+        }
+        assertThat(warnings.drain()).allMatch(line -> line.contains("raising alarm"));
+    }
+
+    @Test
+    void reset_undoes_authentication_that_the_test_has_enabled() {
+        Gateway client = Gateway.of(cluster.followers().get(0));
+        client.call("auth/user/add", "{'name':'root','options':{'no_password':true}}");
+        client.call("auth/user/grant", "{'user':'root','role':'root'}");
+        client.call("auth/user/grant", "{'user':'root','role':'root'}");
+        client.call("auth/role/add", "{'name':'extra'}");
+        client.call("auth/enable", "{}");
+        assertThat(client.fail("kv/put", "{'key':'aw=='}")).contains("user name is empty");
+        cluster.put("handle", "works");
+        assertThat(cluster.get("handle")).contains("works");
+
+        cluster.reset();
+
+        assertOnEveryMember("seed", Optional.of("value"));
+        assertThat(client.call("auth/user/list", "{}")).doesNotContain("users");
+        assertThat(client.call("auth/role/list", "{}")).doesNotContain("roles");
+    }
+
+    @Test
+    void reset_restores_the_configured_users() {
+        try (NightjarCluster secure =
+                builder().auth("secret").user("alice", "wonder", "k").start()) {
+            Gateway anonymous = Gateway.of(secure.member(0));
+            List<Consumer<Gateway>> changes = List.of(
+                    root -> root.call("auth/user/changepw", "{'name':'root','password':'other'}"),
+                    root -> root.call("auth/user/changepw", "{'name':'alice','password':'other'}"),
+                    root -> root.call("auth/user/delete", "{'name':'alice'}"),
+                    root -> root.call("auth/user/grant", "{'user':'alice','role':'root'}"),
+                    root -> root.call("auth/role/grant", "{'name':'alice','perm':{'permType':'WRITE','key':'eA=='}}"),
+                    root -> root.call("auth/role/delete", "{'role':'alice'}"),
+                    root -> root.call("auth/disable", "{}"));
+            for (Consumer<Gateway> change : changes) {
+                change.accept(anonymous.login("root", "secret"));
+
+                secure.reset();
+
+                Gateway alice = anonymous.login("alice", "wonder");
+                alice.call("kv/put", "{'key':'aw=='}");
+                assertThat(alice.fail("kv/put", "{'key':'eA=='}")).contains("permission denied");
+            }
+            Gateway root = anonymous.login("root", "secret");
+            root.call("auth/user/add", "{'name':'bob','password':'pw'}");
+            Gateway bob = anonymous.login("bob", "pw");
+
+            secure.reset();
+
+            root.fail("auth/user/delete", "{'name':'root'}");
+            assertThat(root.call("auth/user/list", "{}")).contains("[\"alice\",\"root\"]");
+            assertThat(bob.fail("kv/put", "{'key':'aw=='}")).contains("invalid auth token");
+            anonymous.fail("auth/authenticate", "{'name':'bob','password':'pw'}");
+            assertThat(warningsOf(secure)).isEmpty();
+        }
+    }
+
+    @Test
+    void reset_undoes_maintenance_and_releases_locks() {
+        ClusterMember leader = cluster.leader();
+        Gateway client = Gateway.of(leader);
+        client.call("lease/grant", "{'ID':1,'TTL':600}");
+        client.call("lock/lock", "{'name':'aw==','lease':1}");
+        client.call("maintenance/downgrade", "{'action':'ENABLE','version':'3.6'}");
+        client.call("maintenance/defragment", "{}");
+        cluster.compact();
+        cluster.moveLeader(cluster.followers().get(0));
+        for (ClusterMember member : cluster.members()) {
+            String id = Gateway.of(member).memberId();
+            client.call("maintenance/alarm", "{'action':'ACTIVATE','alarm':'CORRUPT','memberID':'" + id + "'}");
+        }
+        cluster.restart();
+
+        cluster.reset();
+
+        assertThat(cluster.leader()).isEqualTo(leader);
+        assertThat(client.call("maintenance/alarm", "{}")).doesNotContain("CORRUPT");
+        client.call("maintenance/downgrade", "{'action':'VALIDATE','version':'3.6'}");
+        client.call("lease/grant", "{'ID':1,'TTL':600}");
+        client.call("lock/lock", "{'name':'aw==','lease':1}");
+    }
+
+    @Test
+    void reset_recovers_the_quorum_that_an_added_member_has_cost() {
+        try (NightjarCluster single = builder().start()) {
+            Gateway client = Gateway.of(single.member(0));
+            String members = client.members();
+            long revision = single.put("key", "");
+            client.call(
+                    "cluster/member/add", "{'peerURLs':['" + cluster.peerUrls().get(0) + "']}");
+            single.stop();
+
+            single.reset();
+
+            assertThat(client.members()).isEqualTo(members);
+            assertThat(single.getPrefix("")).isEmpty();
+            assertThat(single.revision()).isGreaterThan(revision);
+            client.call("kv/compaction", "{'revision':" + single.revision() + "}");
+            assertThat(warningsOf(single)).isEmpty();
+        }
+    }
+
+    @Test
+    @Tag("full")
+    void reset_undoes_membership_changes() {
+        // The strict check would reject changes for five seconds after each start.
+        try (NightjarCluster three = builder()
+                .members(3)
+                .flag("strict-reconfig-check", "false")
+                .seed("seed", "value")
+                .start()) {
+            Gateway client = Gateway.of(three.leader());
+            String members = client.members();
+            String follower = Gateway.of(three.followers().get(0)).memberId();
+            List<Runnable> changes = List.of(
+                    () -> client.call(
+                            "cluster/member/update", "{'ID':'" + follower + "','peerURLs':['http://127.0.0.1:1']}"),
+                    () -> {
+                        String added = client.call(
+                                "cluster/member/add", "{'peerURLs':['http://127.0.0.1:1'],'isLearner':true}");
+                        client.fail("cluster/member/promote", "{'ID':'" + Gateway.field(added, "ID") + "'}");
+                    },
+                    () -> client.call("cluster/member/remove", "{'ID':'" + follower + "'}"),
+                    () -> {
+                        client.call("cluster/member/remove", "{'ID':'" + client.memberId() + "'}");
+                        await().atMost(Duration.ofSeconds(60))
+                                .until(() -> !three.members().stream().allMatch(ClusterMember::isRunning));
+                    });
+            for (Runnable change : changes) {
+                long revision = three.put("seed", "changed");
+                change.run();
+
+                three.reset();
+
+                assertThat(client.members()).isEqualTo(members);
+                assertThat(three.revision()).isGreaterThan(revision);
+                assertThat(three.getPrefix("")).isEqualTo(Map.of("seed", "value"));
+                assertThat(three.members()).allMatch(ClusterMember::isRunning);
+                assertThat(warningsOf(three)).isEmpty();
+            }
+        }
+    }
+
+    @Test
+    void names_and_peer_urls_are_those_of_the_member_list() {
+        try (Jetcd client = Jetcd.of(cluster)) {
+            assertThat(Jetcd.await(client.client().getClusterClient().listMember())
+                            .getMembers())
+                    .map(member -> member.getName() + member.getPeerURIs() + member.getClientURIs())
+                    .containsExactlyInAnyOrderElementsOf(cluster.members().stream()
+                            .map(member -> member.name() + List.of(member.peerUrl()) + List.of(member.endpoint()))
+                            .toList());
+            assertThat(cluster.peerUrls())
+                    .isEqualTo(cluster.members().stream()
+                            .map(ClusterMember::peerUrl)
+                            .toList());
+        }
+    }
+
+    @Test
+    void whole_cluster_stops_and_starts_with_its_data_and_watches() throws InterruptedException {
+        try (Jetcd client = Jetcd.of(cluster)) {
+            Jetcd.Events events = client.watch("w/");
+            cluster.put("w/1", "");
+            assertThat(events.next()).isEqualTo("PUT w/1");
+
+            cluster.stop();
+            assertThat(cluster.members()).noneMatch(ClusterMember::isRunning);
+            cluster.start();
+
+            assertOnEveryMember("w/1", Optional.of(""));
+            cluster.put("w/2", "");
+            Object next = events.next();
+            while (next instanceof EtcdException) {
+                next = events.next();
+            }
+            assertThat(next).isEqualTo("PUT w/2");
+        }
+    }
+
+    @Test
+    @Tag("full")
+    void serves_own_certificates_and_requires_those_of_clients(@TempDir Path directory) throws Exception {
+        Certificates files = Certificates.generate(directory);
+        try (NightjarCluster secure = builder()
+                        .tls(files.cert(), files.key(), files.ca())
+                        .clientCertAuth(files.ca())
+                        .user("etcd0", "unused", "app/")
+                        .start();
+                Jetcd client = new Jetcd(files.clientWithCertificate(secure));
+                Jetcd stranger = new Jetcd(files.clientWithCertificate(secure)
+                        .sslContext(ssl -> ssl.trustManager(files.ca().toFile()))
+                        .waitForReady(false))) {
+            assertThat(secure.caFile()).isEqualTo(files.ca());
+            client.put("app/key", "");
+            assertThatThrownBy(() -> client.put("other", "")).hasMessageContaining("permission denied");
+            assertThatThrownBy(() -> stranger.put("app/key", "")).hasStackTraceContaining("UNAVAILABLE");
+            secure.reset();
+        }
+
+        Path bad = Files.writeString(directory.resolve("bad.pem"), "not PEM");
+        for (Path file : List.of(bad, directory.resolve("missing.pem"))) {
+            for (NightjarCluster.Builder builder : List.of(
+                    builder().tls(file, files.key(), files.ca()),
+                    builder().tls(files.cert(), file, files.ca()),
+                    builder().tls(files.cert(), files.key(), file),
+                    builder().clientCertAuth(file))) {
+                assertThatThrownBy(builder::start)
+                        .isInstanceOf(StartException.class)
+                        .hasMessageContaining(file.toString());
+            }
         }
     }
 

@@ -57,6 +57,7 @@ class InJvmControlsTest extends ControlsContract {
             cluster.partition(cluster.leader());
             assertThat(cache.awaitRevision(cluster.put("k/a", "1")).get("k/a")).isPresent();
         }
+        assertThat(warnings.drain()).as("the client's own").allMatch(line -> line.contains("is reconnecting"));
     }
 
     @Test

@@ -7,6 +7,7 @@ package dev.nightjar.server;
 import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.LeaseCommand;
 import dev.nightjar.core.apply.Result;
+import dev.nightjar.core.auth.AuthSnapshot;
 import dev.nightjar.core.lease.Lease;
 import dev.nightjar.core.lease.Lessor;
 import dev.nightjar.server.node.Node;
@@ -22,6 +23,16 @@ public final class FaultHooks {
     FaultHooks(Node node, List<EventLoop> loops) {
         this.node = node;
         this.loops = loops;
+    }
+
+    /** Returns the newest revision on this member, also after it has stopped. */
+    public long revision() {
+        return node.store().publishedRevision();
+    }
+
+    /** Returns the users and roles on this member, with their password hashes. */
+    public AuthSnapshot auth() {
+        return node.registries().auth().view().snapshot();
     }
 
     /** Returns the time on the lease clock; see {@link Lessor#millis}. */

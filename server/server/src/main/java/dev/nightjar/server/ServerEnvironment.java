@@ -11,6 +11,7 @@ import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.RawHandler;
 import java.util.function.BiFunction;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Injection points for event loops, network, disk and client calls, used by the test kit.
@@ -19,12 +20,14 @@ import java.util.function.Supplier;
  * @param network decorates the peer network of the given member
  * @param disk the file systems of the Raft log and the store
  * @param interceptor decorates the handler of each client method, given the method's full name
+ * @param rootToken a secret that authenticates as {@code root}, whatever its password is; null in production
  */
 public record ServerEnvironment(
         Supplier<EventLoops> loops,
         BiFunction<MemberId, PeerNetwork, PeerNetwork> network,
         MemberDisk disk,
-        BiFunction<String, RawHandler, RawHandler> interceptor) {
+        BiFunction<String, RawHandler, RawHandler> interceptor,
+        @Nullable String rootToken) {
     private static final int MAX_LOOPS = 8;
 
     /** The production environment. */
@@ -36,6 +39,6 @@ public record ServerEnvironment(
     /** Creates an environment that does not intercept calls. */
     public ServerEnvironment(
             Supplier<EventLoops> loops, BiFunction<MemberId, PeerNetwork, PeerNetwork> network, MemberDisk disk) {
-        this(loops, network, disk, (_, handler) -> handler);
+        this(loops, network, disk, (_, handler) -> handler, null);
     }
 }

@@ -156,7 +156,8 @@ final class ServerStartup {
                 metrics,
                 calls,
                 loops.all().getFirst(),
-                (method, handler) -> decorate(method, handler, tracing));
+                (method, handler) -> decorate(method, handler, tracing),
+                environment.rootToken());
         HttpHandler http = clientHandler(node, monitoring, services.gateway());
         ClientListener clients = ClientListener.open(config, loops, budget, services, http);
         maybeDefragment(node);

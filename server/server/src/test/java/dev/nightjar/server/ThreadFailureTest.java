@@ -65,12 +65,16 @@ class ThreadFailureTest {
                 "listen-peer-urls",
                 url));
         var environment = new ServerEnvironment(
-                this::newLoops, (_, network) -> network, new FailingDisk(), (_, handler) -> (call, headers) -> {
+                this::newLoops,
+                (_, network) -> network,
+                new FailingDisk(),
+                (_, handler) -> (call, headers) -> {
                     if (handlerError != null) {
                         throw handlerError;
                     }
                     return handler.start(call, headers);
-                });
+                },
+                null);
         server = NightjarServer.start(config, new Metrics(), environment);
         assertThat(put(KEY).take(TIMEOUT_NANOS)).isNotNull();
         watch = call(

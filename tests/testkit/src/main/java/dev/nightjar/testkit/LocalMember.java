@@ -4,16 +4,24 @@
  */
 package dev.nightjar.testkit;
 
+import dev.nightjar.core.backup.StoreRestore;
 import dev.nightjar.server.NightjarServer;
 import dev.nightjar.server.ServerEnvironment;
 import dev.nightjar.server.StartupException;
+import dev.nightjar.server.bootstrap.Bootstrap;
+import dev.nightjar.server.bootstrap.BootstrapException;
+import dev.nightjar.server.bootstrap.Bootstrapper;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.metrics.Metrics;
+import dev.nightjar.server.node.datadir.MemberInitializer;
 import dev.nightjar.server.node.datadir.MemberRemovedException;
+import dev.nightjar.server.node.datadir.UnusableFilesException;
 import dev.nightjar.wire.EventLoops;
 import io.netty.channel.EventLoop;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.function.Function;
@@ -29,6 +37,9 @@ import org.slf4j.LoggerFactory;
  * <p>After a fatal error, such as a disk failure, the member goes down as a process would, and can be started again.
  */
 public final class LocalMember {
+    /** An auth token that all members accept as that of {@code root}, whatever a test has done to that user. */
+    public static final String ROOT_TOKEN = UUID.randomUUID().toString();
+
     private static final Logger LOG = LoggerFactory.getLogger(LocalMember.class);
 
     private final int index;
@@ -139,7 +150,7 @@ public final class LocalMember {
         NetworkInterceptor network = new NetworkInterceptor(firewall, index);
         WatchStreams watches = new WatchStreams();
         ServerEnvironment environment =
-                new ServerEnvironment(loopFactory, network::wrap, disk.asMemberDisk(), watches::intercept);
+                new ServerEnvironment(loopFactory, network::wrap, disk.asMemberDisk(), watches::intercept, ROOT_TOKEN);
         NightjarServer server = NightjarServer.start(config, new Metrics(), environment);
         running = new Running(server, loops.join(), network, watches);
         stopped = server.stopped();
@@ -155,7 +166,12 @@ public final class LocalMember {
     private synchronized void onFailure(NightjarServer server, Throwable reason) {
         Running current = running;
         removed |= isRemoval(reason);
-        if (current != null && current.server == server) {
+        if (current == null || current.server != server) {
+            return;
+        }
+        if (isRemoval(reason)) {
+            stop();
+        } else {
             LOG.warn("{} stopped unexpectedly: {}", this, reason.toString());
             kill();
         }
@@ -239,6 +255,23 @@ public final class LocalMember {
     public synchronized void wipe() {
         kill();
         TemporaryFiles.delete(dataDirectory());
+    }
+
+    /**
+     * Replaces the data with that of an initial member of a new, empty cluster. All members must be down.
+     *
+     * @param afterRevision the store starts at the next revision, with all earlier ones compacted
+     */
+    public synchronized void recreate(long afterRevision) throws StartupException {
+        wipe();
+        removed = false;
+        try {
+            Bootstrap bootstrap = Bootstrapper.resolve(config);
+            var _ = new MemberInitializer(dataDirectory(), null, bootstrap.identity(), bootstrap.members())
+                    .restore(StoreRestore.empty(), afterRevision);
+        } catch (BootstrapException | IOException | UnusableFilesException e) {
+            throw new StartupException("cannot recreate " + this + ": " + e.getMessage(), e);
+        }
     }
 
     /**

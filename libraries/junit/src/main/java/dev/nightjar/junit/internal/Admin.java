@@ -11,19 +11,13 @@ import dev.nightjar.CompactedException;
 import dev.nightjar.InvalidRequestException;
 import dev.nightjar.LeaseNotFoundException;
 import dev.nightjar.UnavailableException;
-import dev.nightjar.api.authpb.Permission;
 import dev.nightjar.api.etcdserverpb.AlarmMember;
 import dev.nightjar.api.etcdserverpb.AlarmRequest;
 import dev.nightjar.api.etcdserverpb.AlarmType;
-import dev.nightjar.api.etcdserverpb.AuthEnableRequest;
-import dev.nightjar.api.etcdserverpb.AuthGrpc;
-import dev.nightjar.api.etcdserverpb.AuthRoleAddRequest;
-import dev.nightjar.api.etcdserverpb.AuthRoleGrantPermissionRequest;
-import dev.nightjar.api.etcdserverpb.AuthUserAddRequest;
-import dev.nightjar.api.etcdserverpb.AuthUserGrantRoleRequest;
 import dev.nightjar.api.etcdserverpb.CompactionRequest;
 import dev.nightjar.api.etcdserverpb.DefragmentRequest;
 import dev.nightjar.api.etcdserverpb.DeleteRangeRequest;
+import dev.nightjar.api.etcdserverpb.DowngradeRequest;
 import dev.nightjar.api.etcdserverpb.KVGrpc;
 import dev.nightjar.api.etcdserverpb.LeaseGrpc;
 import dev.nightjar.api.etcdserverpb.LeaseLeasesRequest;
@@ -87,6 +81,11 @@ final class Admin {
                 .toList();
     }
 
+    /** Sends a request that is not idempotent, without retries. */
+    <Q extends Message, R extends Message> void callOnce(MethodDescriptor<Q, R> method, Q request) {
+        leader.call(method, request);
+    }
+
     private <Q extends Message, R extends Message> R call(MethodDescriptor<Q, R> method, Q request) {
         for (int attempt = 1; ; attempt++) {
             try {
@@ -120,10 +119,7 @@ final class Admin {
         try {
             readers.get(index).call(KVGrpc.getRangeMethod(), countRequest());
             return true;
-        } catch (AuthException e) {
-            // A test has changed root's credentials. Rely on local leader state, so that fault controls still work.
-            return members.currentLeader() >= 0;
-        } catch (UnavailableException e) {
+        } catch (AuthException | UnavailableException e) { // the former if users or roles changed during the read
             return false;
         }
     }
@@ -209,11 +205,11 @@ final class Admin {
         return call(KVGrpc.getRangeMethod(), request).getKvsList();
     }
 
-    private static ByteString prefixStart(String prefix) {
+    static ByteString prefixStart(String prefix) {
         return prefix.isEmpty() ? FIRST_KEY : ByteString.copyFromUtf8(prefix);
     }
 
-    private static ByteString prefixEnd(String prefix) {
+    static ByteString prefixEnd(String prefix) {
         if (prefix.isEmpty()) {
             return NO_END;
         }
@@ -252,9 +248,23 @@ final class Admin {
         return revision;
     }
 
+    private StatusResponse status() {
+        return call(MaintenanceGrpc.getStatusMethod(), StatusRequest.getDefaultInstance());
+    }
+
+    void cancelDowngrade() {
+        if (status().getDowngradeInfo().getEnabled()) {
+            call(
+                    MaintenanceGrpc.getDowngradeMethod(),
+                    DowngradeRequest.newBuilder()
+                            .setAction(DowngradeRequest.DowngradeAction.CANCEL)
+                            .build());
+        }
+    }
+
     /** Frees the space of the history if it takes more than half of the quota. */
     void reclaimSpace() {
-        StatusResponse status = call(MaintenanceGrpc.getStatusMethod(), StatusRequest.getDefaultInstance());
+        StatusResponse status = status();
         if (status.getDbSizeQuota() > 0 && status.getDbSize() > status.getDbSizeQuota() / 2) {
             compact();
             for (int index : members.quorum()) {
@@ -322,44 +332,5 @@ final class Admin {
                 call(MaintenanceGrpc.getAlarmMethod(), request);
             }
         }
-    }
-
-    // Authentication
-
-    /** Never retries, because adding a user is not idempotent. */
-    void enableAuth(String rootPassword, List<ClusterSpec.User> users) {
-        addUser(ClusterSpec.ROOT, rootPassword);
-        for (ClusterSpec.User user : users) {
-            addUser(user.name(), user.password());
-            for (String prefix : user.prefixes().isEmpty() ? List.of("") : user.prefixes()) {
-                AuthRoleGrantPermissionRequest grant = AuthRoleGrantPermissionRequest.newBuilder()
-                        .setName(user.name())
-                        .setPerm(Permission.newBuilder()
-                                .setPermType(Permission.Type.READWRITE)
-                                .setKey(prefixStart(prefix))
-                                .setRangeEnd(prefixEnd(prefix)))
-                        .build();
-                leader.call(AuthGrpc.getRoleGrantPermissionMethod(), grant);
-            }
-        }
-        leader.call(AuthGrpc.getAuthEnableMethod(), AuthEnableRequest.getDefaultInstance());
-    }
-
-    private void addUser(String name, String password) {
-        leader.call(
-                AuthGrpc.getUserAddMethod(),
-                AuthUserAddRequest.newBuilder()
-                        .setName(name)
-                        .setPassword(password)
-                        .build());
-        leader.call(
-                AuthGrpc.getRoleAddMethod(),
-                AuthRoleAddRequest.newBuilder().setName(name).build());
-        leader.call(
-                AuthGrpc.getUserGrantRoleMethod(),
-                AuthUserGrantRoleRequest.newBuilder()
-                        .setUser(name)
-                        .setRole(name)
-                        .build());
     }
 }

@@ -18,6 +18,8 @@ import org.jspecify.annotations.Nullable;
 public interface Backend extends AutoCloseable {
     List<String> endpoints();
 
+    List<String> peerUrls();
+
     String caFile();
 
     Store store();
@@ -34,6 +36,10 @@ public interface Backend extends AutoCloseable {
     long revision();
 
     void reset();
+
+    void stopAll();
+
+    void startAll();
 
     boolean isRunning(int member);
 

@@ -12,6 +12,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * The settings of a cluster; see {@link dev.nightjar.junit.ClusterBuilder}.
  *
+ * @param caFile the file that clients trust; null unless the flags name the test's own certificate
  * @param rootPassword null if authentication is disabled
  */
 public record ClusterSpec(
@@ -19,6 +20,7 @@ public record ClusterSpec(
         Map<String, String> flags,
         Map<String, String> seed,
         boolean tls,
+        @Nullable String caFile,
         @Nullable String rootPassword,
         List<User> users,
         boolean childProcess)

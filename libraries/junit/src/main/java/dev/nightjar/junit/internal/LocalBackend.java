@@ -8,6 +8,7 @@ import dev.nightjar.LeaseNotFoundException;
 import dev.nightjar.StartException;
 import dev.nightjar.Store;
 import dev.nightjar.api.etcdserverpb.AlarmType;
+import dev.nightjar.common.tls.TlsFiles;
 import dev.nightjar.common.tls.TlsFilesException;
 import dev.nightjar.embedded.InProcessRouter;
 import dev.nightjar.rpc.CallbackThreads;
@@ -20,6 +21,7 @@ import dev.nightjar.server.StartupException;
 import dev.nightjar.server.security.tls.SelfSignedCertificates;
 import dev.nightjar.testkit.ClusterSettings;
 import dev.nightjar.testkit.LocalCluster;
+import dev.nightjar.testkit.LocalMember;
 import dev.nightjar.testkit.ReservedPorts;
 import dev.nightjar.testkit.WatchStreams;
 import java.io.IOException;
@@ -36,6 +38,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.stream.Stream;
@@ -56,6 +59,7 @@ final class LocalBackend implements Backend {
     private final LogTail log = new LogTail();
     private final Members members;
     private final Admin admin;
+    private final AuthSetup auth;
     private final CallbackThreads threads = new CallbackThreads(Errors.SERVER_STOPPED);
     private final Store store;
 
@@ -64,15 +68,16 @@ final class LocalBackend implements Backend {
      */
     private final Thread shutdownHook;
 
+    private volatile int initialLeader;
+
     private LocalBackend(ClusterSpec spec, LocalCluster cluster, ReservedPorts ports) {
         this.spec = spec;
         this.cluster = cluster;
         this.ports = ports;
         this.members = new Members(cluster, log);
-        String password = spec.rootPassword();
-        Credentials credentials =
-                password == null ? Credentials.NONE : new Credentials.Password(ClusterSpec.ROOT, password);
+        Credentials credentials = new Credentials.Token(LocalMember.ROOT_TOKEN);
         this.admin = new Admin(members, credentials, threads);
+        this.auth = new AuthSetup(spec, members, admin);
         this.store =
                 new RpcStore(new Rpc(new InProcessRouter(members::leaderServer, credentials), threads, STORE_TIMEOUT));
         this.shutdownHook = new Thread(() -> Directories.deleteOnExit(cluster.directory()), "nightjar-cleanup");
@@ -126,9 +131,13 @@ final class LocalBackend implements Backend {
             flags.put("heartbeat-interval", "50");
             flags.put("election-timeout", "500");
         }
-        if (spec.tls()) {
-            SelfSignedCertificates.CertificateFiles pair = SelfSignedCertificates.loadOrGenerate(
-                    directory, List.of("127.0.0.1", "localhost"), Instant.now().minus(1, ChronoUnit.DAYS), 1);
+        String caFile = spec.caFile();
+        if (caFile != null) {
+            TlsFiles.certificates(Path.of(caFile)); // the server checks the other files, but only clients read this one
+        } else if (spec.tls()) {
+            Instant from = Instant.now().minus(1, ChronoUnit.DAYS);
+            SelfSignedCertificates.CertificateFiles pair = SelfSignedCertificates.generate(
+                    directory, List.of("127.0.0.1", "localhost"), from, from.plus(365, ChronoUnit.DAYS));
             flags.put("cert-file", pair.certificate().toString());
             flags.put("key-file", pair.key().toString());
         }
@@ -141,11 +150,10 @@ final class LocalBackend implements Backend {
         members.all().forEach(members::beginStart);
         members.awaitStarts();
         seed();
-        String rootPassword = spec.rootPassword();
-        if (rootPassword != null) {
-            admin.enableAuth(rootPassword, spec.users());
-        }
+        auth.apply();
         admin.awaitCatchUp();
+        members.recordMembership();
+        initialLeader = admin.leader();
     }
 
     private void seed() {
@@ -170,11 +178,17 @@ final class LocalBackend implements Backend {
     }
 
     @Override
+    public List<String> peerUrls() {
+        return cluster.members().stream().map(LocalMember::peerUrl).toList();
+    }
+
+    @Override
     public String caFile() {
         if (!spec.tls()) {
             throw new IllegalStateException("the cluster has no TLS; use @NightjarTest(tls = true) or tls()");
         }
-        return cluster.directory().resolve("cert.pem").toString();
+        return Objects.requireNonNullElse(
+                spec.caFile(), cluster.directory().resolve("cert.pem").toString());
     }
 
     @Override
@@ -212,23 +226,55 @@ final class LocalBackend implements Backend {
     }
 
     @Override
-    public void reset() {
+    public synchronized void reset() {
         logAction("reset");
-        if (!members.quorum().equals(members.voters())) {
-            cluster.firewall().heal();
-            for (int index : members.voters()) {
-                cluster.member(index).resume();
-                members.beginStart(index);
-            }
-            awaitQuorum();
+        if (!members.isReconfigured()) {
+            clearFaults(); // may commit a membership change that was waiting for a quorum
         }
-        releaseWatches();
-        admin.clearAlarms(type -> true);
+        if (members.isReconfigured()) {
+            members.recreate(); // the API cannot bring a removed member back, or change anything without a quorum
+            clearFaults();
+        }
+        admin.moveLeader(initialLeader);
+        auth.apply();
+        admin.cancelDowngrade();
         admin.leases().forEach(admin::revoke);
         admin.deleteAll();
         admin.reclaimSpace();
         seed();
+        if (admin.revision() <= members.leaderServer().compactedRevision()) {
+            advanceRevision(); // or the next test could not compact at the current revision
+        }
         admin.awaitCatchUp();
+    }
+
+    private void clearFaults() {
+        cluster.firewall().heal();
+        cluster.members().forEach(LocalMember::resume);
+        members.all().forEach(members::beginStart);
+        members.awaitStarts();
+        releaseWatches();
+        admin.clearAlarms(type -> true);
+        admin.awaitCatchUp();
+    }
+
+    /** Creates two revisions without changing the keys. */
+    private void advanceRevision() {
+        admin.put(COMPACTION_KEY, "");
+        admin.delete(COMPACTION_KEY);
+    }
+
+    @Override
+    public void stopAll() {
+        logAction("stop all members");
+        members.stopAll();
+    }
+
+    @Override
+    public void startAll() {
+        logAction("start all members");
+        members.voters().forEach(members::beginStart);
+        awaitQuorum();
     }
 
     @Override
@@ -245,7 +291,7 @@ final class LocalBackend implements Backend {
     @Override
     public void kill(int member) {
         logAction("kill m" + member);
-        members.kill(member);
+        members.kill(List.of(member));
     }
 
     @Override
@@ -349,8 +395,7 @@ final class LocalBackend implements Backend {
     public long compactUnderWatchers(long delivered) {
         logAction("compact under watchers");
         if (admin.revision() < delivered + 2) {
-            admin.put(COMPACTION_KEY, "");
-            admin.delete(COMPACTION_KEY);
+            advanceRevision();
         }
         long revision = admin.compact();
         for (int index : members.quorum()) {

@@ -4,18 +4,25 @@
  */
 package dev.nightjar.junit.internal;
 
+import dev.nightjar.NightjarException;
 import dev.nightjar.StartException;
 import dev.nightjar.UnavailableException;
+import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.common.ThreadTracker;
 import dev.nightjar.embedded.ServerLog;
 import dev.nightjar.server.NightjarServer;
+import dev.nightjar.server.StartupException;
 import dev.nightjar.testkit.LocalCluster;
 import dev.nightjar.testkit.LocalMember;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Starts and stops the members of a {@link LocalCluster}, and computes which of them form a quorum. Each member starts
@@ -24,19 +31,38 @@ import java.util.stream.IntStream;
 final class Members {
     private final LocalCluster cluster;
     private final LogTail log;
+    private final List<MemberLog> memberLogs;
     private final int count;
 
     /** The starts whose outcome has not been reported yet, by member index. Writes are guarded by this. */
-    private final Map<Integer, Start> starts = new ConcurrentHashMap<>();
+    private final Map<Integer, Task> starts = new ConcurrentHashMap<>();
+
+    /** The highest revision that a member had when it went down. */
+    private long lastRevision = 1;
+
+    /** The member list that the cluster started with. */
+    private volatile List<Member> initialMembership = List.of();
+
+    /** Whether a member had another member list when it went down. */
+    private boolean wentDownReconfigured;
 
     private boolean closed;
 
-    private record Start(Thread thread, CompletableFuture<Void> done) {}
+    private record Task(Thread thread, CompletableFuture<@Nullable Void> done) {
+        /** Waits for the thread, and returns what it has thrown. */
+        @Nullable
+        Throwable join() {
+            ThreadTracker.joinUninterruptibly(thread);
+            return done.handle((ok, thrown) -> thrown).join();
+        }
+    }
 
     Members(LocalCluster cluster, LogTail log) {
         this.cluster = cluster;
         this.log = log;
         this.count = cluster.members().size();
+        this.memberLogs =
+                all().stream().map(index -> new MemberLog("m" + index, log)).toList();
     }
 
     /** Returns the indexes of all members. */
@@ -60,26 +86,32 @@ final class Members {
         if (isStarting(index) || member.isRunning()) {
             return;
         }
-        CompletableFuture<Void> done = new CompletableFuture<>();
+        memberLogs.get(index).setPoweredOff(false);
+        starts.put(index, spawn(index, "nightjar-member-start", () -> {
+            member.start();
+            return null;
+        }));
+    }
+
+    /** Runs an action on a new thread, which logs as the member, as do all threads that descend from it. */
+    private Task spawn(int index, String threadName, Callable<@Nullable Void> action) {
+        CompletableFuture<@Nullable Void> done = new CompletableFuture<>();
         Thread thread = new Thread(
                 () -> {
                     try {
-                        ServerLog.capture(line -> log.add("m" + index + " " + line), () -> {
-                            member.start();
-                            return done.complete(null);
-                        });
+                        done.complete(ServerLog.capture(memberLogs.get(index), action));
                     } catch (Exception | Error e) {
                         done.completeExceptionally(e);
                     }
                 },
-                "nightjar-member-start");
+                threadName);
         thread.setDaemon(true);
-        starts.put(index, new Start(thread, done));
         thread.start();
+        return new Task(thread, done);
     }
 
     private boolean isStarting(int index) {
-        Start start = starts.get(index);
+        Task start = starts.get(index);
         return start != null && !start.done().isDone();
     }
 
@@ -101,13 +133,12 @@ final class Members {
     }
 
     private synchronized void reportFinishedStart(int index) {
-        Start start = starts.get(index);
+        Task start = starts.get(index);
         if (start == null || !start.done().isDone()) {
             return;
         }
         starts.remove(index);
-        ThreadTracker.joinUninterruptibly(start.thread());
-        Throwable failure = start.done().handle((ok, thrown) -> thrown).join();
+        Throwable failure = start.join();
         if (failure != null) {
             String reason = failure instanceof Error ? failure.toString() : failure.getMessage();
             throw new StartException("member m" + index + " cannot start: " + reason, failure);
@@ -116,20 +147,90 @@ final class Members {
 
     synchronized void stop(int index) {
         cancelStart(index);
-        cluster.member(index).stop();
+        takeDown(List.of(index), LocalMember::stop);
     }
 
-    synchronized void kill(int index) {
-        cancelStart(index);
-        cluster.member(index).kill();
+    /** Stops the leader last, so that there is no election in between. */
+    synchronized void stopAll() {
+        all().stream()
+                .sorted(Comparator.comparingLong(index -> cluster.member(index).leaderTerm()))
+                .forEach(this::stop);
+    }
+
+    synchronized void kill(List<Integer> indexes) {
+        indexes.forEach(index -> memberLogs.get(index).setPoweredOff(true));
+        indexes.forEach(this::cancelStart);
+        takeDown(indexes, LocalMember::kill);
+    }
+
+    private void takeDown(List<Integer> indexes, Action how) {
+        List<NightjarServer> servers = servers(indexes);
+        runOn(indexes, "stop", how);
+        for (NightjarServer server : servers) {
+            lastRevision = Math.max(lastRevision, server.faultHooks().revision());
+            wentDownReconfigured |= isReconfigured(server);
+        }
+    }
+
+    private interface Action {
+        void run(LocalMember member) throws StartupException;
+    }
+
+    /** Runs an action on several members concurrently, and waits for all of them. */
+    private void runOn(List<Integer> indexes, String verb, Action action) {
+        List<Task> tasks = indexes.stream()
+                .map(index -> spawn(index, "nightjar-member-" + verb, () -> {
+                    action.run(cluster.member(index));
+                    return null;
+                }))
+                .toList();
+        List<Throwable> failures =
+                tasks.stream().flatMap(task -> Stream.ofNullable(task.join())).toList();
+        if (!failures.isEmpty()) {
+            throw new NightjarException("cannot " + verb + " a member: " + failures.get(0), failures.get(0));
+        }
+    }
+
+    private List<NightjarServer> servers(List<Integer> indexes) {
+        return indexes.stream()
+                .flatMap(index -> Stream.ofNullable(cluster.member(index).server()))
+                .toList();
     }
 
     private void cancelStart(int index) {
-        Start start = starts.remove(index);
+        Task start = starts.remove(index);
         if (start != null) {
+            if (!start.done().isDone()) {
+                memberLogs.get(index).setPoweredOff(true); // the interrupt fails its file operations
+            }
             start.thread().interrupt();
             ThreadTracker.joinUninterruptibly(start.thread());
         }
+    }
+
+    /** Records the member list of a cluster that has just started and caught up. */
+    void recordMembership() {
+        initialMembership = leaderServer().members();
+    }
+
+    /** Returns whether a test has changed the member list. Needs no quorum, which such a change may have cost. */
+    synchronized boolean isReconfigured() {
+        return wentDownReconfigured
+                || voters().size() < count
+                || servers(all()).stream().anyMatch(this::isReconfigured);
+    }
+
+    private boolean isReconfigured(NightjarServer server) {
+        return !server.members().equals(initialMembership);
+    }
+
+    /** Kills all members, and replaces their data with that of an empty cluster at a later revision. */
+    synchronized void recreate() {
+        kill(all());
+        memberLogs.forEach(memberLog -> memberLog.setPoweredOff(false));
+        long revision = lastRevision;
+        runOn(all(), "recreate", member -> member.recreate(revision));
+        wentDownReconfigured = false;
     }
 
     synchronized void pause(int index) {
@@ -218,8 +319,11 @@ final class Members {
 
     synchronized void close() {
         closed = true;
-        all().forEach(this::cancelStart);
-        cluster.close();
+        try {
+            kill(all());
+        } finally {
+            cluster.close();
+        }
     }
 
     @Override

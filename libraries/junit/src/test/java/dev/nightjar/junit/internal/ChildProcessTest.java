@@ -29,7 +29,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 class ChildProcessTest {
     private static final Path JAVA = Path.of(System.getProperty("java.home"), "bin", "java");
-    private static final ClusterSpec SPEC = new ClusterSpec(1, Map.of(), Map.of(), true, null, List.of(), true);
+    private static final ClusterSpec SPEC = new ClusterSpec(1, Map.of(), Map.of(), true, null, null, List.of(), true);
 
     @Test
     @Tag("full")

@@ -31,6 +31,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Restores a store from an etcd database. Not thread-safe. The two steps run once, in order:
@@ -55,16 +56,23 @@ public final class StoreRestore {
     /** The largest revision that the index can represent. */
     private static final long MAX_REVISION = (1L << 47) - 1;
 
-    private final Database source;
+    /** Null for an empty store. */
+    private final @Nullable Database source;
+
     /** The newest compaction that etcd accepted, finished or not; -1 if there was none. */
     private final long compactedRevision;
 
     /** The revision set by {@code --bump-revision}, or 0 if there was no bump. */
     private long bumpedRevision;
 
-    private StoreRestore(Database source, long compactedRevision) {
+    private StoreRestore(@Nullable Database source, long compactedRevision) {
         this.source = source;
         this.compactedRevision = compactedRevision;
+    }
+
+    /** Starts a restore without data, which yields an empty store at a bumped revision. */
+    public static StoreRestore empty() {
+        return new StoreRestore(null, -1);
     }
 
     /**
@@ -126,7 +134,9 @@ public final class StoreRestore {
      */
     public void writeHistory(RecordStore target, long revisionBump) throws IOException {
         try (HistoryWriter writer = new HistoryWriter(target)) {
-            source.read(Buckets.KEY, (key, value) -> write(writer, key, value));
+            if (source != null) {
+                source.read(Buckets.KEY, (key, value) -> write(writer, key, value));
+            }
             long revision = Math.max(Math.max(writer.revision(), bumpedRevision), Math.max(compactedRevision, 1));
             long compacted = compactedRevision;
             if (revisionBump > 0) {
@@ -196,6 +206,9 @@ public final class StoreRestore {
     private void writeRows(RestoredState target) throws IOException {
         if (bumpedRevision != 0) {
             target.store.putRaisedRevision(bumpedRevision);
+        }
+        if (source == null) {
+            return;
         }
         source.read(Buckets.LEASE, (id, lease) -> target.restoreLease(Buckets.copyValue(Buckets.LEASE, lease)));
         source.read(Buckets.ALARM, (alarm, _) -> target.restoreAlarm(alarm));

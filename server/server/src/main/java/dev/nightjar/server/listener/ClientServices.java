@@ -95,6 +95,7 @@ public final class ClientServices {
     /**
      * @param timer runs the periodic leader and health checks until it shuts down
      * @param decorator wraps the handler of each method, given the method's full name
+     * @param rootToken see {@link Authenticator}
      */
     public ClientServices(
             ServerConfig config,
@@ -103,7 +104,8 @@ public final class ClientServices {
             Metrics metrics,
             InFlightCalls calls,
             ScheduledExecutorService timer,
-            BiFunction<String, RawHandler, RawHandler> decorator) {
+            BiFunction<String, RawHandler, RawHandler> decorator,
+            @Nullable String rootToken) {
         this.config = config;
         responses = config.budget().newResponsePool(config.client().grpc().maxUnreadBytes());
         metrics.responsePoolUsed.bind(responses::usedBytes);
@@ -126,7 +128,8 @@ public final class ClientServices {
                 node.retentionLimiter(),
                 node.budget(),
                 tokens,
-                config.client().tls().verification().certAuth());
+                config.client().tls().verification().certAuth(),
+                rootToken);
         PasswordHasher passwords =
                 new PasswordHasher(config.client().auth().bcryptCost(), SecureRandom::new, node.passwordExecutor());
         RequestSizeLimit sizeLimit = new RequestSizeLimit(memberId, requests.maxRequestBytes());

@@ -41,8 +41,12 @@ public final class Authenticator {
     private final AuthBarrier barrier;
     private final TokenProvider tokens;
     private final boolean certificateAuth;
+    private final @Nullable String rootToken;
 
-    /** @param certificateAuth whether a client certificate identifies a caller that sends no token */
+    /**
+     * @param certificateAuth whether a client certificate identifies a caller that sends no token
+     * @param rootToken the test kit's secret, which acts like a certificate for {@code root}; null in production
+     */
     public Authenticator(
             Registries registries,
             RaftStatus raft,
@@ -50,13 +54,15 @@ public final class Authenticator {
             RetentionLimiter retentionLimiter,
             ResourceBudget budget,
             TokenProvider tokens,
-            boolean certificateAuth) {
+            boolean certificateAuth,
+            @Nullable String rootToken) {
         this.registries = registries;
         this.appliedIndex = () -> raft.status().appliedIndex();
         this.retentionLimiter = retentionLimiter;
         this.barrier = AuthBarrier.of(readBarrier, raft, budget);
         this.tokens = tokens;
         this.certificateAuth = certificateAuth;
+        this.rootToken = rootToken;
     }
 
     RetentionLimiter retentionLimiter() {
@@ -69,6 +75,9 @@ public final class Authenticator {
         }
         String token = AuthHeaders.token(
                 header(headers, AuthHeaders.TOKEN_HEADER), header(headers, AuthHeaders.AUTHORIZATION_HEADER));
+        if (rootToken != null && rootToken.equals(token)) {
+            return new CallCredentials(null, view().rootCaller().user());
+        }
         // A gateway's certificate does not identify the client behind it.
         boolean useCertificate = token == null && certificateAuth && !headers.contains(GATEWAY_HEADER);
         String commonName = useCertificate ? CertificateNames.commonName(call.tlsSession()) : null;

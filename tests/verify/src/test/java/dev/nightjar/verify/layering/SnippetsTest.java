@@ -17,12 +17,12 @@ import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 
 /**
- * Checks that each code block after a {@code <!-- from examples/PATH -->} comment is an excerpt of that tested file.
+ * Checks that each code block after a {@code <!-- from PATH -->} comment is an excerpt of that tested file.
  */
 class SnippetsTest {
     private static final Path ROOT = Path.of("../..");
     private static final Pattern MARKER =
-            Pattern.compile("(?<!`)<!-- from (examples/\\S+) -->(?:\\s*```\\w*\\R(.*?)```)?", Pattern.DOTALL);
+            Pattern.compile("(?<!`)<!-- from (\\S+) -->(?:\\s*```\\w*\\R(.*?)```)?", Pattern.DOTALL);
 
     @Test
     void documentation_snippets_match_the_examples() throws IOException {

@@ -22,6 +22,7 @@ import java.security.KeyPairGenerator;
 import java.security.SecureRandom;
 import java.security.Signature;
 import java.security.spec.ECGenParameterSpec;
+import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneOffset;
 import java.time.ZonedDateTime;
@@ -68,28 +69,41 @@ public final class SelfSignedCertificates {
      */
     public static CertificateFiles loadOrGenerate(Path directory, List<String> hosts, Instant now, int years)
             throws TlsFilesException {
-        CertificateFiles files = new CertificateFiles(directory.resolve("cert.pem"), directory.resolve("key.pem"));
+        CertificateFiles files = filesIn(directory);
         if (Files.exists(files.certificate()) && Files.exists(files.key())) {
             return files;
         }
-        ZonedDateTime from = now.atZone(ZoneOffset.UTC);
-        ZonedDateTime until = from.plusDays(365L * years);
+        Instant until = now.plus(Duration.ofDays(365L * years));
+        generate(directory, hosts, now, until);
+        LOG.atWarn()
+                .addKeyValue("certificate-validity-bound-not-after", until.toString())
+                .log("automatically generate certificates");
+        return files;
+    }
+
+    /** Generates a certificate and key in a directory, without the warning for operators. */
+    public static CertificateFiles generate(Path directory, List<String> hosts, Instant from, Instant until)
+            throws TlsFilesException {
+        CertificateFiles files = filesIn(directory);
         try {
             KeyPairGenerator generator = KeyPairGenerator.getInstance("EC");
             generator.initialize(new ECGenParameterSpec("secp256r1"));
             KeyPair keys = generator.generateKeyPair();
             OwnerOnlyFiles.createDirectories(directory);
             write(files.key(), Pem.encode("PRIVATE KEY", keys.getPrivate().getEncoded()));
-            write(files.certificate(), Pem.encode("CERTIFICATE", certificate(keys, hosts, from, until)));
+            write(
+                    files.certificate(),
+                    Pem.encode(
+                            "CERTIFICATE",
+                            certificate(keys, hosts, from.atZone(ZoneOffset.UTC), until.atZone(ZoneOffset.UTC))));
         } catch (IOException | GeneralSecurityException e) {
             throw new TlsFilesException("cannot generate a certificate in " + directory + ": " + e, e);
         }
-        LOG.atWarn()
-                .addKeyValue(
-                        "certificate-validity-bound-not-after",
-                        until.toInstant().toString())
-                .log("automatically generate certificates");
         return files;
+    }
+
+    private static CertificateFiles filesIn(Path directory) {
+        return new CertificateFiles(directory.resolve("cert.pem"), directory.resolve("key.pem"));
     }
 
     private static void write(Path file, String text) throws IOException {

@@ -133,7 +133,8 @@ final class TestMember implements AutoCloseable {
                                 node.retentionLimiter(),
                                 node.budget(),
                                 tokens,
-                                false),
+                                false,
+                                null),
                         Duration.ofHours(1))
                 .add(new KvServer(reads, node, node, authView, headers, observer, sizeLimit, 10_000))
                 .add(new AuthServer(reads, node, authView, headers, observer, tokens, passwords, sizeLimit))
