@@ -15,6 +15,7 @@ import dev.nightjar.api.etcdserverpb.MemberAddRequest;
 import dev.nightjar.api.etcdserverpb.MemberRemoveRequest;
 import dev.nightjar.api.etcdserverpb.MemberUpdateRequest;
 import dev.nightjar.common.Supervisor;
+import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.rpc.CallbackThreads;
 import dev.nightjar.rpc.Credentials;
 import dev.nightjar.rpc.Errors;
@@ -261,7 +262,7 @@ public final class EmbeddedServer implements Nightjar {
         }
         try (Stream<Path> files = Files.walk(directory)) {
             for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {
-                Files.delete(file);
+                FileSystem.real().delete(file);
             }
         } catch (IOException | UncheckedIOException e) {
             LOG.warn("could not delete the temporary directory {}", directory, e);

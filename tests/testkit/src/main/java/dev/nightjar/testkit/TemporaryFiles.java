@@ -4,6 +4,7 @@
  */
 package dev.nightjar.testkit;
 
+import dev.nightjar.common.fs.FileSystem;
 import java.io.IOException;
 import java.nio.file.FileVisitResult;
 import java.nio.file.Files;
@@ -50,13 +51,13 @@ final class TemporaryFiles {
             Path _ = Files.walkFileTree(directory, new SimpleFileVisitor<>() {
                 @Override
                 public FileVisitResult visitFile(Path file, BasicFileAttributes attributes) throws IOException {
-                    Files.delete(file);
+                    FileSystem.real().delete(file);
                     return FileVisitResult.CONTINUE;
                 }
 
                 @Override
                 public FileVisitResult postVisitDirectory(Path path, @Nullable IOException failure) throws IOException {
-                    Files.delete(path);
+                    FileSystem.real().delete(path);
                     return FileVisitResult.CONTINUE;
                 }
             });

@@ -25,7 +25,6 @@ import dev.nightjar.testkit.LocalMember;
 import dev.nightjar.testkit.ReservedPorts;
 import dev.nightjar.testkit.WatchStreams;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -109,7 +108,7 @@ final class LocalBackend implements Backend {
         ReservedPorts ports = new ReservedPorts();
         Path directory = null;
         try {
-            directory = Files.createTempDirectory("nightjar-junit").toAbsolutePath();
+            directory = Directories.create();
             List<ClusterSettings.MemberPorts> memberPorts = Stream.generate(
                             () -> new ClusterSettings.MemberPorts(ports.next(), ports.next()))
                     .limit(spec.members())
