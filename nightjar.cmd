@@ -40,7 +40,9 @@ if "%~1 %~2"=="help ctl" goto client
 if "%~1 %~2 %~3"=="help snapshot save" goto client
 
 :server
-"%jdk%\bin\java.exe" "@%options%\common.options" "@%options%\server.options" %NIGHTJAR_JAVA_OPTS% -cp "%build%\%current%\server.jar" dev.nightjar.launcher.Main %first_run% %*
+set "strict="
+if "%major%"=="25" set "strict=-XX:-IgnoreUnrecognizedVMOptions"
+"%jdk%\bin\java.exe" "@%options%\common.options" "@%options%\server.options" %strict% %NIGHTJAR_JAVA_OPTS% -cp "%build%\%current%\server.jar" dev.nightjar.launcher.Main %first_run% %*
 exit /b %errorlevel%
 
 :client
@@ -51,7 +53,7 @@ exit /b %errorlevel%
 pushd "%root%"
 set "libraries="
 for /d %%m in (libraries\*) do call :add_library %%~nxm
-call :maven -pl "%libraries:~1%" -am install
+call :maven -pl "%libraries:~1%" -am %*
 set "result=%errorlevel%"
 popd
 exit /b %result%
@@ -85,7 +87,7 @@ rem locks the jars of a running server.
 if not exist .build\windows\current goto rebuild
 set /p current=<.build\windows\current
 set "changed="
-for %%d in (common server libraries tools) do call :find_changes %%d .build\windows\%current%\%%d /s /i
+for %%d in (build-support common server libraries tools) do call :find_changes %%d .build\windows\%current%\%%d /s /i
 call :find_changes .\pom.xml .build\windows\%current%\
 if not defined changed exit /b 0
 
@@ -95,7 +97,7 @@ mkdir .build\windows\%next%
 if errorlevel 1 exit /b 1
 echo \target\>.build\windows\excluded
 echo \src\test\>>.build\windows\excluded
-for %%d in (common server libraries tools) do xcopy %%d .build\windows\%next%\%%d /s /i /exclude:.build\windows\excluded >nul
+for %%d in (build-support common server libraries tools) do xcopy %%d .build\windows\%next%\%%d /s /i /exclude:.build\windows\excluded >nul
 xcopy .\pom.xml .build\windows\%next%\ >nul
 call :maven -Pdist -pl server/launcher,tools/ctl -am clean package
 if errorlevel 1 exit /b 1

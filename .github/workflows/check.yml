@@ -81,9 +81,10 @@ jobs:
       - name: Run the storage and cluster tests
         run: ${{ matrix.mvnw }} -B -Dgroups=platform -pl server/server -am package
 
-      - name: Run the JUnit extension on Java 17
+      - name: Run the JUnit extension on Java 25 and 17
         run: |
           ${{ matrix.nightjar }} install
+          ${{ matrix.mvnw }} -B -f examples/junit-jetcd test
           JAVA_HOME=${JAVA_HOME_17_X64:-$JAVA_HOME_17_ARM64} ${{ matrix.mvnw }} -B -f examples/java-17 test
 
       - name: Upload the test reports
