@@ -84,12 +84,20 @@ exit /b 0
 rem Builds unless the sources match their copy from the last build. Each build gets its own directory, because Windows
 rem locks the jars of a running server.
 :prepare
-if not exist .build\windows\current goto rebuild
+if not exist .build\windows\current goto lock
 set /p current=<.build\windows\current
 set "changed="
 for %%d in (build-support common server libraries tools) do call :find_changes %%d .build\windows\%current%\%%d /s /i
 call :find_changes .\pom.xml .build\windows\%current%\
 if not defined changed exit /b 0
+
+:lock
+if not exist .build\windows mkdir .build\windows
+set "next="
+call :rebuild 9>.build\windows\lock
+if defined next exit /b %errorlevel%
+echo nightjar: another process is building, or .build is not writable. Try again when it has finished. 1>&2
+exit /b 1
 
 :rebuild
 set "next=%random%-%random%"
