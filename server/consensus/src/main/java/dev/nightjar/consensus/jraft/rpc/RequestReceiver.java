@@ -232,7 +232,7 @@ public final class RequestReceiver implements Transport.Receiver {
                 yield service.handleTimeoutNowRequest(request, done);
             }
             case ReadIndexRequest request -> {
-                checkSender(from, request.getServerId());
+                // The sender is not checked: a former leader forwards the request under the ID of its origin.
                 service.handleReadIndexRequest(request, new ReadIndexResponder(done));
                 yield null;
             }

@@ -10,6 +10,7 @@ import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
+import com.alipay.sofa.jraft.Status;
 import com.alipay.sofa.jraft.error.RaftError;
 import com.alipay.sofa.jraft.rpc.RaftServerService;
 import com.alipay.sofa.jraft.rpc.RpcRequestClosure;
@@ -148,6 +149,16 @@ class RequestReceiverTest {
     }
 
     @Test
+    void read_index_request_may_be_forwarded_by_a_former_leader() throws Exception {
+        ReadIndexRequest request = ReadIndexRequest.newBuilder()
+                .setGroupId("group")
+                .setServerId(PeerIds.peerOf(new MemberId(3)).toString())
+                .build();
+        assertThat(awaitResponse(receiver.receive(SENDER, Channel.CONTROL, PeerMessages.encode(request))))
+                .isInstanceOf(ReadIndexResponse.class);
+    }
+
+    @Test
     void malformed_request_is_rejected() throws Exception {
         assertThat(errorOf(receiver.receive(SENDER, Channel.LOG, ByteBuffer.allocate(100))))
                 .isEqualTo(RaftError.EREQUEST.getNumber());
@@ -231,7 +242,9 @@ class RequestReceiverTest {
 
         @Override
         public void handleReadIndexRequest(ReadIndexRequest request, RpcResponseClosure<ReadIndexResponse> done) {
-            throw new UnsupportedOperationException();
+            done.setResponse(
+                    ReadIndexResponse.newBuilder().setSuccess(true).setIndex(1).build());
+            done.run(Status.OK());
         }
     }
 }
