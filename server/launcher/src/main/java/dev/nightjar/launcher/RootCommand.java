@@ -49,6 +49,8 @@ final class RootCommand extends Subcommand {
             "txn",
             "watch",
             "subscribe",
+            "diff",
+            "revert",
             "lease",
             "lock",
             "elect",

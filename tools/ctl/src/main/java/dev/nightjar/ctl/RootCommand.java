@@ -22,6 +22,8 @@ import dev.nightjar.ctl.command.cluster.MemberCommand;
 import dev.nightjar.ctl.command.cluster.MoveLeaderCommand;
 import dev.nightjar.ctl.command.cluster.SnapshotCommand;
 import dev.nightjar.ctl.command.cluster.StatusCommand;
+import dev.nightjar.ctl.command.history.DiffCommand;
+import dev.nightjar.ctl.command.history.RevertCommand;
 import dev.nightjar.ctl.command.kv.CompactionCommand;
 import dev.nightjar.ctl.command.kv.DelCommand;
 import dev.nightjar.ctl.command.kv.GetCommand;
@@ -60,6 +62,8 @@ final class RootCommand extends CommandGroup {
             Map.entry("txn", TxnCommand.class),
             Map.entry("watch", WatchCommand.class),
             Map.entry("subscribe", SubscribeCommand.class),
+            Map.entry("diff", DiffCommand.class),
+            Map.entry("revert", RevertCommand.class),
             Map.entry("lease", LeaseCommand.class),
             Map.entry("lock", LockCommand.class),
             Map.entry("elect", ElectCommand.class),

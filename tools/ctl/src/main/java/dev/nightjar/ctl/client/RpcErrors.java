@@ -11,6 +11,9 @@ import io.grpc.StatusRuntimeException;
 /** Classifies gRPC errors and formats them like etcdctl. */
 public final class RpcErrors {
 
+    /** The message of etcd's error for a compacted revision. */
+    public static final String COMPACTED = "etcdserver: mvcc: required revision has been compacted";
+
     private static final String SERVER_PREFIX = "etcdserver: ";
 
     static final Status CONNECT_TIMEOUT = Status.DEADLINE_EXCEEDED.withDescription("no connection");
@@ -54,6 +57,15 @@ public final class RpcErrors {
     /** Returns whether the call failed because the cluster was temporarily unavailable. */
     public static boolean isUnavailable(Status status) {
         return status.getCode() == Status.Code.UNAVAILABLE || status.getCode() == Status.Code.DEADLINE_EXCEEDED;
+    }
+
+    /** Returns whether a request or its response exceeded a size limit of the server or of gRPC. */
+    public static boolean isTooLarge(Status status) {
+        String description = String.valueOf(status.getDescription());
+        return description.equals("etcdserver: request is too large")
+                || description.equals("etcdserver: too many operations in txn request")
+                || description.contains("larger than max")
+                || description.contains("exceeds maximum size");
     }
 
     /** Returns whether a stream failed because of the connection or the server rather than the request. */

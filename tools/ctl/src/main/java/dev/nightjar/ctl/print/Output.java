@@ -52,7 +52,7 @@ public final class Output {
      *
      * @throws CtlException if a write has failed, for example on a closed pipe
      */
-    void flush() {
+    public void flush() {
         if (out.checkError()) {
             throw new CtlException(ExitCode.IO, "cannot write to standard output");
         }

@@ -11,9 +11,6 @@ import java.io.Serial;
 /** A failed call to the source or the destination. The message names the cluster. */
 final class ClusterException extends RuntimeException {
 
-    /** The message of etcd's error for a compacted revision. */
-    static final String COMPACTED = "etcdserver: mvcc: required revision has been compacted";
-
     @Serial
     private static final long serialVersionUID = 1L;
 
@@ -59,17 +56,16 @@ final class ClusterException extends RuntimeException {
     }
 
     private static Kind classify(Status status) {
+        if (RpcErrors.isTooLarge(status)) {
+            return Kind.TOO_LARGE;
+        }
         return switch (String.valueOf(status.getDescription())) {
-            case COMPACTED -> Kind.COMPACTED;
-            case "etcdserver: request is too large", "etcdserver: too many operations in txn request" -> Kind.TOO_LARGE;
+            case RpcErrors.COMPACTED -> Kind.COMPACTED;
             case "etcdserver: mvcc: database space exceeded" -> Kind.FATAL;
             case "etcdserver: too many requests",
                     "etcdserver: mvcc: required revision is a future revision",
                     "etcdserver: invalid auth token",
                     "etcdserver: revision of auth store is old" -> Kind.TRANSIENT;
-            case String description
-            when description.contains("larger than max") || description.contains("exceeds maximum size") ->
-                Kind.TOO_LARGE;
             default ->
                 switch (status.getCode()) {
                     // etcd reports dropped proposals and its own timeouts as UNKNOWN.

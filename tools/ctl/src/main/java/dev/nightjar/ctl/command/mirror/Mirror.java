@@ -10,6 +10,8 @@ import dev.nightjar.api.mvccpb.Event;
 import dev.nightjar.api.mvccpb.KeyValue;
 import dev.nightjar.ctl.client.CtlException;
 import dev.nightjar.ctl.client.ExitCode;
+import dev.nightjar.ctl.client.RangeScanner;
+import dev.nightjar.ctl.client.RpcErrors;
 import java.time.Duration;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
@@ -111,8 +113,7 @@ final class Mirror {
                 if (!options.copies()) {
                     throw new CtlException(
                             ExitCode.ERROR,
-                            ClusterException.COMPACTED + "\nTo copy the current keys, replace --rev with " + PRUNE_HINT
-                                    + ".",
+                            RpcErrors.COMPACTED + "\nTo copy the current keys, replace --rev with " + PRUNE_HINT + ".",
                             failure);
                 }
             }
@@ -218,8 +219,8 @@ final class Mirror {
      * Merges the two ranges and returns the number of destination keys that were kept although the source lacks them.
      */
     private long writeDifferences(DestinationWriter writer) {
-        RangeScanner sourceKeys = new RangeScanner(source, checkpoint.sourceRevision());
-        RangeScanner destinationKeys = new RangeScanner(destination, 0);
+        RangeScanner sourceKeys = new RangeScanner(source::range, source.range(), checkpoint.sourceRevision());
+        RangeScanner destinationKeys = new RangeScanner(destination::range, destination.range(), 0);
         long kept = 0;
         Event lastEvent = null;
         KeyValue wanted = sourceKeys.next();

@@ -9,6 +9,7 @@ import dev.nightjar.api.etcdserverpb.WatchGrpc;
 import dev.nightjar.api.etcdserverpb.WatchProgressRequest;
 import dev.nightjar.api.etcdserverpb.WatchRequest;
 import dev.nightjar.api.etcdserverpb.WatchResponse;
+import dev.nightjar.ctl.client.RpcErrors;
 import io.grpc.Status;
 import io.grpc.StatusException;
 import io.grpc.stub.BlockingClientCall;
@@ -71,7 +72,7 @@ final class SourceWatch implements AutoCloseable {
         }
         source.checkCluster(response.getHeader());
         if (response.getCompactRevision() != 0) {
-            throw source.failure(ClusterException.Kind.COMPACTED, ClusterException.COMPACTED);
+            throw source.failure(ClusterException.Kind.COMPACTED, RpcErrors.COMPACTED);
         }
         if (response.getCanceled()) {
             // A lasting cause, such as a revoked permission, also fails the reads that follow a reconnect.

@@ -2,18 +2,25 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.ctl.command.mirror;
+package dev.nightjar.ctl.client;
 
 import com.google.protobuf.ByteString;
 import dev.nightjar.api.etcdserverpb.RangeRequest;
 import dev.nightjar.api.etcdserverpb.RangeResponse;
 import dev.nightjar.api.mvccpb.KeyValue;
+import io.grpc.Status;
 import java.util.ArrayDeque;
 import java.util.Queue;
 import org.jspecify.annotations.Nullable;
 
-/** Reads the mirrored range of a cluster in key order, in pages whose length adapts to the values. Not thread-safe. */
-final class RangeScanner {
+/** Reads a range in key order, in pages whose length adapts to the values. Not thread-safe. */
+public final class RangeScanner {
+
+    /** Sends a range request. A failure must have the gRPC status among its causes. */
+    @FunctionalInterface
+    public interface Reader {
+        RangeResponse range(RangeRequest.Builder request, int maxResponseBytes);
+    }
 
     private static final int INITIAL_PAGE_KEYS = 8;
     private static final int MAX_PAGE_KEYS = 2048;
@@ -22,7 +29,8 @@ final class RangeScanner {
     /** A larger response is discarded unread and requested again with fewer keys. */
     private static final int MAX_PAGE_BYTES = 16 << 20;
 
-    private final ClusterClient cluster;
+    private final Reader reader;
+    private final ByteString end;
     private final long revision;
     private final Queue<KeyValue> page = new ArrayDeque<>();
     private ByteString nextKey;
@@ -30,20 +38,20 @@ final class RangeScanner {
     private boolean more = true;
 
     /** Creates a scanner that reads at {@code revision}, or each page at the current revision if that is 0. */
-    RangeScanner(ClusterClient cluster, long revision) {
-        this.cluster = cluster;
+    public RangeScanner(Reader reader, KeyRange range, long revision) {
+        this.reader = reader;
+        this.end = range.end();
         this.revision = revision;
-        this.nextKey = cluster.range().key();
+        this.nextKey = range.key();
     }
 
     /** Returns the next key-value pair, or null at the end of the range. */
-    @Nullable
-    KeyValue next() {
+    public @Nullable KeyValue next() {
         while (page.isEmpty() && more) {
             try {
                 readPage();
-            } catch (ClusterException e) {
-                if (e.kind() != ClusterException.Kind.TOO_LARGE || pageKeys == 1) {
+            } catch (RuntimeException e) {
+                if (!RpcErrors.isTooLarge(Status.fromThrowable(e)) || pageKeys == 1) {
                     throw e;
                 }
                 pageKeys = 1;
@@ -53,10 +61,10 @@ final class RangeScanner {
     }
 
     private void readPage() {
-        RangeResponse response = cluster.range(
+        RangeResponse response = reader.range(
                 RangeRequest.newBuilder()
                         .setKey(nextKey)
-                        .setRangeEnd(cluster.range().end())
+                        .setRangeEnd(end)
                         .setRevision(revision)
                         .setLimit(pageKeys),
                 pageKeys == 1 ? Integer.MAX_VALUE : MAX_PAGE_BYTES);

@@ -1,0 +1,82 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.ctl.command.history;
+
+import com.google.protobuf.ByteString;
+import dev.nightjar.api.etcdserverpb.WatchResponse;
+import dev.nightjar.api.mvccpb.Event;
+import dev.nightjar.api.mvccpb.KeyValue;
+import dev.nightjar.ctl.client.Connection;
+import dev.nightjar.ctl.command.Arguments;
+import dev.nightjar.ctl.command.CommandContext;
+import dev.nightjar.ctl.command.CtlCommand;
+import dev.nightjar.ctl.print.OutputFormat;
+import dev.nightjar.ctl.print.Printer;
+import dev.nightjar.ctl.print.Quoted;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** The {@code diff} command. */
+@Command(
+        name = "diff",
+        description = {
+            "Prints how the keys with a prefix differ between two revisions.",
+            "Each line starts with + for a created, - for a deleted, or ~ for a modified key."
+        })
+public final class DiffCommand extends CtlCommand {
+
+    @Parameters(paramLabel = "PREFIX", arity = "0..*")
+    private List<String> arguments = List.of();
+
+    @Option(names = "--from", paramLabel = "REV", description = "The revision to start from. Required.")
+    private long from;
+
+    @Option(names = "--to", paramLabel = "REV", description = "The revision to compare with. Default: the current one.")
+    private @Nullable Long to;
+
+    @Override
+    protected void run(CommandContext context) {
+        String prefix = Arguments.single(arguments, "diff command needs one argument as prefix");
+        long fromRevision = PrefixHistory.requireRevision("--from", from);
+        long toRevision = to == null ? 0 : PrefixHistory.requireRevision("--to", to);
+        Consumer<Difference> printer = printer(context);
+        try (Connection connection = context.connect()) {
+            PrefixHistory history = new PrefixHistory(connection, prefix);
+            history.diff(fromRevision, toRevision == 0 ? history.currentRevision() : toRevision, printer);
+        }
+    }
+
+    private static Consumer<Difference> printer(CommandContext context) {
+        if (context.format() == OutputFormat.SIMPLE) {
+            Function<ByteString, String> format =
+                    context.hex() ? bytes -> HexFormat.of().formatHex(bytes.toByteArray()) : Quoted::of;
+            return difference -> {
+                context.console().out().print(difference.describe(format) + "\n");
+                context.output().flush();
+            };
+        }
+        Printer printer = context.printer(Printer.Kind.KV);
+        return difference -> printer.watch(
+                WatchResponse.newBuilder().addEvents(event(difference)).build());
+    }
+
+    private static Event event(Difference difference) {
+        Event.Builder event = Event.newBuilder();
+        if (difference.from() != null) {
+            event.setPrevKv(difference.from());
+        }
+        return difference.to() != null
+                ? event.setKv(difference.to()).build()
+                : event.setType(Event.EventType.DELETE)
+                        .setKv(KeyValue.newBuilder().setKey(difference.key()))
+                        .build();
+    }
+}

@@ -1,0 +1,120 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.ctl.command.history;
+
+import com.google.protobuf.ByteString;
+import dev.nightjar.api.etcdserverpb.RangeRequest;
+import dev.nightjar.api.etcdserverpb.RangeResponse;
+import dev.nightjar.api.mvccpb.KeyValue;
+import dev.nightjar.ctl.client.Connection;
+import dev.nightjar.ctl.client.CtlException;
+import dev.nightjar.ctl.client.ExitCode;
+import dev.nightjar.ctl.client.KeyRange;
+import dev.nightjar.ctl.client.RangeScanner;
+import dev.nightjar.ctl.client.RpcErrors;
+import io.grpc.StatusRuntimeException;
+import java.util.Objects;
+import java.util.function.Consumer;
+
+/**
+ * Compares revisions of the keys with a prefix, in constant memory. All reads stay within the prefix, so permissions for
+ * it suffice. Thread-safe.
+ */
+final class PrefixHistory {
+    private final Connection connection;
+    private final KeyRange range;
+
+    PrefixHistory(Connection connection, String prefix) {
+        this.connection = connection;
+        this.range = KeyRange.prefix(prefix);
+    }
+
+    /** Rejects 0, which the server would take for the current revision. */
+    static long requireRevision(String option, long revision) {
+        if (revision < 1) {
+            throw CtlException.badArguments(option + " needs a revision of at least 1");
+        }
+        return revision;
+    }
+
+    long currentRevision() {
+        return probe(0).getHeader().getRevision();
+    }
+
+    /**
+     * Passes on the differences between two revisions, in key order.
+     *
+     * @throws CtlException if a revision has been compacted, also midway
+     */
+    void diff(long fromRevision, long toRevision, Consumer<Difference> action) {
+        RangeScanner fromKeys = new RangeScanner(this::read, range, fromRevision);
+        RangeScanner toKeys = new RangeScanner(this::read, range, toRevision);
+        KeyValue from = fromKeys.next();
+        KeyValue to = toKeys.next();
+        while (from != null || to != null) {
+            int order = from == null
+                    ? 1
+                    : to == null
+                            ? -1
+                            : ByteString.unsignedLexicographicalComparator().compare(from.getKey(), to.getKey());
+            KeyValue before = order <= 0 ? from : null;
+            KeyValue after = order >= 0 ? to : null;
+            if (before == null || after == null || !sameContent(before, after)) {
+                action.accept(new Difference(
+                        Objects.requireNonNull(before == null ? after : before).getKey(), before, after));
+            }
+            from = before == null ? from : fromKeys.next();
+            to = after == null ? to : toKeys.next();
+        }
+    }
+
+    private static boolean sameContent(KeyValue one, KeyValue other) {
+        return one.getValue().equals(other.getValue()) && one.getLease() == other.getLease();
+    }
+
+    private RangeResponse read(RangeRequest.Builder request, int maxResponseBytes) {
+        try {
+            return connection.kv().withMaxInboundMessageSize(maxResponseBytes).range(request.build());
+        } catch (StatusRuntimeException e) {
+            if (!RpcErrors.COMPACTED.equals(e.getStatus().getDescription())) {
+                throw e;
+            }
+            throw new CtlException(
+                    ExitCode.ERROR,
+                    "revision %d has been compacted; the oldest available revision is %d"
+                            .formatted(request.getRevision(), oldestRevisionAfter(request.getRevision())),
+                    e);
+        }
+    }
+
+    /** Searches, because etcd's error does not name the revision. */
+    private long oldestRevisionAfter(long compacted) {
+        long low = compacted + 1;
+        long high = currentRevision();
+        while (low < high) {
+            long middle = low + (high - low) / 2;
+            try {
+                var _ = probe(middle);
+                high = middle;
+            } catch (StatusRuntimeException e) {
+                if (!RpcErrors.COMPACTED.equals(e.getStatus().getDescription())) {
+                    throw e;
+                }
+                low = middle + 1;
+            }
+        }
+        return low;
+    }
+
+    private RangeResponse probe(long revision) {
+        return connection
+                .kv()
+                .range(RangeRequest.newBuilder()
+                        .setKey(range.key())
+                        .setRevision(revision)
+                        .setCountOnly(true)
+                        .build());
+    }
+}

@@ -1,0 +1,92 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.ctl.command.history;
+
+import dev.nightjar.ctl.client.Connection;
+import dev.nightjar.ctl.client.CtlException;
+import dev.nightjar.ctl.client.ExitCode;
+import dev.nightjar.ctl.command.Arguments;
+import dev.nightjar.ctl.command.CommandContext;
+import dev.nightjar.ctl.command.Console;
+import dev.nightjar.ctl.command.CtlCommand;
+import dev.nightjar.ctl.command.LineReader;
+import dev.nightjar.ctl.print.OutputFormat;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.List;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** The {@code revert} command. */
+@Command(
+        name = "revert",
+        description = {
+            "Returns the keys with a prefix to their state at an earlier revision.",
+            "Prints a plan, asks for confirmation, and writes the old state as new revisions."
+        })
+public final class RevertCommand extends CtlCommand {
+
+    @Parameters(paramLabel = "PREFIX", arity = "0..*")
+    private List<String> arguments = List.of();
+
+    @Option(names = "--to", paramLabel = "REV", description = "The revision whose state to restore. Required.")
+    private long to;
+
+    @Option(
+            names = {"-y", "--yes"},
+            description = "Do not ask for confirmation.")
+    private boolean confirmed;
+
+    @Option(
+            names = "--max-txn-ops",
+            paramLabel = "N",
+            defaultValue = "128",
+            description = "The server's limit on operations in a transaction. Default: ${DEFAULT-VALUE}.")
+    private int maxTxnOps;
+
+    @Option(
+            names = "--max-request-bytes",
+            paramLabel = "N",
+            defaultValue = "1572864",
+            description = "The server's limit on the size of a request. Default: ${DEFAULT-VALUE}.")
+    private int maxRequestBytes;
+
+    @Override
+    protected void run(CommandContext context) {
+        String prefix = Arguments.single(arguments, "revert command needs one argument as prefix");
+        long target = PrefixHistory.requireRevision("--to", to);
+        if (maxTxnOps < 1 || maxRequestBytes < 1) {
+            throw CtlException.badArguments("--max-txn-ops and --max-request-bytes must be positive");
+        }
+        if (context.format() != OutputFormat.SIMPLE) {
+            throw new CtlException(ExitCode.UNSUPPORTED, "revert supports only the simple output format");
+        }
+        Console console = context.console();
+        try (Connection connection = context.connect();
+                Revert revert =
+                        new Revert(connection, prefix, new Revert.Limits(maxTxnOps, maxRequestBytes), console.out())) {
+            if (revert.plan(target)) {
+                context.output().flush();
+                confirm(console);
+                revert.apply();
+            }
+        } catch (IOException | UncheckedIOException e) {
+            throw new CtlException(ExitCode.IO, "cannot keep the plan in a temporary file: " + e.getMessage(), e);
+        }
+    }
+
+    private void confirm(Console console) {
+        if (confirmed) {
+            return;
+        }
+        console.err().print("Revert? [y/N] ");
+        console.err().flush();
+        String line = new LineReader(console.in()).readLine();
+        if (line == null || !line.strip().matches("(?i)y|yes")) {
+            throw new CtlException(ExitCode.ERROR, "not confirmed; nothing was changed");
+        }
+    }
+}
