@@ -5,17 +5,22 @@
 package dev.nightjar.consensus;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
+import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesRequest;
 import dev.nightjar.consensus.Proposal.ProposalFailure;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
-/** Tests read barriers on a follower that loses its leader. */
+/** Tests read barriers on followers and learners. */
 class ReadBarrierTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(20);
 
@@ -30,6 +35,52 @@ class ReadBarrierTest {
                 .allMatch(member ->
                         leader.equals(cluster.consensus(member).status().leader())));
         return followers;
+    }
+
+    /** Drops all heartbeats and entries, so that the leader cannot confirm its leadership. Its lease does not expire. */
+    private static void muteLeader(TestCluster cluster, MemberId leader) throws Exception {
+        cluster.propose(leader, "first").get(60, TimeUnit.SECONDS);
+        cluster.awaitAgreement(1);
+        cluster.network.filter((_, request) -> !(request instanceof AppendEntriesRequest));
+    }
+
+    @Test
+    void follower_that_forms_a_quorum_with_the_leader_needs_no_heartbeats() throws Exception {
+        try (TestCluster cluster = TestCluster.withoutElectionTimeout(directory, 3)) {
+            MemberId leader = cluster.awaitLeader();
+            muteLeader(cluster, leader);
+
+            assertThat(cluster.consensus(cluster.otherThan(leader)).readBarrier(TIMEOUT))
+                    .succeedsWithin(TIMEOUT);
+            assertThatThrownBy(cluster.consensus(leader).readBarrier(TIMEOUT)::join)
+                    .hasCauseInstanceOf(ConsensusException.class);
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {4, 5})
+    void follower_in_a_larger_cluster_needs_the_heartbeats(int voters) throws Exception {
+        try (TestCluster cluster = TestCluster.withoutElectionTimeout(directory, voters)) {
+            MemberId leader = cluster.awaitLeader();
+            muteLeader(cluster, leader);
+
+            assertThatThrownBy(cluster.consensus(cluster.otherThan(leader)).readBarrier(TIMEOUT)::join)
+                    .hasCauseInstanceOf(ConsensusException.class);
+        }
+    }
+
+    @Test
+    void learner_needs_the_heartbeats() throws Exception {
+        try (TestCluster cluster = TestCluster.withoutElectionTimeout(directory, 3)) {
+            MemberId leader = cluster.awaitLeader();
+            MemberId learner = new MemberId(4);
+            cluster.startJoiner(learner);
+            cluster.consensus(leader).membership().addLearner(learner).get(60, TimeUnit.SECONDS);
+            muteLeader(cluster, leader);
+
+            assertThatThrownBy(cluster.consensus(learner).readBarrier(TIMEOUT)::join)
+                    .hasCauseInstanceOf(ConsensusException.class);
+        }
     }
 
     @Test

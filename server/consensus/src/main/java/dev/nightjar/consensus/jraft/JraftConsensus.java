@@ -206,6 +206,7 @@ public final class JraftConsensus implements Consensus {
         earlyElection = new EarlyElection(node, stateMachine, membership, receiver, log, executor, config);
 
         node.setSnapshotListener(membership::scheduleRefresh);
+        node.setReadIndexListener(sender::onCommit);
         vote.setFailureListener(stateMachine::recordFailure);
         var logStorage = new LogStorageAdapter(
                 log, loaded.configurations(), stateMachine::recordFailure, membership, durableIndex, appliedInLog);

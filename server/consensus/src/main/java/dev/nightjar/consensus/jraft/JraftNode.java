@@ -11,17 +11,25 @@ import com.alipay.sofa.jraft.core.State;
 import com.alipay.sofa.jraft.entity.LogId;
 import com.alipay.sofa.jraft.entity.PeerId;
 import com.alipay.sofa.jraft.entity.RaftOutter.EntryMeta;
+import com.alipay.sofa.jraft.option.ReadOnlyOption;
 import com.alipay.sofa.jraft.rpc.RpcRequestClosure;
 import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.InstallSnapshotRequest;
+import com.alipay.sofa.jraft.rpc.RpcRequests.ReadIndexRequest;
+import com.alipay.sofa.jraft.rpc.RpcRequests.ReadIndexResponse;
 import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteResponse;
+import com.alipay.sofa.jraft.rpc.RpcResponseClosureAdapter;
 import com.alipay.sofa.jraft.util.RepeatedTimer;
 import com.google.protobuf.Message;
+import dev.nightjar.consensus.MemberId;
+import dev.nightjar.consensus.jraft.rpc.PeerIds;
+import dev.nightjar.consensus.jraft.rpc.RequestReceiver;
 import dev.nightjar.consensus.jraft.storage.VoteStorage;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.util.List;
+import java.util.function.BiConsumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -43,7 +51,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Thread-safe.
  */
-final class JraftNode extends NodeImpl {
+final class JraftNode extends NodeImpl implements RequestReceiver.Service {
     // JRaft has no API for the old half of a joint configuration, or for starting the election timer.
     private static final VarHandle CONFIGURATION;
     private static final VarHandle ELECTION_TIMER;
@@ -62,6 +70,7 @@ final class JraftNode extends NodeImpl {
     private final VoteStorage vote;
 
     private volatile Runnable snapshotListener = () -> {};
+    private volatile BiConsumer<Long, Long> readIndexListener = (_, _) -> {};
 
     /** @param lastSnapshot returns the ID of the last entry in the latest local snapshot */
     JraftNode(String groupId, PeerId self, Supplier<LogId> lastSnapshot, VoteStorage vote) {
@@ -73,6 +82,11 @@ final class JraftNode extends NodeImpl {
     /** Sets the listener that runs after this node has adopted the configuration of a snapshot. */
     void setSnapshotListener(Runnable listener) {
         snapshotListener = listener;
+    }
+
+    /** Sets the listener for the term and the commit index that this leader has returned to a follower's read. */
+    void setReadIndexListener(BiConsumer<Long, Long> listener) {
+        readIndexListener = listener;
     }
 
     @Override
@@ -156,6 +170,39 @@ final class JraftNode extends NodeImpl {
             return getNodeState() == State.STATE_FOLLOWER
                     && getLeaderId() == null
                     && latest.getOldConf().listPeers().equals(List.of(getServerId()));
+        } finally {
+            readLock.unlock();
+        }
+    }
+
+    /**
+     * Skips the round of heartbeats if the sender and this leader are a quorum, as they are among three voters.
+     *
+     * <p>The round shows that no later leader had been elected when the read began. So does the request: a follower
+     * sends it after the read has begun, and only to the leader of its own term. Neither of the two had therefore voted
+     * in a later term, and any majority includes one of them. JRaft's name for a response without a round is a lease
+     * read, but no clock is relied on.
+     */
+    @Override
+    public void handleReadIndexRequest(
+            MemberId sender, ReadIndexRequest request, RpcResponseClosureAdapter<ReadIndexResponse> done) {
+        readLock.lock();
+        try {
+            ConfigurationEntry latest = (ConfigurationEntry) CONFIGURATION.get(this);
+            boolean confirmed = isLeader(false)
+                    && latest.isStable()
+                    && latest.getConf().size() <= 3
+                    && latest.getConf().contains(getServerId())
+                    && latest.getConf().contains(PeerIds.peerOf(sender));
+            ReadOnlyOption option = confirmed ? ReadOnlyOption.ReadOnlyLeaseBased : ReadOnlyOption.ReadOnlySafe;
+            handleReadIndexRequest(
+                    request.toBuilder()
+                            .setReadOnlyOptions(ReadOnlyOption.convertMsgType(option))
+                            .build(),
+                    done);
+            if (confirmed && done.getResponse() != null) { // the heartbeats would have carried the commit index
+                readIndexListener.accept(vote.getTerm(), done.getResponse().getIndex());
+            }
         } finally {
             readLock.unlock();
         }

@@ -79,7 +79,7 @@ final class JraftOptions extends NodeOptions implements PeerRpcFactory.Options {
         raft.setMaxBodySize(MAX_APPEND_BYTES);
         raft.setMaxLogsInMemoryBytes(MAX_LOG_MEMORY_BYTES);
         raft.setDisruptorBufferSize(RING_BUFFER_SIZE);
-        raft.setReadOnlyOptions(ReadOnlyOption.ReadOnlySafe); // lease reads would depend on clocks
+        raft.setReadOnlyOptions(ReadOnlyOption.ReadOnlySafe); // lease reads would depend on clocks; see JraftNode
         raft.setMaxElectionDelayMs(electionMillis); // randomizes the timeout between 1x and 2x
         raft.setElectionHeartbeatFactor(
                 Math.max(1, electionMillis / (int) config.timing().heartbeat().toMillis()));

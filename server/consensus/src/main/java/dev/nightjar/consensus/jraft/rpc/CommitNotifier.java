@@ -11,6 +11,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.nightjar.consensus.MemberId;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BiConsumer;
 
 /**
@@ -26,7 +27,7 @@ final class CommitNotifier {
     private final BiConsumer<MemberId, AppendEntriesRequest> sender;
     private final Runnable heartbeatRound;
     private final Map<MemberId, Follower> followers = new ConcurrentHashMap<>();
-    private volatile Committed committed = new Committed(0, 0);
+    private final AtomicReference<Committed> committed = new AtomicReference<>(new Committed(0, 0));
 
     /** The commit index of the leader of {@code term}. */
     private record Committed(long term, long index) {}
@@ -53,9 +54,9 @@ final class CommitNotifier {
         }
     }
 
-    /** Called on the leader's apply thread when the commands up to {@code index} are committed. */
+    /** Called when the leader of {@code term} has committed the entries up to {@code index}. */
     void onCommit(long term, long index) {
-        committed = new Committed(term, index);
+        committed.updateAndGet(known -> known.term > term || known.index > index ? known : new Committed(term, index));
         followers.values().forEach(Follower::maybeNotify);
     }
 
@@ -122,7 +123,7 @@ final class CommitNotifier {
         void maybeNotify() {
             AppendEntriesRequest notification;
             synchronized (this) {
-                Committed latest = committed;
+                Committed latest = committed.get();
                 long index = Math.min(latest.index, template.getPrevLogIndex());
                 if (latest.term != template.getTerm() || index <= template.getCommittedIndex()) {
                     return;

@@ -71,6 +71,13 @@ public final class RequestReceiver implements Transport.Receiver {
     /** Separate, so that snapshot transfers to many learners cannot crowd out votes and read barriers. */
     private static final int MAX_FILE_REQUESTS = 64;
 
+    /** JRaft's request handlers. */
+    public interface Service extends RaftServerService {
+        /** Handles a ReadIndex request that {@code sender} has made or forwarded. */
+        void handleReadIndexRequest(
+                MemberId sender, ReadIndexRequest request, RpcResponseClosureAdapter<ReadIndexResponse> done);
+    }
+
     private final Executor executor;
     private final Predicate<Message> eligibility;
     private final Predicate<Message> appliedStateGuard;
@@ -95,7 +102,7 @@ public final class RequestReceiver implements Transport.Receiver {
     @GuardedBy("snapshotThrottle")
     private long chunkStartNanos;
 
-    private volatile @Nullable RaftServerService service;
+    private volatile @Nullable Service service;
     private volatile Consumer<MemberId> exitListener = _ -> {};
 
     /**
@@ -130,7 +137,7 @@ public final class RequestReceiver implements Transport.Receiver {
     }
 
     /** Starts accepting requests. Earlier ones are rejected. */
-    public void open(RaftServerService newService, Consumer<MemberId> newExitListener) {
+    public void open(Service newService, Consumer<MemberId> newExitListener) {
         exitListener = newExitListener;
         service = newService;
     }
@@ -150,7 +157,7 @@ public final class RequestReceiver implements Transport.Receiver {
     @Override
     public CompletableFuture<ByteBuffer> receive(MemberId from, Channel channel, ByteBuffer request) {
         ResponseContext context = new ResponseContext();
-        RaftServerService current = service;
+        Service current = service;
         if (current == null) {
             context.reject(RaftError.EHOSTDOWN, "not running");
             return context.response;
@@ -177,7 +184,7 @@ public final class RequestReceiver implements Transport.Receiver {
         return context.response;
     }
 
-    private void handle(RaftServerService current, MemberId from, ByteBuffer request, ResponseContext context) {
+    private void handle(Service current, MemberId from, ByteBuffer request, ResponseContext context) {
         try {
             Message response = dispatch(current, from, PeerMessages.decode(request), context);
             if (response != null) {
@@ -207,8 +214,7 @@ public final class RequestReceiver implements Transport.Receiver {
     }
 
     /** Returns the response, or null if it is sent asynchronously. */
-    private @Nullable Message dispatch(
-            RaftServerService service, MemberId from, Message message, ResponseContext context) {
+    private @Nullable Message dispatch(Service service, MemberId from, Message message, ResponseContext context) {
         if (!eligibility.test(message)) {
             return errorResponse(RaftError.EBUSY, "this member is not eligible to lead");
         }
@@ -233,7 +239,7 @@ public final class RequestReceiver implements Transport.Receiver {
             }
             case ReadIndexRequest request -> {
                 // The sender is not checked: a former leader forwards the request under the ID of its origin.
-                service.handleReadIndexRequest(request, new ReadIndexResponder(done));
+                service.handleReadIndexRequest(from, request, new ReadIndexResponder(done));
                 yield null;
             }
             case InstallSnapshotRequest request -> {
@@ -250,7 +256,7 @@ public final class RequestReceiver implements Transport.Receiver {
         };
     }
 
-    private @Nullable Message append(RaftServerService service, AppendEntriesRequest request, RpcRequestClosure done) {
+    private @Nullable Message append(Service service, AppendEntriesRequest request, RpcRequestClosure done) {
         if (!backlog.admit(request)) {
             return errorResponse(RaftError.EBUSY, "the apply backlog is full");
         }

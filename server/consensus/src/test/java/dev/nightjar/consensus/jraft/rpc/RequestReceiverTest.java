@@ -12,7 +12,6 @@ import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
 import com.alipay.sofa.jraft.Status;
 import com.alipay.sofa.jraft.error.RaftError;
-import com.alipay.sofa.jraft.rpc.RaftServerService;
 import com.alipay.sofa.jraft.rpc.RpcRequestClosure;
 import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesResponse;
@@ -24,6 +23,7 @@ import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteResponse;
 import com.alipay.sofa.jraft.rpc.RpcRequests.TimeoutNowRequest;
 import com.alipay.sofa.jraft.rpc.RpcResponseClosure;
+import com.alipay.sofa.jraft.rpc.RpcResponseClosureAdapter;
 import com.google.protobuf.Message;
 import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.MemberId;
@@ -195,7 +195,7 @@ class RequestReceiverTest {
     }
 
     /** A service that blocks every request until it is released. */
-    private static final class BlockingService implements RaftServerService {
+    private static final class BlockingService implements RequestReceiver.Service {
         private final CountDownLatch release = new CountDownLatch(1);
         private final List<Long> appended = new ArrayList<>();
 
@@ -238,6 +238,12 @@ class RequestReceiverTest {
         @Override
         public Message handleTimeoutNowRequest(TimeoutNowRequest request, RpcRequestClosure done) {
             throw new UnsupportedOperationException();
+        }
+
+        @Override
+        public void handleReadIndexRequest(
+                MemberId sender, ReadIndexRequest request, RpcResponseClosureAdapter<ReadIndexResponse> done) {
+            handleReadIndexRequest(request, done);
         }
 
         @Override
