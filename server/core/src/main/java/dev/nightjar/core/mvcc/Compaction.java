@@ -228,6 +228,13 @@ public final class Compaction implements RecordStore.MergeIndex {
         return replaced ? 0 : records.scrubStep();
     }
 
+    /** Runs {@link RecordStore#unloadIdleFiles}, unless a snapshot has replaced the files. */
+    public synchronized void unloadIdleFiles() {
+        if (!replaced) {
+            records.unloadIdleFiles();
+        }
+    }
+
     // ---- index snapshots
 
     /** Returns whether the log has grown enough to justify a new index snapshot. */

@@ -52,6 +52,9 @@ public interface RecordStore extends AutoCloseable {
      */
     int scrubStep() throws IOException;
 
+    /** Removes the files that have not been read since the previous call from the process's resident memory. */
+    void unloadIdleFiles();
+
     /** Counts an unreachable record as garbage. Returns its size in bytes, or 0 if its file is gone. */
     long release(long address);
 

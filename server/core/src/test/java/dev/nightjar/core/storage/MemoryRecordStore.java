@@ -88,6 +88,9 @@ public final class MemoryRecordStore implements RecordStore {
     }
 
     @Override
+    public void unloadIdleFiles() {}
+
+    @Override
     public int scrubStep() {
         return 0;
     }

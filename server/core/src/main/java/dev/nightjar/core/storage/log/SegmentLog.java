@@ -299,6 +299,13 @@ public final class SegmentLog implements RecordStore {
     }
 
     @Override
+    public void unloadIdleFiles() {
+        try (SegmentTable table = acquire()) {
+            table.segments().forEach(Segment::unloadIfIdle);
+        }
+    }
+
+    @Override
     public long release(long address) {
         try (SegmentTable table = acquire()) {
             return table.release(address);

@@ -29,6 +29,8 @@ import java.util.Objects;
 import java.util.function.Consumer;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * A segment file and its read-only mapping. The apply thread appends to the newest segment, and any thread may read
@@ -38,6 +40,7 @@ import org.jspecify.annotations.Nullable;
  * or beyond {@link #end} must not be accessed: the file may be truncated there, or have holes.
  */
 public final class Segment implements StoredRecord.Source {
+    private static final Logger LOG = LoggerFactory.getLogger(Segment.class);
 
     /**
      * The preallocation step: about a millisecond of writing, and few mappings per segment. Zeros are written because
@@ -88,6 +91,12 @@ public final class Segment implements StoredRecord.Source {
     // The last read from disk. A race affects only the size of the next one.
     private volatile long loadedFrom;
     private volatile long loadedTo;
+
+    /** Whether the mapping has been read since {@link #unloadIfIdle} last ran. */
+    private volatile boolean recentlyRead;
+
+    /** Whether it has been read since it was unloaded. Confined to the maintenance thread. */
+    private boolean loaded = true;
 
     private volatile Consumer<CorruptStoreException> corruptionListener = finding -> {};
 
@@ -218,7 +227,9 @@ public final class Segment implements StoredRecord.Source {
                 throw e;
             }
         }
+        MemorySegment previous = memory;
         map(written);
+        unload(previous); // its pages would otherwise count twice in the resident memory
     }
 
     /** Maps the file up to {@link #end}. */
@@ -282,6 +293,30 @@ public final class Segment implements StoredRecord.Source {
         files.rename(path, finalPath);
         header = finalHeader;
         path = finalPath;
+    }
+
+    /**
+     * Removes the pages from the process's resident memory if none has been read since the previous call. They stay in
+     * the page cache, and the next read maps them again. The caller must hold a table that contains this segment.
+     */
+    public void unloadIfIdle() {
+        if (recentlyRead) {
+            recentlyRead = false;
+            loaded = true;
+        } else if (loaded) {
+            loaded = false;
+            unload(memory);
+        }
+    }
+
+    private static void unload(MemorySegment mapped) {
+        try {
+            if (mapped.isMapped()) {
+                mapped.unload();
+            }
+        } catch (UncheckedIOException e) {
+            LOG.debug("failed to unload a mapping", e); // as when the process's memory is locked
+        }
     }
 
     // ---- under the sync lock
@@ -423,6 +458,9 @@ public final class Segment implements StoredRecord.Source {
      * is twice as long, as when a range visits keys in the order in which they were written.
      */
     private void load(long from, long to, int minBytes) {
+        if (!recentlyRead) {
+            recentlyRead = true;
+        }
         long needed = Math.min(to, end);
         if (from < needed && !pages.contains(memory, from, needed)) {
             readFromDisk(from, needed, minBytes);

@@ -24,6 +24,7 @@ import dev.nightjar.core.storage.StoreFailedException;
 import dev.nightjar.core.storage.StoredRecord;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -34,6 +35,8 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.zip.CRC32C;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
 @AlsoWithWindowsRules
@@ -101,6 +104,43 @@ class SegmentLogTest {
                 assertThat(first[0]).isEqualTo(requested);
             }
         }
+    }
+
+    @Test
+    @EnabledOnOs(OS.LINUX)
+    void pages_are_resident_once_and_only_while_their_file_is_read(@TempDir Path directory) throws IOException {
+        int revisions = 200;
+        String value = "v".repeat(100_000);
+        long dataBytes = (long) revisions * value.length();
+        var options =
+                new SegmentLog.Options(TestFileSystems.real(), directory, SegmentLog.SEGMENT_BYTES, 7, Runnable::run);
+        try (SegmentLog log = SegmentLog.open(options)) {
+            for (int revision = 2; revision < 2 + revisions; revision++) {
+                append(log, revision, "key", value);
+                if (revision % 20 == 1) {
+                    readAll(log); // through each of the growing file's mappings
+                }
+            }
+            log.unloadIdleFiles();
+            assertThat(residentBytes(directory)).isBetween(dataBytes / 2, dataBytes * 3 / 2);
+
+            log.unloadIdleFiles();
+            assertThat(residentBytes(directory)).isZero();
+            assertThat(readAll(log)).hasSize(revisions);
+        }
+    }
+
+    private static long residentBytes(Path directory) throws IOException {
+        long kibibytes = 0;
+        boolean inDirectory = false;
+        for (String line : Files.readAllLines(Path.of("/proc/self/smaps"))) {
+            if (line.matches("[0-9a-f]+-.*")) {
+                inDirectory = line.contains(directory.toRealPath().toString());
+            } else if (inDirectory && line.startsWith("Rss:")) {
+                kibibytes += Long.parseLong(line.replaceAll("\\D", ""));
+            }
+        }
+        return kibibytes << 10;
     }
 
     @Test

@@ -157,6 +157,7 @@ public final class StoreMaintenance {
         var _ = executor.scheduleWithFixedDelay(
                 this::sync, SYNC_INTERVAL_SECONDS, SYNC_INTERVAL_SECONDS, TimeUnit.SECONDS);
         var _ = executor.scheduleWithFixedDelay(this::saveIndexIfDue, 1, 1, TimeUnit.SECONDS);
+        var _ = executor.scheduleWithFixedDelay(this::unloadIdleFiles, 1, 1, TimeUnit.MINUTES);
         scheduleCompaction();
     }
 
@@ -448,6 +449,14 @@ public final class StoreMaintenance {
         List<Consumer<@Nullable Exception>> waiters = List.copyOf(mergeWaiters);
         mergeWaiters.clear();
         waiters.forEach(waiter -> waiter.accept(failure));
+    }
+
+    private void unloadIdleFiles() {
+        try {
+            store.compaction().unloadIdleFiles();
+        } catch (RuntimeException | Error e) {
+            onFatalError.accept(e);
+        }
     }
 
     private void saveIndexIfDue() {
