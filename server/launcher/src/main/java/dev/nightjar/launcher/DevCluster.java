@@ -4,15 +4,20 @@
  */
 package dev.nightjar.launcher;
 
+import dev.nightjar.common.tls.TlsFilesException;
 import dev.nightjar.server.NightjarServer;
 import dev.nightjar.server.StartupException;
 import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.node.datadir.Identity;
 import dev.nightjar.server.node.datadir.UnusableFilesException;
+import dev.nightjar.server.security.tls.SelfSignedCertificates;
+import dev.nightjar.server.security.tls.SelfSignedCertificates.Kind;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -61,9 +66,10 @@ final class DevCluster implements AutoCloseable {
     }
 
     /**
-     * During the training run for the AOT cache, starts a cluster and restarts its leader, so that the cache covers
-     * bootstrap, election and recovery. The cluster then serves the training workload until the process exits; its
-     * client addresses are written to the file {@code endpoints}. Does nothing outside the training run.
+     * During the training run for the AOT cache, starts a cluster with mutual TLS and restarts its leader, so that the
+     * cache covers bootstrap, election and recovery. The cluster then serves the training workload until the process
+     * exits. Its client URLs are written to the file {@code endpoints}, and a client's certificate to {@code rsa}. Does
+     * nothing outside the training run.
      */
     static void startForTrainingIfRequested() throws StartupException {
         String directory = System.getProperty(TRAINING_DIRECTORY_PROPERTY);
@@ -72,14 +78,32 @@ final class DevCluster implements AutoCloseable {
         }
         List<DevClusterConfig.Ports> ports = DevClusterConfig.freePorts(TRAINING_MEMBERS);
         try {
-            start(new DevClusterConfig(Path.of(directory), ports, List.of(), Map.of()))
+            start(new DevClusterConfig(Path.of(directory), ports, List.of(), trainingFlags(Path.of(directory))))
                     .restartLeader();
             Files.writeString(
                     Path.of(directory, "endpoints"),
-                    ports.stream().map(member -> "127.0.0.1:" + member.client()).collect(Collectors.joining(",")));
-        } catch (ConfigException | IOException e) {
+                    ports.stream()
+                            .map(member -> "https://127.0.0.1:" + member.client())
+                            .collect(Collectors.joining(",")));
+        } catch (ConfigException | IOException | TlsFilesException e) {
             throw new StartupException(String.valueOf(e.getMessage()), e);
         }
+    }
+
+    /** Returns TLS flags that use both common kinds of key. */
+    private static Map<String, String> trainingFlags(Path directory) throws TlsFilesException {
+        List<String> hosts = List.of("127.0.0.1", "localhost");
+        Instant now = Instant.now();
+        Instant until = now.plus(Duration.ofDays(1));
+        var ec = SelfSignedCertificates.generate(directory.resolve("ec"), Kind.EC_SERVER, hosts, now, until);
+        var rsa = SelfSignedCertificates.generate(directory.resolve("rsa"), Kind.RSA_PEER, hosts, now, until);
+        return Map.of(
+                "cert-file", ec.certificate().toString(),
+                "key-file", ec.key().toString(),
+                "trusted-ca-file", rsa.certificate().toString(),
+                "peer-cert-file", rsa.certificate().toString(),
+                "peer-key-file", rsa.key().toString(),
+                "peer-trusted-ca-file", rsa.certificate().toString());
     }
 
     /** With other peer URLs or fewer members than its data records, a member would wait for a quorum forever. */

@@ -136,7 +136,11 @@ final class LocalBackend implements Backend {
         } else if (spec.tls()) {
             Instant from = Instant.now().minus(1, ChronoUnit.DAYS);
             SelfSignedCertificates.CertificateFiles pair = SelfSignedCertificates.generate(
-                    directory, List.of("127.0.0.1", "localhost"), from, from.plus(365, ChronoUnit.DAYS));
+                    directory,
+                    SelfSignedCertificates.Kind.EC_SERVER,
+                    List.of("127.0.0.1", "localhost"),
+                    from,
+                    from.plus(365, ChronoUnit.DAYS));
             flags.put("cert-file", pair.certificate().toString());
             flags.put("key-file", pair.key().toString());
         }

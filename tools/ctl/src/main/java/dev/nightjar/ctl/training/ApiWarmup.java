@@ -71,9 +71,9 @@ final class ApiWarmup {
     private final MaintenanceBlockingStub maintenance;
     private final ClusterGrpc.ClusterBlockingStub cluster;
 
-    ApiWarmup(Channel server, String address) {
+    ApiWarmup(Channel server) {
         this.server = server;
-        gatewayUrl = "http://" + address + "/v3/";
+        gatewayUrl = "http://" + server.authority() + "/v3/";
         kv = KVGrpc.newBlockingStub(server);
         maintenance = MaintenanceGrpc.newBlockingStub(server);
         cluster = ClusterGrpc.newBlockingStub(server);

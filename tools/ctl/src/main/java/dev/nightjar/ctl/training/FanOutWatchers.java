@@ -4,7 +4,6 @@
  */
 package dev.nightjar.ctl.training;
 
-import com.google.protobuf.ByteString;
 import dev.nightjar.api.etcdserverpb.WatchCreateRequest;
 import dev.nightjar.api.etcdserverpb.WatchGrpc;
 import dev.nightjar.api.etcdserverpb.WatchRequest;
@@ -17,7 +16,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 
-/** Watchers of one key, spread over several channels, with a shared event count. Thread-safe. */
+/** Identical watchers, spread over several channels, with a shared event count. Thread-safe. */
 final class FanOutWatchers {
     private static final long CREATE_SECONDS = 10;
 
@@ -26,12 +25,10 @@ final class FanOutWatchers {
     private @Nullable Throwable failure;
 
     /** Creates the watchers and blocks until the server has confirmed all of them. */
-    FanOutWatchers(List<ManagedChannel> channels, ByteString key, int watchers)
+    FanOutWatchers(List<ManagedChannel> channels, WatchCreateRequest.Builder watch, int watchers)
             throws TimeoutException, InterruptedException {
         created = new CountDownLatch(watchers);
-        WatchRequest request = WatchRequest.newBuilder()
-                .setCreateRequest(WatchCreateRequest.newBuilder().setKey(key))
-                .build();
+        WatchRequest request = WatchRequest.newBuilder().setCreateRequest(watch).build();
         List<StreamObserver<WatchRequest>> streams = channels.stream()
                 .map(channel -> WatchGrpc.newStub(channel).watch(new Counter()))
                 .toList();

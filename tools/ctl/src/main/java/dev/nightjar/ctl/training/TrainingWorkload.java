@@ -17,14 +17,22 @@ import dev.nightjar.api.etcdserverpb.PutRequest;
 import dev.nightjar.api.etcdserverpb.RangeRequest;
 import dev.nightjar.api.etcdserverpb.RequestOp;
 import dev.nightjar.api.etcdserverpb.TxnRequest;
+import dev.nightjar.api.etcdserverpb.WatchCreateRequest;
+import dev.nightjar.common.tls.KeyMaterial;
 import io.grpc.CallOptions;
 import io.grpc.Channel;
+import io.grpc.ChannelCredentials;
+import io.grpc.InsecureChannelCredentials;
 import io.grpc.ManagedChannel;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
+import io.grpc.TlsChannelCredentials;
 import io.grpc.netty.NettyChannelBuilder;
 import io.grpc.stub.ClientCalls;
+import io.netty.handler.ssl.util.InsecureTrustManagerFactory;
+import java.net.URI;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -39,7 +47,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 
 /**
  * Exercises the hot paths of a single server and of a cluster: puts, ranges, transactions and leases from one client
- * and from many, and watch fan-out. Each phase is bounded by both an operation count and a time limit.
+ * and from many, and watch fan-out, with and without TLS. Each phase is bounded by both an operation count and a time limit.
  */
 public final class TrainingWorkload implements AutoCloseable {
     private static final int CLIENTS = 32;
@@ -48,20 +56,26 @@ public final class TrainingWorkload implements AutoCloseable {
     private static final int CONCURRENT_OPERATIONS = 2000;
 
     private static final int SEQUENTIAL_OPERATIONS = 300;
+    private static final int LARGE_OPERATIONS = 4;
     private static final int KEYS = 10_000;
     private static final int WATCHERS = 400;
     private static final int WATCHED_PUTS = 300;
     private static final long LEASE_SECONDS = 60;
     private static final long PHASE_SECONDS = 4;
+    private static final ByteString FIRST_KEY = ByteString.copyFromUtf8("training/key/");
+    private static final ByteString END_OF_KEYS = ByteString.copyFromUtf8("training/key0");
     private static final ByteString WATCHED = ByteString.copyFromUtf8("training/watched");
     private static final ByteString VALUE = ByteString.copyFrom("v".repeat(256), StandardCharsets.US_ASCII);
 
     private final List<ManagedChannel> channels = new ArrayList<>();
 
-    private TrainingWorkload(List<String> addresses) {
+    private TrainingWorkload(String urls, ChannelCredentials tls) {
+        String[] targets = urls.split(",", -1);
         for (int i = 0; i < CHANNELS; i++) {
-            channels.add(NettyChannelBuilder.forTarget(addresses.get(i % addresses.size()))
-                    .usePlaintext()
+            URI url = URI.create(targets[i % targets.length]);
+            ChannelCredentials credentials =
+                    url.getScheme().equals("https") ? tls : InsecureChannelCredentials.create();
+            channels.add(NettyChannelBuilder.forAddress(url.getHost(), url.getPort(), credentials)
                     .build());
         }
     }
@@ -69,12 +83,15 @@ public final class TrainingWorkload implements AutoCloseable {
     /**
      * Runs the workload.
      *
-     * @param arguments the {@code host:port} of a single server, and those of a cluster's members, separated by commas.
-     *     Without a cluster, only writes data for the server's next startup to recover.
+     * @param arguments the URLs of a single server, separated by commas and starting with a plaintext one; those of a
+     *     cluster's members; and the files of a client certificate and its key. Without a cluster, only writes data for
+     *     the server's next startup to recover.
      * @throws Exception if a call fails or the watchers time out
      */
     public static void main(String[] arguments) throws Exception {
-        try (TrainingWorkload single = new TrainingWorkload(List.of(arguments[0]))) {
+        var tls = TlsChannelCredentials.newBuilder()
+                .trustManager(InsecureTrustManagerFactory.INSTANCE.getTrustManagers());
+        try (TrainingWorkload single = new TrainingWorkload(arguments[0], tls.build())) {
             single.runConcurrently(TrainingWorkload::put);
             single.runConcurrently(TrainingWorkload::put); // overwrites the keys, which creates history
             if (arguments.length == 1) {
@@ -85,13 +102,17 @@ public final class TrainingWorkload implements AutoCloseable {
             single.runConcurrently(TrainingWorkload::list);
             single.runConcurrently(TrainingWorkload::useLease);
             single.runFanOut();
-            new ApiWarmup(single.channels.getFirst(), arguments[0]).run();
+            new ApiWarmup(single.channels.getFirst()).run();
         }
-        try (TrainingWorkload cluster = new TrainingWorkload(List.of(arguments[1].split(",", -1)))) {
+        tls.keyManager(KeyMaterial.load(Path.of(arguments[2]), Path.of(arguments[3])));
+        try (TrainingWorkload cluster = new TrainingWorkload(arguments[1], tls.build())) {
+            var everyKey = WatchCreateRequest.newBuilder().setKey(FIRST_KEY).setRangeEnd(END_OF_KEYS);
+            var _ = new FanOutWatchers(cluster.channels, everyKey.setPrevKv(true), CHANNELS);
             for (Step step : List.<Step>of(TrainingWorkload::put, TrainingWorkload::get, TrainingWorkload::useLease)) {
                 cluster.runPhase(1, SEQUENTIAL_OPERATIONS, toleratingElections(step));
                 cluster.runConcurrently(toleratingElections(step));
             }
+            cluster.runPhase(1, LARGE_OPERATIONS, toleratingElections(TrainingWorkload::useLargeValue));
         }
     }
 
@@ -192,6 +213,16 @@ public final class TrainingWorkload implements AutoCloseable {
                         .build());
     }
 
+    /** Writes a value that peers send in chunks, and reads more than fits into an unchunked response. */
+    private static void useLargeValue(Channel server, int number) {
+        KVGrpc.newBlockingStub(server)
+                .put(PutRequest.newBuilder()
+                        .setKey(key(number))
+                        .setValue(ByteString.copyFrom(new byte[300 << 10]))
+                        .build());
+        list(server, "training/key/", "training/key0", 0);
+    }
+
     /** Grants a lease. Every fifth also gets a key, and is renewed and revoked. */
     private static void useLease(Channel server, int number) {
         var leases = LeaseGrpc.newBlockingStub(server);
@@ -214,7 +245,8 @@ public final class TrainingWorkload implements AutoCloseable {
 
     /** Writes one key and waits until all of its watchers have received every event. */
     private void runFanOut() throws TimeoutException, InterruptedException {
-        FanOutWatchers watchers = new FanOutWatchers(channels, WATCHED, WATCHERS);
+        FanOutWatchers watchers =
+                new FanOutWatchers(channels, WatchCreateRequest.newBuilder().setKey(WATCHED), WATCHERS);
         KVBlockingStub server = KVGrpc.newBlockingStub(channels.getFirst());
         long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(2 * PHASE_SECONDS);
         int puts = 0;

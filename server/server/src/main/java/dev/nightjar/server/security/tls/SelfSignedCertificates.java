@@ -21,7 +21,6 @@ import java.security.KeyPair;
 import java.security.KeyPairGenerator;
 import java.security.SecureRandom;
 import java.security.Signature;
-import java.security.spec.ECGenParameterSpec;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneOffset;
@@ -35,15 +34,17 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Generates self-signed certificates for {@code --auto-tls} and {@code --peer-auto-tls}. They provide encryption, but
- * no authentication.
+ * no authentication. The JUnit extension and the training run use them too.
  */
 public final class SelfSignedCertificates {
     private static final Logger LOG = LoggerFactory.getLogger(SelfSignedCertificates.class);
 
     private static final byte[] ECDSA_WITH_SHA256 = Der.sequence(Der.oid("2a8648ce3d040302"));
+    private static final byte[] RSA_WITH_SHA256 = Der.sequence(Der.oid("2a864886f70d01010b"));
     private static final byte[] KEY_USAGE = Der.oid("551d0f");
     private static final byte[] EXTENDED_KEY_USAGE = Der.oid("551d25");
     private static final byte[] SERVER_AUTH = Der.oid("2b06010505070301");
+    private static final byte[] CLIENT_AUTH = Der.oid("2b06010505070302");
     private static final byte[] ALTERNATIVE_NAMES = Der.oid("551d11");
 
     /** Key usage with only {@code digitalSignature} set: a bit string with seven unused bits. */
@@ -56,6 +57,15 @@ public final class SelfSignedCertificates {
     private static final DateTimeFormatter GENERALIZED_TIME = DateTimeFormatter.ofPattern("yyyyMMddHHmmss'Z'");
 
     private SelfSignedCertificates() {}
+
+    /** The key and the purposes of a certificate. */
+    public enum Kind {
+        /** ECDSA on P-256, for servers. */
+        EC_SERVER,
+
+        /** RSA with 2048 bits, for servers and clients. */
+        RSA_PEER
+    }
 
     /** The paths of a certificate and its private key. */
     public record CertificateFiles(Path certificate, Path key) {}
@@ -74,7 +84,7 @@ public final class SelfSignedCertificates {
             return files;
         }
         Instant until = now.plus(Duration.ofDays(365L * years));
-        generate(directory, hosts, now, until);
+        generate(directory, Kind.EC_SERVER, hosts, now, until);
         LOG.atWarn()
                 .addKeyValue("certificate-validity-bound-not-after", until.toString())
                 .log("automatically generate certificates");
@@ -82,12 +92,12 @@ public final class SelfSignedCertificates {
     }
 
     /** Generates a certificate and key in a directory, without the warning for operators. */
-    public static CertificateFiles generate(Path directory, List<String> hosts, Instant from, Instant until)
+    public static CertificateFiles generate(Path directory, Kind kind, List<String> hosts, Instant from, Instant until)
             throws TlsFilesException {
         CertificateFiles files = filesIn(directory);
         try {
-            KeyPairGenerator generator = KeyPairGenerator.getInstance("EC");
-            generator.initialize(new ECGenParameterSpec("secp256r1"));
+            KeyPairGenerator generator = KeyPairGenerator.getInstance(kind == Kind.RSA_PEER ? "RSA" : "EC");
+            generator.initialize(kind == Kind.RSA_PEER ? 2048 : 256);
             KeyPair keys = generator.generateKeyPair();
             OwnerOnlyFiles.createDirectories(directory);
             write(files.key(), Pem.encode("PRIVATE KEY", keys.getPrivate().getEncoded()));
@@ -95,7 +105,7 @@ public final class SelfSignedCertificates {
                     files.certificate(),
                     Pem.encode(
                             "CERTIFICATE",
-                            certificate(keys, hosts, from.atZone(ZoneOffset.UTC), until.atZone(ZoneOffset.UTC))));
+                            certificate(kind, keys, hosts, from.atZone(ZoneOffset.UTC), until.atZone(ZoneOffset.UTC))));
         } catch (IOException | GeneralSecurityException e) {
             throw new TlsFilesException("cannot generate a certificate in " + directory + ": " + e, e);
         }
@@ -114,25 +124,27 @@ public final class SelfSignedCertificates {
         Files.move(temporary, file, StandardCopyOption.ATOMIC_MOVE);
     }
 
-    private static byte[] certificate(KeyPair keys, List<String> hosts, ZonedDateTime from, ZonedDateTime until)
+    private static byte[] certificate(
+            Kind kind, KeyPair keys, List<String> hosts, ZonedDateTime from, ZonedDateTime until)
             throws GeneralSecurityException {
+        byte[] algorithm = kind == Kind.RSA_PEER ? RSA_WITH_SHA256 : ECDSA_WITH_SHA256;
         byte[] subject = new X500Principal("O=nightjar").getEncoded();
         byte[] content = Der.sequence(
                 Der.value(Der.CONTEXT_TAG, Der.integer(BigInteger.TWO)), // version 3
                 Der.integer(new BigInteger(127, new SecureRandom()).add(BigInteger.ONE)),
-                ECDSA_WITH_SHA256,
+                algorithm,
                 subject,
                 Der.sequence(time(from), time(until)),
                 subject,
                 keys.getPublic().getEncoded(),
-                Der.value(Der.CONTEXT_TAG + 3, extensions(hosts)));
-        Signature signature = Signature.getInstance("SHA256withECDSA");
+                Der.value(Der.CONTEXT_TAG + 3, extensions(kind, hosts)));
+        Signature signature = Signature.getInstance(kind == Kind.RSA_PEER ? "SHA256withRSA" : "SHA256withECDSA");
         signature.initSign(keys.getPrivate());
         signature.update(content);
-        return Der.sequence(content, ECDSA_WITH_SHA256, bitString(signature.sign()));
+        return Der.sequence(content, algorithm, bitString(signature.sign()));
     }
 
-    private static byte[] extensions(List<String> hosts) {
+    private static byte[] extensions(Kind kind, List<String> hosts) {
         List<byte[]> names = new ArrayList<>();
         for (String host : hosts) {
             try {
@@ -143,7 +155,9 @@ public final class SelfSignedCertificates {
         }
         return Der.sequence(
                 extension(KEY_USAGE, Der.value(Der.BIT_STRING, DIGITAL_SIGNATURE)),
-                extension(EXTENDED_KEY_USAGE, Der.sequence(SERVER_AUTH)),
+                extension(
+                        EXTENDED_KEY_USAGE,
+                        kind == Kind.RSA_PEER ? Der.sequence(SERVER_AUTH, CLIENT_AUTH) : Der.sequence(SERVER_AUTH)),
                 extension(ALTERNATIVE_NAMES, Der.sequence(names.toArray(byte[][]::new))));
     }
 
