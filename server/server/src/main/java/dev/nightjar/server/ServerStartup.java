@@ -116,8 +116,8 @@ final class ServerStartup {
         ListenUrls.check(config);
         TokenProvider tokens = TokenProvider.create(
                 config.client().auth(), SecureRandom::new, System::nanoTime, InstantSource.system());
-        Bootstrap bootstrap = bootstrap();
         ClientListener.preloadTls(config, Lifecycle.PRELOADER);
+        Bootstrap bootstrap = bootstrap();
 
         // Start the node and connect it to its peers.
         EventLoops loops = environment.loops().get();

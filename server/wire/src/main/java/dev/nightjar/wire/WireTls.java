@@ -4,6 +4,7 @@
  */
 package dev.nightjar.wire;
 
+import io.netty.buffer.ByteBuf;
 import io.netty.handler.ssl.ApplicationProtocolConfig;
 import io.netty.handler.ssl.ApplicationProtocolConfig.Protocol;
 import io.netty.handler.ssl.ApplicationProtocolConfig.SelectedListenerFailureBehavior;
@@ -20,9 +21,11 @@ public interface WireTls {
 
     /**
      * Returns the context for a new connection; certificates may change between calls. The context must offer the
-     * protocols of {@link #alpn}.
+     * protocols of {@link #alpn()}.
+     *
+     * @param clientHello the client's first message; empty if it does not speak TLS. Must not be modified or retained.
      */
-    SslContext context();
+    SslContext context(ByteBuf clientHello);
 
     /**
      * Runs the checks that may take time, after a full or resumed handshake. No request is served until the result
@@ -41,11 +44,12 @@ public interface WireTls {
 
     /** Returns the ALPN configuration for {@code h2} and {@code http/1.1}. */
     static ApplicationProtocolConfig alpn() {
+        return alpn(ApplicationProtocolNames.HTTP_2, ApplicationProtocolNames.HTTP_1_1);
+    }
+
+    /** Returns the ALPN configuration for these protocols, in order of preference. */
+    static ApplicationProtocolConfig alpn(String... protocols) {
         return new ApplicationProtocolConfig(
-                Protocol.ALPN,
-                SelectorFailureBehavior.NO_ADVERTISE,
-                SelectedListenerFailureBehavior.ACCEPT,
-                ApplicationProtocolNames.HTTP_2,
-                ApplicationProtocolNames.HTTP_1_1);
+                Protocol.ALPN, SelectorFailureBehavior.NO_ADVERTISE, SelectedListenerFailureBehavior.ACCEPT, protocols);
     }
 }

@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  * Accepts a certificate whose chain is valid by the rules of Go's {@code crypto/x509}. A server's certificate must also
  * list the host among its alternative names. Thread-safe.
  *
- * <p>Use it with the JDK's TLS provider. BoringSSL rejects some valid certificates without calling the trust manager.
+ * <p>BoringSSL rejects some valid certificates without calling the trust manager.
  */
 public class ChainTrustManager extends X509ExtendedTrustManager {
     private static final String VERIFY_FAILED = "tls: failed to verify certificate: ";

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.common.tls;
 
+import java.math.BigInteger;
 import java.net.Socket;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
@@ -11,6 +12,8 @@ import java.security.Principal;
 import java.security.PrivateKey;
 import java.security.Signature;
 import java.security.cert.X509Certificate;
+import java.security.interfaces.RSAPrivateCrtKey;
+import java.security.interfaces.RSAPublicKey;
 import java.util.Arrays;
 import java.util.List;
 import java.util.stream.Stream;
@@ -52,8 +55,11 @@ public final class KeyMaterial extends X509ExtendedKeyManager {
         return new KeyMaterial(key, chain);
     }
 
-    /** Signs and verifies sample data, because the JDK cannot derive a public key. */
+    /** Signs and verifies sample data if the private key does not contain the public one; the JDK cannot derive it. */
     private static boolean belongsTo(PrivateKey key, X509Certificate certificate) {
+        if (key instanceof RSAPrivateCrtKey rsa && certificate.getPublicKey() instanceof RSAPublicKey publicKey) {
+            return belongsTo(rsa, publicKey);
+        }
         try {
             Signature signature = Signature.getInstance(
                     switch (key.getAlgorithm()) {
@@ -71,6 +77,23 @@ public final class KeyMaterial extends X509ExtendedKeyManager {
         } catch (GeneralSecurityException e) {
             return false;
         }
+    }
+
+    /** Checks the numbers that signing uses. An actual signature costs a new JVM a third of a second of CPU time. */
+    private static boolean belongsTo(RSAPrivateCrtKey key, RSAPublicKey publicKey) {
+        BigInteger p = key.getPrimeP();
+        BigInteger q = key.getPrimeQ();
+        BigInteger e = publicKey.getPublicExponent();
+        return key.getModulus().equals(publicKey.getModulus())
+                && key.getPublicExponent().equals(e)
+                && p.multiply(q).equals(key.getModulus())
+                && areInverses(e, key.getPrimeExponentP(), p.subtract(BigInteger.ONE))
+                && areInverses(e, key.getPrimeExponentQ(), q.subtract(BigInteger.ONE))
+                && areInverses(q, key.getCrtCoefficient(), p);
+    }
+
+    private static boolean areInverses(BigInteger a, BigInteger b, BigInteger modulus) {
+        return modulus.signum() > 0 && a.multiply(b).mod(modulus).equals(BigInteger.ONE);
     }
 
     /** Returns the certificate of the key. */

@@ -19,7 +19,6 @@ import dev.nightjar.server.security.tls.TlsEndpoint;
 import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.client.SimpleHttpClient;
 import io.netty.channel.unix.DomainSocketAddress;
-import io.netty.handler.ssl.SslContext;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
 import java.time.Duration;
@@ -79,7 +78,7 @@ record MembersClient(ServerConfig.Peer peer) {
         if (urls.isEmpty()) {
             return null;
         }
-        SslContext tls = ServerUrl.firstSecure(urls) == null ? null : tls();
+        TlsEndpoint tls = ServerUrl.firstSecure(urls) == null ? null : tls();
         EventLoops eventLoops = EventLoops.create(1);
         try {
             SimpleHttpClient client = new SimpleHttpClient(eventLoops, eventLoops::runBlocking, MAX_RESPONSE_BYTES);
@@ -128,25 +127,30 @@ record MembersClient(ServerConfig.Peer peer) {
         }
     }
 
-    private SslContext tls() throws BootstrapException {
+    private TlsEndpoint tls() throws BootstrapException {
         try {
-            return TlsEndpoint.openForPeerHttp(peer.outbound()).context();
+            return TlsEndpoint.openForPeerHttp(peer.outbound());
         } catch (TlsFilesException e) {
             throw new BootstrapException(String.valueOf(e.getMessage()), e);
         }
     }
 
     private static @Nullable Cluster fetch(
-            SimpleHttpClient client, ServerUrl url, @Nullable SslContext tls, Duration timeout) {
+            SimpleHttpClient client, ServerUrl url, @Nullable TlsEndpoint tls, Duration timeout) {
         SocketAddress address = url.scheme().isUnixSocket()
                 ? new DomainSocketAddress(url.socketPath())
                 : InetSocketAddress.createUnresolved(url.host(), url.port());
-        CompletableFuture<SimpleHttpClient.Response> response = client.get(address, tls, "/members");
+        boolean hadFallenBack = tls != null && tls.hasFallenBack();
+        CompletableFuture<SimpleHttpClient.Response> response =
+                client.get(address, tls == null ? null : tls.clientContext(), "/members");
         try {
             return parseCluster(response.get(timeout.toMillis(), TimeUnit.MILLISECONDS));
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         } catch (ExecutionException | TimeoutException | RuntimeException e) {
+            if (tls != null && tls.hasFallenBack() && !hadFallenBack) {
+                return fetch(client, url, tls, timeout);
+            }
             // Includes malformed responses. The caller tries the next URL.
             LOG.atWarn()
                     .addKeyValue("address", url + "/members")

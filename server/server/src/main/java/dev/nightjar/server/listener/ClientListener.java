@@ -58,9 +58,10 @@ public final class ClientListener {
 
     /** Loads the native TLS library in the background if a listener will need it. */
     public static void preloadTls(ServerConfig config, ThreadTracker threads) {
-        if (ServerUrl.firstSecure(ListenUrls.all(config)) != null
-                && !config.client().tls().verification().isCertificateRequired()
-                && EventLoops.isNativeAccessEnabled()) {
+        boolean needed = ServerUrl.firstSecure(config.peer().listenUrls()) != null
+                || (ServerUrl.firstSecure(ListenUrls.clientFacing(config)) != null
+                        && !config.client().tls().verification().isCertificateRequired());
+        if (needed && EventLoops.isNativeAccessEnabled()) {
             threads.start("nightjar-prepare-tls", () -> {
                 boolean _ = OpenSsl.isAvailable();
             });

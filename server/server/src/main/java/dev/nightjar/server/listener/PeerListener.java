@@ -127,7 +127,7 @@ public final class PeerListener implements AutoCloseable {
             if (endpoint == null) {
                 endpoint = ListenerTls.forPeerConnections(config);
             }
-            return endpoint.context();
+            return endpoint.clientContext();
         }
     }
 }

@@ -15,7 +15,9 @@ import dev.nightjar.server.security.tls.Certificates;
 import dev.nightjar.server.security.tls.TlsEndpoint;
 import dev.nightjar.wire.HttpHandler;
 import io.netty.channel.unix.DomainSocketAddress;
+import io.netty.pkitesting.CertificateBuilder;
 import io.netty.pkitesting.X509Bundle;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;
@@ -27,6 +29,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 @Timeout(120)
@@ -152,23 +155,29 @@ final class JoinClusterTest {
         }
     }
 
-    @Test
-    void client_certificate_is_presented_to_a_tls_peer() throws Exception {
-        X509Bundle authority = Certificates.authority("ca");
-        X509Bundle certificate = Certificates.server(authority);
+    private void writePeerCertificate(String name, X509Bundle certificate) throws IOException {
         flags.put(
                 "peer-cert-file",
-                Certificates.write(directory.resolve("cert"), certificate.getCertificatePathPEM())
+                Certificates.write(directory.resolve(name + ".crt"), certificate.getCertificatePathPEM())
                         .toString());
         flags.put(
                 "peer-key-file",
-                Certificates.write(directory.resolve("key"), certificate.getPrivateKeyPEM())
+                Certificates.write(directory.resolve(name + ".key"), certificate.getPrivateKeyPEM())
                         .toString());
+    }
+
+    /** BoringSSL, which the first attempt uses, rejects a peer without {@code digitalSignature}. */
+    @ParameterizedTest
+    @EnumSource(names = {"digitalSignature", "keyAgreement"})
+    void client_certificate_is_presented_to_a_tls_peer(CertificateBuilder.KeyUsage usageOfPeer) throws Exception {
+        X509Bundle authority = Certificates.authority("ca");
+        writePeerCertificate("peer", Certificates.server(authority, CertificateBuilder.Algorithm.ecp256, usageOfPeer));
         flags.put(
                 "peer-trusted-ca-file",
                 Certificates.write(directory.resolve("ca"), authority.getCertificatePEM())
                         .toString());
         TlsEndpoint tls = TlsEndpoint.open(ServerConfig.of(flags).peer().tls(), TlsEndpoint.Side.PEER);
+        writePeerCertificate("joiner", Certificates.server(authority));
         String[] url = {""};
         try (FakePeer peer = new FakePeer(nightjarAt(url), tls)) {
             url[0] = peer.url();

@@ -17,21 +17,32 @@ import dev.nightjar.server.peer.TestPeers;
 import dev.nightjar.server.peer.TestPeers.Peer;
 import dev.nightjar.server.security.tls.Certificates;
 import dev.nightjar.server.security.tls.TlsEndpoint;
+import dev.nightjar.wire.WireTls;
+import io.netty.handler.ssl.OpenSslContext;
+import io.netty.handler.ssl.SslContext;
 import io.netty.pkitesting.CertificateBuilder;
+import io.netty.pkitesting.CertificateBuilder.Algorithm;
+import io.netty.pkitesting.CertificateBuilder.KeyUsage;
 import io.netty.pkitesting.X509Bundle;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Tests the peer TLS flags on real connections. */
 @Timeout(120)
@@ -206,14 +217,14 @@ class PeerTlsTest {
         X509Bundle next = Certificates.server(authority);
         Certificates.write(Path.of(flags.get("peer-key-file")), next.getPrivateKeyPEM());
         Certificates.write(Path.of(flags.get("peer-cert-file")), next.getCertificatePathPEM());
-        Polling.await().until(() -> isRejectedByHandler(two));
+        Polling.await().until(() -> isRejectedByHandler(two, 1));
     }
 
     /** The channel has no handler, an error that a peer receives only after a successful handshake. */
-    private static boolean isRejectedByHandler(Peer from) throws Exception {
+    private static boolean isRejectedByHandler(Peer from, long to) throws Exception {
         try {
             var _ = from.network()
-                    .send(new MemberId(1), PeerChannel.WRITES, ByteBuffer.allocate(1), TIMEOUT)
+                    .send(new MemberId(to), PeerChannel.WRITES, ByteBuffer.allocate(1), TIMEOUT)
                     .get(60, TimeUnit.SECONDS);
             return false;
         } catch (ExecutionException e) {
@@ -229,6 +240,49 @@ class PeerTlsTest {
         assertReachable(one, 2);
         assertReachable(two, 1);
         assertUnreachable(start(tlsFlags(Certificates.of(authority, "10.0.0.5"), authority)), 1, "");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"ecp256, TLS1.2", "ecp256, TLS1.3", "rsa2048, TLS1.2", "rsa2048, TLS1.3"})
+    @EnabledOnOs(OS.LINUX)
+    void peers_with_ordinary_certificates_use_boringssl(Algorithm key, String version) throws Exception {
+        X509Bundle authority = Certificates.authority("ca");
+        Map<String, String> flags = tlsFlags(Certificates.server(authority, key, KeyUsage.digitalSignature), authority);
+        flags.put("tls-max-version", version);
+        ServerConfig.Peer config = ServerConfig.of(flags).peer();
+        TlsEndpoint port = TlsEndpoint.open(config.tls(), TlsEndpoint.Side.PEER);
+        List<SslContext> selected = new CopyOnWriteArrayList<>();
+        WireTls recording = clientHello -> {
+            selected.add(port.context(clientHello));
+            return selected.getLast();
+        };
+        Peer one = peers.start(TestPeers.CLUSTER, new MemberId(++members), recording, null);
+        one.network().serve(PeerChannel.LOG, (from, request) -> CompletableFuture.completedFuture(request));
+
+        assertReachable(start(flags), 1);
+
+        assertThat(selected).isNotEmpty().hasOnlyElementsOfType(OpenSslContext.class);
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "ed25519, digitalSignature, TLS1.2",
+        "ed25519, digitalSignature, TLS1.3",
+        "rsa2048, keyEncipherment, TLS1.2",
+        "rsa2048, keyEncipherment, TLS1.3",
+        "ecp256, keyAgreement, TLS1.3"
+    })
+    void peer_with_a_certificate_that_boringssl_rejects_works_beside_an_ordinary_one(
+            Algorithm key, KeyUsage usage, String version) throws Exception {
+        X509Bundle authority = Certificates.authority("ca");
+        Map<String, String> flags = tlsFlags(Certificates.server(authority), authority);
+        flags.put("tls-max-version", version);
+        Peer ordinary = start(flags);
+        Peer unusual = start(tlsFlags(Certificates.server(authority, key, usage), authority));
+
+        assertReachable(unusual, 1);
+        Polling.await().until(() -> isRejectedByHandler(ordinary, 2)); // the first attempt may use BoringSSL
+        assertReachable(ordinary, 2);
     }
 
     @Test

@@ -6,6 +6,7 @@ package dev.nightjar.server.peer;
 
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.server.config.ServerUrl;
+import dev.nightjar.server.security.tls.TlsEndpoint;
 import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.WireTls;
 import dev.nightjar.wire.server.WireServer;
@@ -69,12 +70,12 @@ public final class TestPeers implements AddressBook, AutoCloseable {
      * @param port the TLS configuration for inbound connections, or null for plaintext
      * @param links the TLS configuration for outbound connections
      */
-    public Peer start(long cluster, MemberId id, @Nullable WireTls port, @Nullable WireTls links) throws Exception {
+    public Peer start(long cluster, MemberId id, @Nullable WireTls port, @Nullable TlsEndpoint links) throws Exception {
         Supplier<SslContext> tls = () -> {
             if (links == null) {
                 throw new IllegalStateException("no TLS");
             }
-            return links.context();
+            return links.clientContext();
         };
         var network = new PeerConnections(
                 cluster,

@@ -14,6 +14,7 @@ import dev.nightjar.wire.http2.Http2ServerHandler;
 import dev.nightjar.wire.server.WireServer.Encryption;
 import dev.nightjar.wire.transport.Connection;
 import io.netty.buffer.ByteBuf;
+import io.netty.buffer.Unpooled;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.handler.codec.ByteToMessageDecoder;
 import io.netty.handler.ssl.AbstractSniHandler;
@@ -206,14 +207,22 @@ final class ProtocolNegotiator extends ByteToMessageDecoder {
 
         /** Records the SNI host name, and allocates the {@code SSLEngine} only once the ClientHello is complete. */
         private final class ClientHelloHandler extends AbstractSniHandler<SslHandler> {
+            private ByteBuf clientHello = Unpooled.EMPTY_BUFFER;
+
             ClientHelloHandler() {
                 super(MAX_CLIENT_HELLO_BYTES, 0); // PendingHandshakes enforces the timeout
             }
 
             @Override
+            protected Future<SslHandler> lookup(ChannelHandlerContext ctx, @Nullable ByteBuf message) throws Exception {
+                clientHello = message == null ? Unpooled.EMPTY_BUFFER : message;
+                return super.lookup(ctx, message); // calls the method below
+            }
+
+            @Override
             protected Future<SslHandler> lookup(ChannelHandlerContext ctx, @Nullable String hostname) {
                 serverName = hostname == null ? "" : hostname;
-                SslHandler handler = TlsHandlers.forServer(tlsConfig.context(), ctx.alloc());
+                SslHandler handler = TlsHandlers.forServer(tlsConfig.context(clientHello), ctx.alloc());
                 handler.setHandshakeTimeoutMillis(0);
                 return ctx.executor().newSucceededFuture(handler);
             }

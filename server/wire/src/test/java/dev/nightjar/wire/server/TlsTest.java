@@ -26,6 +26,7 @@ import io.grpc.MethodDescriptor;
 import io.grpc.StatusRuntimeException;
 import io.grpc.netty.GrpcSslContexts;
 import io.grpc.stub.ClientCalls;
+import io.netty.buffer.ByteBuf;
 import io.netty.handler.codec.http2.DefaultHttp2Headers;
 import io.netty.handler.codec.http2.Http2SecurityUtil;
 import io.netty.handler.ssl.ClientAuth;
@@ -132,7 +133,7 @@ class TlsTest {
     void grpc_http1_and_http2_share_a_tls_port() throws Exception {
         try (var port = TestServer.open(
                 Encryption.REQUIRED,
-                this::serverContext,
+                _ -> serverContext(),
                 builder -> builder.http(exchange -> {
                     SSLSession session = Objects.requireNonNull(exchange.tlsSession());
                     exchange.respond(200, "text/plain", Bytes.of(session.getProtocol()), Map.of());
@@ -159,7 +160,7 @@ class TlsTest {
     @Test
     void without_the_ping_policy_only_a_flood_closes_a_tls_connection() throws Exception {
         try (var port = TestServer.open(
-                        Encryption.OPTIONAL, this::serverContext, builder -> builder.tlsPingPolicy(false));
+                        Encryption.OPTIONAL, _ -> serverContext(), builder -> builder.tlsPingPolicy(false));
                 var socket = (SSLSocket) jdkTrusting(certificate.getCertificate())
                         .getSocketFactory()
                         .createSocket(
@@ -198,7 +199,7 @@ class TlsTest {
 
     @Test
     void rotated_certificate_applies_to_the_next_connection() throws Exception {
-        try (var port = TestServer.open(Encryption.REQUIRED, this::serverContext, builder -> builder)) {
+        try (var port = TestServer.open(Encryption.REQUIRED, _ -> serverContext(), builder -> builder)) {
             assertGrpcWorks(port, certificate);
             X509Bundle old = certificate;
             certificate = selfSigned("renewed");
@@ -213,7 +214,7 @@ class TlsTest {
         var names = new LinkedBlockingQueue<String>();
         try (var port = TestServer.open(
                 Encryption.REQUIRED,
-                () -> mutual(clientCertificate),
+                _ -> mutual(clientCertificate),
                 builder -> builder.addMethod("test.Echo/Identify", (call, headers) -> {
                     names.add(name(call.tlsSession()));
                     return echo(call);
@@ -299,7 +300,7 @@ class TlsTest {
 
     @Test
     void jdk_provider_rejects_renegotiation() throws Exception {
-        try (var port = TestServer.open(Encryption.REQUIRED, () -> serverContext(SslProvider.JDK), builder -> builder);
+        try (var port = TestServer.open(Encryption.REQUIRED, _ -> serverContext(SslProvider.JDK), builder -> builder);
                 var socket = connectTls(port)) {
             socket.setEnabledProtocols(new String[] {"TLSv1.2"});
             socket.startHandshake();
@@ -320,7 +321,7 @@ class TlsTest {
         var responded = new CountDownLatch(1);
         try (var port = TestServer.open(
                         Encryption.REQUIRED,
-                        () -> serverContext(SslProvider.JDK),
+                        _ -> serverContext(SslProvider.JDK),
                         builder -> builder.http(exchange -> {
                             exchange.respond(200, "text/plain", blocksTheSocket, Map.of());
                             responded.countDown();
@@ -369,7 +370,7 @@ class TlsTest {
         final LinkedBlockingQueue<Throwable> refused = new LinkedBlockingQueue<>();
 
         @Override
-        public SslContext context() {
+        public SslContext context(ByteBuf clientHello) {
             return serverContext();
         }
 
@@ -418,7 +419,7 @@ class TlsTest {
         lines.start();
         logger.addAppender(lines);
         logger.setLevel(Level.DEBUG);
-        try (var port = TestServer.open(Encryption.REQUIRED, () -> serverContext(SslProvider.JDK), builder -> builder);
+        try (var port = TestServer.open(Encryption.REQUIRED, _ -> serverContext(SslProvider.JDK), builder -> builder);
                 var socket = connect(port)) {
             socket.getOutputStream().write(Bytes.of("GET / HTTP/1.1\r\nauthorization: secret\r\n\r\n"));
             readToEnd(socket);
@@ -458,7 +459,7 @@ class TlsTest {
 
     @Test
     void optional_encryption_accepts_plaintext_and_tls() throws Exception {
-        try (var port = TestServer.open(Encryption.OPTIONAL, this::serverContext, builder -> builder)) {
+        try (var port = TestServer.open(Encryption.OPTIONAL, _ -> serverContext(), builder -> builder)) {
             assertGrpcWorks(port, certificate);
             byte[] response = ClientCalls.blockingUnaryCall(
                     port.channel(),
@@ -490,7 +491,7 @@ class TlsTest {
         SslContext context = serverContext();
         try (var port = TestServer.open(
                 Encryption.OPTIONAL,
-                () -> context,
+                _ -> context,
                 builder -> builder.limits(Limits.with(limits -> limits.maxConnections(500))))) {
             for (int i = 0; i < 3000; i++) {
                 Socket socket = connect(port);
@@ -513,7 +514,7 @@ class TlsTest {
     @Test
     void handshake_timeout_closes_only_connections_without_a_protocol() throws Exception {
         var tuning = Tunings.handshakes(Duration.ofMillis(500), 100);
-        try (var port = TestServer.open(Encryption.OPTIONAL, this::serverContext, builder -> builder.tuning(tuning));
+        try (var port = TestServer.open(Encryption.OPTIONAL, _ -> serverContext(), builder -> builder.tuning(tuning));
                 var established = connect(port);
                 var silent = connect(port);
                 var halfway = connect(port)) {

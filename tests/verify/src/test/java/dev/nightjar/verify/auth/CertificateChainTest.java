@@ -96,7 +96,7 @@ class CertificateChainTest {
     void peer_client_verifies_server_chains() throws Exception {
         Path trusted = trustFile(SERVER_CHAINS);
         ServerConfig config = ServerConfig.of(Map.of("peer-trusted-ca-file", trusted.toString()));
-        SslContext tls = TlsEndpoint.openForPeerHttp(config.peer().outbound()).context();
+        SslContext tls = TlsEndpoint.openForPeerHttp(config.peer().outbound()).clientContext();
         try (EventLoops loops = EventLoops.create(1)) {
             SimpleHttpClient client = new SimpleHttpClient(loops, Runnable::run, 1024);
             assertClientVerdicts(SERVER_CHAINS, port -> {

@@ -24,7 +24,7 @@ import javax.net.ssl.SSLEngine;
  * The trust manager of the listeners and of connections to peers. Accepts a certificate that has a valid chain, is not
  * revoked and has an allowed name. Resumed sessions are checked again. Thread-safe; called during handshakes.
  *
- * <p>Netty calls only the methods with an {@link SSLEngine} on a resumable trust manager.
+ * <p>Netty and the JDK call only the methods with an {@link SSLEngine}.
  */
 final class CertificateTrustManager extends ChainTrustManager implements ResumableX509ExtendedTrustManager {
     private static final String UNKNOWN_AUTH_TYPE = "UNKNOWN";
@@ -62,16 +62,20 @@ final class CertificateTrustManager extends ChainTrustManager implements Resumab
         }
     }
 
-    @Override
-    public void checkClientTrusted(X509Certificate[] chain, String authType, SSLEngine engine)
-            throws CertificateException {
-        super.checkClientTrusted(chain, authType, engine);
+    void checkClientChain(X509Certificate[] chain) throws CertificateException {
+        checkClientTrusted(chain, UNKNOWN_AUTH_TYPE);
         checkAllowed(chain);
     }
 
     @Override
+    public void checkClientTrusted(X509Certificate[] chain, String authType, SSLEngine engine)
+            throws CertificateException {
+        checkClientChain(chain);
+    }
+
+    @Override
     public void resumeClientTrusted(X509Certificate[] chain, SSLEngine engine) throws CertificateException {
-        checkClientTrusted(chain, UNKNOWN_AUTH_TYPE, engine);
+        checkClientChain(chain);
     }
 
     @Override

@@ -12,6 +12,8 @@ import dev.nightjar.wire.WireTls;
 import io.netty.handler.codec.http2.Http2SecurityUtil;
 import io.netty.handler.ssl.ApplicationProtocolConfig;
 import io.netty.handler.ssl.ClientAuth;
+import io.netty.handler.ssl.JdkSslContext;
+import io.netty.handler.ssl.OpenSsl;
 import io.netty.handler.ssl.SslContext;
 import io.netty.handler.ssl.SslContextBuilder;
 import io.netty.handler.ssl.SslProvider;
@@ -21,23 +23,36 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.BasicFileAttributes;
-import java.nio.file.attribute.FileTime;
+import java.security.GeneralSecurityException;
+import java.security.PublicKey;
 import java.security.cert.X509Certificate;
-import java.security.interfaces.EdECPublicKey;
+import java.security.interfaces.ECPublicKey;
+import java.security.interfaces.RSAPublicKey;
 import java.time.InstantSource;
+import java.util.Arrays;
 import java.util.List;
-import java.util.Optional;
 import java.util.stream.Stream;
+import javax.net.ssl.KeyManager;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.TrustManager;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Builds TLS contexts from the files named in a {@link TlsConfig}. Thread-safe.
  *
- * <p>Contexts that receive certificates use the JDK provider. BoringSSL is faster, but aborts the handshake if the
- * other side's certificate lacks the {@code digitalSignature} key usage or has an Ed25519 or P-521 key, all of which Go
- * accepts. That cannot be configured, and the certificate arrives after the provider has been chosen.
+ * <p>BoringSSL needs much less CPU time than the JDK's provider, above all in a new JVM. But it aborts the handshake if
+ * the other side's certificate lacks the {@code digitalSignature} key usage or has an Ed25519 or P-521 key, all of which
+ * Go accepts. That cannot be configured, and the certificate arrives after the provider has been chosen. A listener that
+ * verifies certificates therefore uses BoringSSL only for clients that offer {@link #BORINGSSL_PROTOCOL}.
  */
 final class TlsContextFactory {
+    private static final Logger LOG = LoggerFactory.getLogger(TlsContextFactory.class);
+
+    /** An ALPN name that is never selected. A member offers it to declare that BoringSSL accepts its certificate. */
+    static final String BORINGSSL_PROTOCOL = "nightjar-boringssl";
+
     /** How long a session can be resumed. */
     private static final int SESSION_TIMEOUT_SECONDS = 60;
 
@@ -64,62 +79,118 @@ final class TlsContextFactory {
                 .toList();
     }
 
-    /** Identifies the content of a file. The file key detects replacement by rename. */
-    private record FileVersion(
-            FileTime modified, long size, @Nullable Object fileKey) {}
-
     /** Returns a value that equals an earlier result if no file has changed since. */
     List<?> version() {
         return files.stream().map(TlsContextFactory::fileVersion).toList();
     }
 
-    private static Optional<FileVersion> fileVersion(Path file) {
+    /** Identifies the content of a file. The file key detects replacement by rename. */
+    private static List<?> fileVersion(Path file) {
         try {
             BasicFileAttributes attributes = Files.readAttributes(file, BasicFileAttributes.class);
-            return Optional.of(new FileVersion(attributes.lastModifiedTime(), attributes.size(), attributes.fileKey()));
+            return Arrays.asList(attributes.lastModifiedTime(), attributes.size(), attributes.fileKey());
         } catch (IOException e) {
-            return Optional.empty();
+            return List.of();
         }
-    }
-
-    /** Builds the context for a listener. */
-    SslContext serverContext() throws TlsFilesException {
-        KeyMaterial keyMaterial = keyMaterial(config.certFile(), config.keyFile());
-        SslContextBuilder builder = SslContextBuilder.forServer(keyMaterial);
-        if (config.verification().isCertificateRequired()) {
-            builder.sslProvider(SslProvider.JDK)
-                    .clientAuth(ClientAuth.REQUIRE)
-                    .trustManager(new CertificateTrustManager(config.verification(), "", clock));
-        } else if (!EventLoops.isNativeAccessEnabled() || !canBoringSslPresent(keyMaterial.certificate())) {
-            builder.sslProvider(SslProvider.JDK);
-        }
-        return build(builder, WireTls.alpn());
-    }
-
-    private static boolean canBoringSslPresent(X509Certificate certificate) {
-        boolean[] usage = certificate.getKeyUsage();
-        return !(certificate.getPublicKey() instanceof EdECPublicKey) && (usage == null || usage[DIGITAL_SIGNATURE]);
     }
 
     /**
-     * Builds the context for connections to peers with the same configuration. It presents this member's certificate,
-     * if there is one, and verifies the peer's by the rules of this member's listener. With auto TLS, certificates are
+     * @param standard works with any certificate of the other side
+     * @param boringSsl works with most; null if it is unavailable or not needed
+     * @param clientTrust verifies clients' certificates; null if they are not required. It is not called for a resumed
+     *     session.
+     */
+    record Contexts(
+            SslContext standard,
+            @Nullable SslContext boringSsl,
+            @Nullable CertificateTrustManager clientTrust) {}
+
+    /** Builds the contexts for a listener. */
+    Contexts serverContexts(TlsEndpoint.Side side) throws TlsFilesException {
+        KeyMaterial keyMaterial = keyMaterial(config.certFile(), config.keyFile());
+        SslContextBuilder builder = SslContextBuilder.forServer(keyMaterial);
+        if (!config.verification().isCertificateRequired()) {
+            SslContext boringSsl = boringSsl(builder, keyMaterial, WireTls.alpn());
+            return new Contexts(
+                    boringSsl != null ? boringSsl : jdkServerContext(keyMaterial, ClientAuth.NONE), null, null);
+        }
+        var trust = new CertificateTrustManager(config.verification(), "", clock);
+        builder.clientAuth(ClientAuth.REQUIRE).trustManager(trust);
+        return new Contexts(
+                jdkServerContext(keyMaterial, ClientAuth.REQUIRE, trust),
+                side == TlsEndpoint.Side.PEER ? boringSsl(builder, keyMaterial, WireTls.alpn()) : null,
+                trust);
+    }
+
+    /** Avoids Netty's builder, whose first use probes the JDK with a key store, at half a second of CPU time. */
+    private SslContext jdkServerContext(KeyMaterial keyMaterial, ClientAuth clientAuth, TrustManager... trust)
+            throws TlsFilesException {
+        try {
+            SSLContext context = SSLContext.getInstance("TLS");
+            context.init(new KeyManager[] {keyMaterial}, trust, null);
+            context.getServerSessionContext().setSessionTimeout(SESSION_TIMEOUT_SECONDS);
+            return new JdkSslContext(
+                    context,
+                    false,
+                    cipherSuites(),
+                    SupportedCipherSuiteFilter.INSTANCE,
+                    WireTls.alpn(),
+                    clientAuth,
+                    config.options().protocols().toArray(String[]::new),
+                    false);
+        } catch (GeneralSecurityException | RuntimeException e) {
+            throw unusable(e);
+        }
+    }
+
+    /**
+     * Builds the contexts for connections to peers with the same configuration. They present this member's certificate,
+     * if there is one, and verify the peer's by the rules of this member's listener. With auto TLS, certificates are
      * self-signed and not verified.
      *
      * @param serverName the name that the peer's certificate must match; empty for the host being connected to
-     * @param protocols the ALPN protocols to offer
+     * @param protocol the application protocol to offer
      */
-    SslContext clientContext(String serverName, ApplicationProtocolConfig protocols) throws TlsFilesException {
-        SslContextBuilder client = SslContextBuilder.forClient().sslProvider(SslProvider.JDK);
-        if (config.hasFiles()) {
-            client.keyManager(keyMaterial(config.certFile(), config.keyFile()));
+    Contexts clientContexts(String serverName, String protocol) throws TlsFilesException {
+        SslContextBuilder builder = SslContextBuilder.forClient();
+        KeyMaterial keyMaterial = config.hasFiles() ? keyMaterial(config.certFile(), config.keyFile()) : null;
+        if (keyMaterial != null) {
+            builder.keyManager(keyMaterial);
         }
         if (config.autoTls()) {
-            client.trustManager(InsecureTrustManagerFactory.INSTANCE).endpointIdentificationAlgorithm(null);
+            builder.trustManager(InsecureTrustManagerFactory.INSTANCE).endpointIdentificationAlgorithm(null);
         } else {
-            client.trustManager(new CertificateTrustManager(config.verification(), serverName, clock));
+            builder.trustManager(new CertificateTrustManager(config.verification(), serverName, clock));
         }
-        return build(client, protocols);
+        return new Contexts(
+                build(builder.sslProvider(SslProvider.JDK), WireTls.alpn(protocol)),
+                boringSsl(builder, keyMaterial, WireTls.alpn(protocol, BORINGSSL_PROTOCOL)),
+                null);
+    }
+
+    /** Returns null if BoringSSL is unavailable, or does not support this side's certificate or cipher suites. */
+    private @Nullable SslContext boringSsl(
+            SslContextBuilder builder, @Nullable KeyMaterial keyMaterial, ApplicationProtocolConfig alpn) {
+        if (!EventLoops.isNativeAccessEnabled()
+                || (keyMaterial != null && !isSupportedByBoringSsl(keyMaterial.certificate()))
+                || !OpenSsl.isAvailable()) {
+            return null;
+        }
+        try {
+            return build(builder.sslProvider(SslProvider.OPENSSL), alpn);
+        } catch (TlsFilesException e) {
+            LOG.debug("BoringSSL does not support the TLS configuration", e);
+            return null;
+        }
+    }
+
+    private static boolean isSupportedByBoringSsl(X509Certificate certificate) {
+        boolean[] usage = certificate.getKeyUsage();
+        PublicKey key = certificate.getPublicKey();
+        return (usage == null || usage[DIGITAL_SIGNATURE])
+                && (key instanceof RSAPublicKey
+                        || (key instanceof ECPublicKey ec
+                                && ec.getParams().getOrder().bitLength() <= 384));
     }
 
     static KeyMaterial keyMaterial(String certFile, String keyFile) throws TlsFilesException {

@@ -11,14 +11,24 @@ import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.TlsConfig;
 import dev.nightjar.server.dns.ReverseResolver;
 import dev.nightjar.server.logging.LogRateLimiter;
+import dev.nightjar.server.security.tls.TlsContextFactory.Contexts;
 import dev.nightjar.wire.WireTls;
-import io.netty.handler.ssl.ApplicationProtocolConfig;
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.ByteBufUtil;
+import io.netty.buffer.Unpooled;
+import io.netty.handler.ssl.ApplicationProtocolNames;
+import io.netty.handler.ssl.DelegatingSslContext;
 import io.netty.handler.ssl.NotSslRecordException;
 import io.netty.handler.ssl.SslContext;
+import io.netty.handler.ssl.SslHandler;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
+import java.nio.charset.StandardCharsets;
+import java.security.cert.Certificate;
+import java.security.cert.CertificateException;
 import java.security.cert.X509Certificate;
 import java.time.InstantSource;
+import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -27,6 +37,7 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLPeerUnverifiedException;
 import javax.net.ssl.SSLSession;
@@ -44,6 +55,9 @@ import org.slf4j.LoggerFactory;
 public final class TlsEndpoint implements WireTls {
     private static final Logger LOG = LoggerFactory.getLogger(TlsEndpoint.class);
 
+    private static final ByteBuf BORINGSSL_PROTOCOL =
+            Unpooled.wrappedBuffer(TlsContextFactory.BORINGSSL_PROTOCOL.getBytes(StandardCharsets.US_ASCII));
+
     private static final int MAX_LOOKUP_THREADS = 32;
     private static final int MAX_QUEUED_LOOKUPS = 1024;
 
@@ -59,12 +73,12 @@ public final class TlsEndpoint implements WireTls {
         }
     }
 
-    /** A context and the version of the files it was built from. */
-    private record LoadedContext(List<?> version, SslContext context) {}
+    /** Contexts and the version of the files they were built from. */
+    private record LoadedContexts(List<?> version, Contexts contexts) {}
 
     @FunctionalInterface
     private interface ContextLoader {
-        SslContext load(TlsContextFactory factory) throws TlsFilesException;
+        Contexts load(TlsContextFactory factory) throws TlsFilesException;
     }
 
     private final TlsContextFactory factory;
@@ -77,17 +91,18 @@ public final class TlsEndpoint implements WireTls {
     private final Executor lookups = newLookupExecutor();
 
     /** Written under this object's lock, which is held for the few milliseconds of a reload. */
-    private volatile LoadedContext current;
+    private volatile LoadedContexts current;
+
+    private volatile boolean boringSslFailed;
 
     private TlsEndpoint(TlsConfig config, ContextLoader loader, Side side, InstantSource clock)
             throws TlsFilesException {
         factory = new TlsContextFactory(config, clock);
         this.loader = loader;
-        verifiesAddress = config.verification().isCertificateRequired()
-                && config.verification().verifyRemoteAddress();
+        verifiesAddress = config.verification().verifyRemoteAddress();
         this.side = side;
         List<?> version = factory.version();
-        current = new LoadedContext(version, loader.load(factory));
+        current = new LoadedContexts(version, loader.load(factory));
     }
 
     /**
@@ -100,7 +115,7 @@ public final class TlsEndpoint implements WireTls {
     }
 
     static TlsEndpoint open(TlsConfig config, Side side, InstantSource clock) throws TlsFilesException {
-        return new TlsEndpoint(config, TlsContextFactory::serverContext, side, clock);
+        return new TlsEndpoint(config, factory -> factory.serverContexts(side), side, clock);
     }
 
     /**
@@ -109,7 +124,7 @@ public final class TlsEndpoint implements WireTls {
      * @throws TlsFilesException if the files are missing or invalid
      */
     public static TlsEndpoint openForPeerRpc(ServerConfig.PeerClient settings) throws TlsFilesException {
-        return openForPeer(settings, WireTls.alpn());
+        return openForPeer(settings, ApplicationProtocolNames.HTTP_2);
     }
 
     /**
@@ -118,36 +133,80 @@ public final class TlsEndpoint implements WireTls {
      * @throws TlsFilesException if the files are missing or invalid
      */
     public static TlsEndpoint openForPeerHttp(ServerConfig.PeerClient settings) throws TlsFilesException {
-        return openForPeer(settings, ApplicationProtocolConfig.DISABLED);
+        return openForPeer(settings, ApplicationProtocolNames.HTTP_1_1);
     }
 
-    private static TlsEndpoint openForPeer(ServerConfig.PeerClient settings, ApplicationProtocolConfig alpn)
-            throws TlsFilesException {
-        ContextLoader loader = factory -> factory.clientContext(settings.serverName(), alpn);
+    private static TlsEndpoint openForPeer(ServerConfig.PeerClient settings, String protocol) throws TlsFilesException {
+        ContextLoader loader = factory -> factory.clientContexts(settings.serverName(), protocol);
         return new TlsEndpoint(settings.tls(), loader, Side.PEER, InstantSource.system());
     }
 
     @Override
-    public SslContext context() {
-        LoadedContext loaded = current;
-        return factory.version().equals(loaded.version()) ? loaded.context() : reload();
+    public SslContext context(ByteBuf clientHello) {
+        Contexts contexts = contexts();
+        SslContext boringSsl = contexts.boringSsl();
+        return boringSsl != null && ByteBufUtil.indexOf(BORINGSSL_PROTOCOL, clientHello) >= 0
+                ? boringSsl
+                : contexts.standard();
     }
 
     /**
-     * Verifies a peer's address. The trust manager cannot do that: it runs before the client has proved that it has the
-     * key, and under the lock of the {@code SSLEngine}, so a slow DNS lookup would block the event loop.
+     * Returns the context for a new outgoing connection. It uses BoringSSL until a handshake fails, because the cause may
+     * be a certificate that only the JDK accepts. Callers must therefore retry.
+     */
+    public SslContext clientContext() {
+        Contexts contexts = contexts();
+        SslContext boringSsl = contexts.boringSsl();
+        if (boringSsl == null || boringSslFailed) {
+            return contexts.standard();
+        }
+        return new DelegatingSslContext(boringSsl) {
+            @Override
+            protected void initEngine(SSLEngine engine) {}
+
+            @Override
+            protected void initHandler(SslHandler handler) {
+                handler.handshakeFuture().addListener(handshake -> {
+                    if (handshake.cause() instanceof SSLException) {
+                        boringSslFailed = true;
+                    }
+                });
+            }
+        };
+    }
+
+    /** Returns whether {@link #clientContext} has fallen back to the JDK's provider. */
+    public boolean hasFallenBack() {
+        return boringSslFailed;
+    }
+
+    private Contexts contexts() {
+        LoadedContexts loaded = current;
+        return factory.version().equals(loaded.version()) ? loaded.contexts() : reload();
+    }
+
+    /**
+     * Verifies the client's chain again, because its session may have been resumed, and a peer's address. The trust
+     * manager cannot do the latter: it runs before the client has proved that it has the key, and under the lock of the
+     * {@code SSLEngine}, so a slow DNS lookup would block the event loop.
      */
     @Override
     public CompletableFuture<?> verifyClient(SSLSession session, SocketAddress client) {
-        if (!verifiesAddress || !(client instanceof InetSocketAddress)) {
+        CertificateTrustManager trust = current.contexts().clientTrust();
+        if (trust == null) {
             return CompletableFuture.completedFuture(null);
         }
         try {
-            var certificate = (X509Certificate) session.getPeerCertificates()[0];
-            return PeerAddressVerifier.matchesLiterally(AlternativeNames.of(certificate), host(client))
-                    ? CompletableFuture.completedFuture(null)
-                    : CompletableFuture.runAsync(() -> verifyAddress(certificate, host(client)), lookups);
-        } catch (SSLPeerUnverifiedException e) {
+            Certificate[] presented = session.getPeerCertificates();
+            X509Certificate[] chain = Arrays.copyOf(presented, presented.length, X509Certificate[].class);
+            trust.checkClientChain(chain); // the JDK caches the results of the signature checks
+            boolean needsLookup = verifiesAddress
+                    && client instanceof InetSocketAddress
+                    && !PeerAddressVerifier.matchesLiterally(AlternativeNames.of(chain[0]), host(client));
+            return needsLookup
+                    ? CompletableFuture.runAsync(() -> verifyAddress(chain[0], host(client)), lookups)
+                    : CompletableFuture.completedFuture(null);
+        } catch (SSLPeerUnverifiedException | CertificateException e) {
             return CompletableFuture.failedFuture(e);
         } catch (RejectedExecutionException e) {
             return CompletableFuture.failedFuture(new SSLException("tls: too many pending DNS lookups"));
@@ -178,22 +237,22 @@ public final class TlsEndpoint implements WireTls {
         return executor;
     }
 
-    private synchronized SslContext reload() {
+    private synchronized Contexts reload() {
         // Taken before the files are read, so that a concurrent change triggers another reload.
         List<?> version = factory.version();
-        SslContext context = current.context();
+        Contexts contexts = current.contexts();
         if (!version.equals(current.version())) {
             try {
-                context = loader.load(factory);
+                contexts = loader.load(factory);
                 LOG.info("reloaded TLS files");
             } catch (TlsFilesException e) {
                 LOG.atWarn()
                         .addKeyValue("error", e.getMessage())
                         .log("failed to reload TLS files; keeping the previous ones");
             }
-            current = new LoadedContext(version, context);
+            current = new LoadedContexts(version, contexts);
         }
-        return context;
+        return contexts;
     }
 
     @Override

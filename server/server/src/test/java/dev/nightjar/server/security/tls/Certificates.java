@@ -49,6 +49,13 @@ public final class Certificates {
         return serverBuilder().buildIssuedBy(authority);
     }
 
+    /** Issues a server certificate with the given key and key usage. */
+    public static X509Bundle server(
+            X509Bundle authority, CertificateBuilder.Algorithm key, CertificateBuilder.KeyUsage usage)
+            throws Exception {
+        return serverBuilder().algorithm(key).setKeyUsage(true, usage).buildIssuedBy(authority);
+    }
+
     /** Issues a certificate for one IP address or DNS name. */
     public static X509Bundle of(X509Bundle authority, String host) throws Exception {
         // The builder's own method rejects wildcards and underscores.

@@ -10,6 +10,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.AppenderBase;
+import dev.nightjar.common.tls.Pem;
 import dev.nightjar.common.tls.TlsFilesException;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.TlsConfig;
@@ -279,7 +280,7 @@ final class TlsEndpointTest {
         flags.put("tls-max-version", version);
         ServerConfig config = ServerConfig.of(flags);
         serve(config.peer().tls());
-        SslContext tls = TlsEndpoint.openForPeerHttp(config.peer().outbound()).context();
+        SslContext tls = TlsEndpoint.openForPeerHttp(config.peer().outbound()).clientContext();
         SimpleHttpClient client = new SimpleHttpClient(loops, Runnable::run, 1024);
         for (int i = 0; i < 4; i++) {
             assertThat(client.get(address(), tls, "/").get().body()).isEqualTo("server");
@@ -355,7 +356,7 @@ final class TlsEndpointTest {
             flags.put("tls-max-version", version);
             SslContext tls = TlsEndpoint.openForPeerHttp(
                             ServerConfig.of(flags).peer().outbound())
-                    .context();
+                    .clientContext();
             assertThat(client.get(address(), tls, "/").get().body()).isEqualTo("server");
         }
     }
@@ -494,6 +495,24 @@ final class TlsEndpointTest {
                 .createSocket(address().getAddress(), address().getPort());
         socket.setEnabledCipherSuites(new String[] {"TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384"});
         assertThatThrownBy(() -> exchange(socket, "TLSv1.2")).isInstanceOf(IOException.class);
+    }
+
+    @Test
+    void rsa_key_must_match_the_certificate_and_be_intact() throws Exception {
+        X509Bundle certificate = Certificates.serverBuilder().rsa2048().buildIssuedBy(authority);
+        writeCertificate(certificate);
+        serve();
+        X509Bundle other = Certificates.serverBuilder().rsa2048().buildIssuedBy(authority);
+        flags.put("key-file", file("key.pem", other.getPrivateKeyPEM()));
+        assertOpenFails("tls: private key does not match public key");
+
+        // The key ends with five numbers of about 130 bytes: the primes, their exponents and the CRT coefficient.
+        for (int fromEnd = 65; fromEnd < 5 * 130; fromEnd += 130) {
+            byte[] damaged = certificate.getKeyPair().getPrivate().getEncoded();
+            damaged[damaged.length - fromEnd] ^= 1;
+            flags.put("key-file", file("key.pem", Pem.encode("PRIVATE KEY", damaged)));
+            assertOpenFails("tls: private key does not match public key");
+        }
     }
 
     @Test
