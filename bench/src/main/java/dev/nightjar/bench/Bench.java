@@ -46,7 +46,7 @@ import picocli.CommandLine.Parameters;
         name = "bench/run",
         description =
                 "Runs Nightjar and etcd in turn on the same work, checks every response, and writes raw results, a report and"
-                        + " charts. Without arguments, it runs most scenarios, which takes about ten minutes.",
+                        + " charts. Without arguments, it runs most scenarios, which takes about half an hour.",
         footer = "See bench/README.md for the scenarios and the method.")
 public final class Bench implements Callable<Integer> {
     private static final int INTERRUPTED = 130;
@@ -81,6 +81,12 @@ public final class Bench implements Callable<Integer> {
 
     @Option(names = "--full", description = "Add the largest sizes, such as ten million keys.")
     private boolean full;
+
+    @Option(
+            names = "--rounds",
+            paramLabel = "N",
+            description = "Rounds of everyday and start-up. Default: 3, or 1 with --quick.")
+    private @Nullable Integer rounds;
 
     @Option(names = "--list", description = "List the scenarios.")
     private boolean list;
@@ -158,6 +164,10 @@ public final class Bench implements Callable<Integer> {
 
     private int measure() throws IOException, InterruptedException {
         Scale scale = scale();
+        int roundCount = rounds == null ? scale.pick(1, 3) : rounds;
+        if (roundCount < 1) {
+            throw new ParameterException(line, "--rounds must be at least 1");
+        }
         List<Scenario> selected = select();
         Path directory = outputDirectory();
         Map<String, String> environment = new LinkedHashMap<>();
@@ -188,7 +198,7 @@ public final class Bench implements Callable<Integer> {
 
         ResultWriter results = new ResultWriter(directory, environment, versions);
         try {
-            return new Runner(targets, scale, results, line.getOut()).run(selected);
+            return new Runner(targets, scale, roundCount, results, line.getOut()).run(selected);
         } catch (InterruptedException e) {
             results.note("The run was interrupted.");
             throw e;

@@ -23,14 +23,22 @@ import java.util.List;
 final class Runner {
     private final List<Target> targets;
     private final Scale scale;
+    private final int rounds;
     private final ResultWriter results;
     private final PrintWriter out;
 
-    private record Step(Scenario scenario, Target target) {}
+    /** Round 0 is the warm-up of a repeated scenario. */
+    private record Step(Scenario scenario, Target target, int round) {
+        String label() {
+            String suffix = round == 0 ? ", warm-up" : ", round " + round;
+            return scenario.name() + " on " + target.label() + (scenario.repeated() ? suffix : "");
+        }
+    }
 
-    Runner(List<Target> targets, Scale scale, ResultWriter results, PrintWriter out) {
+    Runner(List<Target> targets, Scale scale, int rounds, ResultWriter results, PrintWriter out) {
         this.targets = targets;
         this.scale = scale;
+        this.rounds = rounds;
         this.results = results;
         this.out = out;
     }
@@ -44,14 +52,9 @@ final class Runner {
         for (int i = 0; i < steps.size(); i++) {
             Step step = steps.get(i);
             out.printf(
-                    "[%d/%d] %s on %s (about %d:%02d left)%n",
-                    i + 1,
-                    steps.size(),
-                    step.scenario().name(),
-                    step.target().label(),
-                    left.toMinutes(),
-                    left.toSecondsPart());
-            if (!run(step.scenario(), step.target())) {
+                    "[%d/%d] %s (about %d:%02d left)%n",
+                    i + 1, steps.size(), step.label(), left.toMinutes(), left.toSecondsPart());
+            if (!run(step)) {
                 failures++;
             }
             left = left.minus(step.scenario().estimate(scale));
@@ -67,10 +70,15 @@ final class Runner {
             if (scenario.localOnly() && !targets.stream().allMatch(Target::isLocal)) {
                 leftOut.add(scenario.name());
             } else if (scenario.nightjarOnly()) {
-                steps.add(new Step(scenario, targets.getFirst())); // Nightjar is the first of the local targets
+                steps.add(new Step(scenario, targets.getFirst(), 1)); // Nightjar is the first of the local targets
             } else {
-                order.forEach(target -> steps.add(new Step(scenario, target)));
-                order = order.reversed(); // so that no target is always first
+                int first = scenario.repeated() && scale != Scale.QUICK ? 0 : 1;
+                for (int round = first; round <= (scenario.repeated() ? rounds : 1); round++) {
+                    for (Target target : order) {
+                        steps.add(new Step(scenario, target, round));
+                    }
+                    order = order.reversed(); // so that no target is always first
+                }
             }
         }
         if (!leftOut.isEmpty()) {
@@ -79,19 +87,20 @@ final class Runner {
         return steps;
     }
 
-    private boolean run(Scenario scenario, Target target) throws IOException, InterruptedException {
-        try (Trial trial = new Trial(target, scale, row -> print(results.add(target.label(), row)))) {
-            scenario.run(trial);
+    private boolean run(Step step) throws IOException, InterruptedException {
+        Target target = step.target();
+        try (Trial trial =
+                new Trial(target, scale, step.round() == 0, row -> print(results.add(target.label(), row)))) {
+            step.scenario().run(trial);
             return true;
         } catch (TimeLimitException e) {
-            note("Did not finish in time: " + scenario.name() + " on " + target.label() + ": " + e.getMessage() + ".");
+            note("Did not finish in time: " + step.label() + ": " + e.getMessage() + ".");
             return true;
         } catch (IOException | RuntimeException e) {
             if (Thread.interrupted()) {
                 throw new InterruptedException(); // Ctrl-C also ends local servers, which fails their requests
             }
-            StringBuilder message =
-                    new StringBuilder("FAILED: " + scenario.name() + " on " + target.label() + ": " + describe(e));
+            StringBuilder message = new StringBuilder("FAILED: " + step.label() + ": " + describe(e));
             for (Throwable suppressed : e.getSuppressed()) {
                 message.append("; ").append(describe(suppressed));
             }

@@ -6,9 +6,11 @@ package dev.nightjar.bench;
 
 import dev.nightjar.bench.client.ClientRecoveryScenario;
 import dev.nightjar.bench.client.ClientSpeedScenario;
+import dev.nightjar.bench.everyday.EverydayScenario;
 import dev.nightjar.bench.kv.KvScenarios;
 import dev.nightjar.bench.recovery.FailoverScenario;
 import dev.nightjar.bench.recovery.RestartScenario;
+import dev.nightjar.bench.recovery.StartUpScenario;
 import dev.nightjar.bench.scenario.Scenario;
 import dev.nightjar.bench.topology.DegradedScenario;
 import dev.nightjar.bench.topology.DistanceScenario;
@@ -27,6 +29,7 @@ final class Scenarios {
     /** Returns the scenarios in the order in which they run. */
     static List<Scenario> all() {
         List<Scenario> all = new ArrayList<>();
+        all.addAll(List.of(new EverydayScenario(), new StartUpScenario()));
         all.addAll(KvScenarios.all());
         all.addAll(List.of(
                 new FanOutScenario(),

@@ -90,8 +90,9 @@ class BenchTest {
 
     @ParameterizedTest
     @CsvSource(delimiter = '|', textBlock = """
-            puts                            | 2 | unknown scenario "puts"; choose from put-1,
+            puts                            | 2 | unknown scenario "puts"; choose from everyday,
             --quick --full                  | 2 | cannot be combined
+            --rounds=0                      | 2 | must be at least 1
             --endpoints=host                | 2 | an endpoint must be [http[s]://]HOST:PORT
             --endpoints=host:99999          | 2 | an endpoint must be [http[s]://]HOST:PORT
             --endpoints=a:1 --endpoints=b:1 | 2 | different labels

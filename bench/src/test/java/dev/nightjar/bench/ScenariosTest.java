@@ -20,7 +20,9 @@ import dev.nightjar.bench.cluster.Delays;
 import dev.nightjar.bench.cluster.LocalTarget;
 import dev.nightjar.bench.cluster.Member;
 import dev.nightjar.bench.cluster.Target;
+import dev.nightjar.bench.everyday.EverydayScenario;
 import dev.nightjar.bench.load.Load;
+import dev.nightjar.bench.recovery.StartUpScenario;
 import dev.nightjar.bench.result.Metric;
 import dev.nightjar.bench.result.ResultWriter;
 import dev.nightjar.bench.result.Results;
@@ -116,6 +118,24 @@ class ScenariosTest {
     }
 
     @Test
+    void everyday_and_start_up_scenarios_run_with_mutual_tls() throws IOException, InterruptedException {
+        StringWriter output = new StringWriter();
+
+        int failures = runner(output).run(List.of(new EverydayScenario(), new StartUpScenario()));
+
+        assertThat(failures).as(output.toString()).isZero();
+        assertThat(Results.read(directory).rows())
+                .allSatisfy(row -> assertThat(row.values()).as(row.title()).isNotEmpty())
+                .extracting(Row::title)
+                .contains(
+                        "Everyday, first 20 s, list",
+                        "Rolling restart, event",
+                        "10 s after saturation, event",
+                        "Start of two clusters, mutual TLS, until a put");
+        assertNothingIsLeft();
+    }
+
+    @Test
     void client_scenario_measures_both_libraries() throws IOException, InterruptedException {
         StringWriter output = new StringWriter();
 
@@ -182,6 +202,7 @@ class ScenariosTest {
         return new Runner(
                 List.of(nightjar),
                 Scale.QUICK,
+                1,
                 new ResultWriter(directory, Map.of(), Map.of()),
                 new PrintWriter(output));
     }

@@ -13,21 +13,37 @@ import java.util.function.IntUnaryOperator;
  * @param flags server flags in addition to those for names, addresses and the quota
  * @param advertisedPeerPort maps the loopback port on which a member listens for peers to the one that it advertises,
  *     such as that of a proxy; called once for each member, in order, before any member starts
+ * @param mutualTls whether both ports require TLS and a client certificate
+ * @param manualStart whether the scenario starts the members itself
  */
-public record ClusterSpec(int members, int replicas, List<String> flags, IntUnaryOperator advertisedPeerPort) {
+public record ClusterSpec(
+        int members,
+        int replicas,
+        List<String> flags,
+        IntUnaryOperator advertisedPeerPort,
+        boolean mutualTls,
+        boolean manualStart) {
     public static ClusterSpec of(int members) {
-        return new ClusterSpec(members, 0, List.of(), IntUnaryOperator.identity());
+        return new ClusterSpec(members, 0, List.of(), IntUnaryOperator.identity(), false, false);
     }
 
     public ClusterSpec withReplicas(int count) {
-        return new ClusterSpec(members, count, flags, advertisedPeerPort);
+        return new ClusterSpec(members, count, flags, advertisedPeerPort, mutualTls, manualStart);
     }
 
     public ClusterSpec withFlags(String... flags) {
-        return new ClusterSpec(members, replicas, List.of(flags), advertisedPeerPort);
+        return new ClusterSpec(members, replicas, List.of(flags), advertisedPeerPort, mutualTls, manualStart);
     }
 
     public ClusterSpec withAdvertisedPeerPort(IntUnaryOperator mapping) {
-        return new ClusterSpec(members, replicas, flags, mapping);
+        return new ClusterSpec(members, replicas, flags, mapping, mutualTls, manualStart);
+    }
+
+    public ClusterSpec withMutualTls(boolean enabled) {
+        return new ClusterSpec(members, replicas, flags, advertisedPeerPort, enabled, manualStart);
+    }
+
+    public ClusterSpec withManualStart() {
+        return new ClusterSpec(members, replicas, flags, advertisedPeerPort, mutualTls, true);
     }
 }

@@ -5,7 +5,6 @@
 package dev.nightjar.bench.cluster;
 
 import io.grpc.ChannelCredentials;
-import io.grpc.InsecureChannelCredentials;
 import io.grpc.Metadata;
 
 /**
@@ -14,8 +13,4 @@ import io.grpc.Metadata;
  * @param authority host and port
  * @param headers sent with every call
  */
-record Endpoint(String authority, ChannelCredentials credentials, Metadata headers) {
-    static Endpoint loopback(int port) {
-        return new Endpoint("127.0.0.1:" + port, InsecureChannelCredentials.create(), new Metadata());
-    }
-}
+record Endpoint(String authority, ChannelCredentials credentials, Metadata headers) {}

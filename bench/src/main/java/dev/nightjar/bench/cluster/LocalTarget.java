@@ -6,8 +6,11 @@ package dev.nightjar.bench.cluster;
 
 import dev.nightjar.api.v1.AddReplicaRequest;
 import dev.nightjar.api.v1.AdminGrpc;
+import io.grpc.ChannelCredentials;
+import io.grpc.InsecureChannelCredentials;
 import java.io.BufferedReader;
 import java.io.IOException;
+import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -50,8 +53,11 @@ public record LocalTarget(String label, Path program, Path dataRoot) implements 
     @Override
     public Cluster open(ClusterSpec spec) throws IOException, InterruptedException {
         Path directory = dataRoot.resolve("cluster-" + UUID.randomUUID());
-        Cluster cluster = new LocalCluster(configure(spec, directory), directory);
         Files.createDirectories(directory);
+        Cluster cluster = new LocalCluster(configure(spec, directory), directory);
+        if (spec.manualStart()) {
+            return cluster;
+        }
         try {
             start(cluster.members().subList(0, spec.members()));
             for (Member replica : cluster.members().subList(spec.members(), cluster.size())) {
@@ -88,9 +94,12 @@ public record LocalTarget(String label, Path program, Path dataRoot) implements 
         List<String> peers = new ArrayList<>();
         for (int i = 0; i < size; i++) {
             peerPorts[i] = Ports.free();
-            advertised[i] = url(spec.advertisedPeerPort().applyAsInt(peerPorts[i]));
+            advertised[i] = url(spec, spec.advertisedPeerPort().applyAsInt(peerPorts[i]));
             peers.add("m" + i + "=" + advertised[i]);
         }
+        List<String> tlsFlags = spec.mutualTls() ? Certificates.INSTANCE.install(directory) : List.of();
+        ChannelCredentials credentials =
+                spec.mutualTls() ? Certificates.INSTANCE.clientCredentials() : InsecureChannelCredentials.create();
         List<Member> members = new ArrayList<>();
         for (int i = 0; i < size; i++) {
             int clientPort = Ports.free();
@@ -98,23 +107,29 @@ public record LocalTarget(String label, Path program, Path dataRoot) implements 
                     program.toString(),
                     "--name=m" + i,
                     "--data-dir=" + directory.resolve("m" + i),
-                    "--listen-client-urls=" + url(clientPort),
-                    "--advertise-client-urls=" + url(clientPort),
-                    "--listen-peer-urls=" + url(peerPorts[i]),
+                    "--listen-client-urls=" + url(spec, clientPort),
+                    "--advertise-client-urls=" + url(spec, clientPort),
+                    "--listen-peer-urls=" + url(spec, peerPorts[i]),
                     "--initial-advertise-peer-urls=" + advertised[i],
                     "--initial-cluster=" + String.join(",", peers.subList(0, Math.max(spec.members(), i + 1))),
                     "--quota-backend-bytes=" + QUOTA_BYTES));
             if (i >= spec.members()) {
                 command.addAll(List.of("--initial-cluster-state=existing", "--read-replica"));
             }
+            command.addAll(tlsFlags);
             command.addAll(spec.flags());
-            members.add(new Member(command, clientPort, advertised[i], directory.resolve("m" + i + ".log")));
+            members.add(new Member(
+                    command,
+                    URI.create(url(spec, clientPort)),
+                    credentials,
+                    advertised[i],
+                    directory.resolve("m" + i + ".log")));
         }
         return members;
     }
 
-    private static String url(int port) {
-        return "http://127.0.0.1:" + port;
+    private static String url(ClusterSpec spec, int port) {
+        return (spec.mutualTls() ? "https" : "http") + "://127.0.0.1:" + port;
     }
 
     private static final class LocalCluster extends Cluster {

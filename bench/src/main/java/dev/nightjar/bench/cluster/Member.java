@@ -5,6 +5,8 @@
 package dev.nightjar.bench.cluster;
 
 import com.google.protobuf.ByteString;
+import io.grpc.ChannelCredentials;
+import io.grpc.Metadata;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.InetAddress;
@@ -17,9 +19,11 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /** A local server process, which can be killed and started again on the same data and ports. Thread-safe. */
@@ -27,9 +31,11 @@ public final class Member {
     private static final Duration START_TIMEOUT = Duration.ofMinutes(5);
     private static final Duration POLL_INTERVAL = Duration.ofMillis(5);
     private static final int LOG_TAIL_LINES = 10;
+    private static final ByteString PROBE_KEY = ByteString.copyFromUtf8("ready");
 
     private final List<String> command;
-    private final int clientPort;
+    private final URI clientUrl;
+    private final ChannelCredentials credentials;
     private final String peerUrl;
     private final Path log;
 
@@ -37,9 +43,10 @@ public final class Member {
     private long startNanos;
     private Duration earlierCpuTime = Duration.ZERO;
 
-    Member(List<String> command, int clientPort, String peerUrl, Path log) {
+    Member(List<String> command, URI clientUrl, ChannelCredentials credentials, String peerUrl, Path log) {
         this.command = List.copyOf(command);
-        this.clientPort = clientPort;
+        this.clientUrl = clientUrl;
+        this.credentials = credentials;
         this.peerUrl = peerUrl;
         this.log = log;
     }
@@ -64,14 +71,51 @@ public final class Member {
      * @throws IOException if the process ends or does not become ready; the message ends with its log
      */
     public Duration awaitReady() throws IOException, InterruptedException {
-        while (!acceptsConnections() || !servesReads()) {
-            checkNotExited();
-            if (uptime().compareTo(START_TIMEOUT) > 0) {
-                throw failure("did not become ready");
-            }
-            Delays.waitFor(POLL_INTERVAL);
+        return awaitResponse(client -> client.get(PROBE_KEY));
+    }
+
+    /** Like {@link #awaitReady}, but waits until the member acknowledges a put. */
+    public Duration awaitPut() throws IOException, InterruptedException {
+        return awaitResponse(client -> client.put(PROBE_KEY, PROBE_KEY));
+    }
+
+    /** All attempts share a connection, because TLS handshakes would take CPU time from the starting server. */
+    private Duration awaitResponse(Function<Client, CompletableFuture<?>> request)
+            throws IOException, InterruptedException {
+        while (!acceptsConnections()) {
+            awaitNextAttempt();
         }
-        return uptime();
+        try (Client client = new Client(endpoint())) {
+            while (true) {
+                try {
+                    request.apply(client).get(1, TimeUnit.SECONDS);
+                    return uptime();
+                } catch (ExecutionException | TimeoutException e) {
+                    awaitNextAttempt();
+                    client.channel().resetConnectBackoff();
+                }
+            }
+        }
+    }
+
+    private void awaitNextAttempt() throws IOException, InterruptedException {
+        checkNotExited();
+        if (uptime().compareTo(START_TIMEOUT) > 0) {
+            throw failure("did not become ready");
+        }
+        Delays.waitFor(POLL_INTERVAL);
+    }
+
+    /** Ends the process with SIGTERM, and waits for that. */
+    public synchronized void stop() throws IOException, InterruptedException {
+        checkNotExited();
+        Process running = Objects.requireNonNull(process, "the member is not running");
+        earlierCpuTime = cpuTime();
+        running.destroy();
+        if (!running.waitFor(Client.TIMEOUT)) {
+            throw failure("did not exit after SIGTERM");
+        }
+        process = null;
     }
 
     /** Ends the process with SIGKILL, and waits for that. Does nothing if it is not running. */
@@ -94,7 +138,7 @@ public final class Member {
     }
 
     public URI clientUrl() {
-        return URI.create("http://127.0.0.1:" + clientPort);
+        return clientUrl;
     }
 
     public synchronized boolean isRunning() {
@@ -129,7 +173,7 @@ public final class Member {
         }
     }
 
-    /** Fails if the process has ended other than by {@link #kill}. */
+    /** Fails if the process has ended other than by {@link #kill} or {@link #stop}. */
     synchronized void checkNotExited() throws IOException {
         if (process != null && !process.isAlive()) {
             throw failure("has exited with status " + process.exitValue());
@@ -141,7 +185,7 @@ public final class Member {
     }
 
     Endpoint endpoint() {
-        return Endpoint.loopback(clientPort);
+        return new Endpoint(clientUrl.getAuthority(), credentials, new Metadata());
     }
 
     private synchronized Duration uptime() {
@@ -150,18 +194,9 @@ public final class Member {
 
     /** Cheaper than a call, so that polling takes little CPU time from a starting server. */
     private boolean acceptsConnections() {
-        try (var _ = new Socket(InetAddress.getLoopbackAddress(), clientPort)) {
+        try (var _ = new Socket(InetAddress.getLoopbackAddress(), clientUrl.getPort())) {
             return true;
         } catch (IOException e) {
-            return false;
-        }
-    }
-
-    private boolean servesReads() throws InterruptedException {
-        try (Client client = new Client(endpoint())) {
-            client.get(ByteString.copyFromUtf8("ready")).get(1, TimeUnit.SECONDS);
-            return true;
-        } catch (ExecutionException | TimeoutException e) {
             return false;
         }
     }

@@ -17,6 +17,6 @@ public interface Target {
     /** Returns the version of the server, for the report. */
     String version() throws IOException, InterruptedException;
 
-    /** Returns a cluster that serves requests. A remote target ignores {@code spec}. */
+    /** Returns a cluster that serves requests, unless it is to be started manually. A remote target ignores {@code spec}. */
     Cluster open(ClusterSpec spec) throws IOException, InterruptedException;
 }

@@ -70,7 +70,8 @@ final class Charts {
             return Map.of();
         }
         Charts all = new Charts(comparisons);
-        all.summary();
+        Comparison.sections(comparisons).forEach((section, part) -> all.ratios(Row.slug(section), part));
+        all.ratios("summary", comparisons);
         all.dots("throughput", "Operations per second (more is better)", Metric.OPERATIONS_PER_SECOND);
         all.dots("latency", "p99 latency in milliseconds (less is better)", Metric.P99_MILLIS);
         all.memory();
@@ -82,10 +83,10 @@ final class Charts {
         return all.charts;
     }
 
-    private void summary() {
+    private void ratios(String name, List<Comparison> selected) {
         Listing listing = new Listing();
         Plot plot = new Plot("line", "log", "outcome", "label", "labelAt");
-        for (Comparison comparison : comparisons) {
+        for (Comparison comparison : selected) {
             for (Metric metric : comparison.any().headline()) {
                 comparison.ratio(metric).ifPresent(ratio -> {
                     double advantage = metric == Metric.OPERATIONS_PER_SECOND ? ratio : 1 / ratio;
@@ -107,7 +108,7 @@ final class Charts {
             double labelSpace = Math.max(0.5, (max - min) / 4);
             Axis x = new Axis("Logarithmic scale", min, max + labelSpace, Map.of(0.0, "equal"));
             String title = targets.getFirst() + " compared with " + targets.getLast();
-            charts.put("summary", listing.render(plot, title, x, RATIO_BARS, Plot.format(OUTCOME_COLORS, COLORS)));
+            charts.put(name, listing.render(plot, title, x, RATIO_BARS, Plot.format(OUTCOME_COLORS, COLORS)));
         }
     }
 
@@ -196,7 +197,7 @@ final class Charts {
     private void forEachValue(Metric metric, Predicate<Row> selected, BiConsumer<Row, Double> action) {
         for (Comparison comparison : comparisons) {
             comparison.rows().stream()
-                    .filter(selected)
+                    .filter(row -> row.section() == null && selected.test(row))
                     .sorted(Comparator.comparingInt(row -> targets.indexOf(row.target())))
                     .forEach(row ->
                             comparison.value(row.target(), metric).ifPresent(value -> action.accept(row, value)));

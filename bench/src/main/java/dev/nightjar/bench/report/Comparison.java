@@ -7,11 +7,14 @@ package dev.nightjar.bench.report;
 import dev.nightjar.bench.result.Metric;
 import dev.nightjar.bench.result.Results;
 import dev.nightjar.bench.result.Row;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * The rows of all targets that have the same title.
@@ -32,6 +35,18 @@ record Comparison(List<String> targets, List<Row> rows) {
                 .toList();
     }
 
+    /** Returns the comparisons that belong to a section, by its heading. */
+    static Map<String, List<Comparison>> sections(List<Comparison> comparisons) {
+        Map<String, List<Comparison>> sections = new LinkedHashMap<>();
+        for (Comparison comparison : comparisons) {
+            String section = comparison.any().section();
+            if (section != null) {
+                sections.computeIfAbsent(section, _ -> new ArrayList<>()).add(comparison);
+            }
+        }
+        return sections;
+    }
+
     /** Returns one of the rows, for the properties that they share. */
     Row any() {
         return rows.getFirst();
@@ -41,11 +56,21 @@ record Comparison(List<String> targets, List<Row> rows) {
         return rows.stream().anyMatch(row -> row.values().containsKey(metric));
     }
 
-    Optional<Double> value(String target, Metric metric) {
+    /** Returns the values of all rounds in ascending order. */
+    List<Double> rounds(String target, Metric metric) {
         return rows.stream()
                 .filter(row -> row.target().equals(target))
-                .findFirst()
-                .map(row -> row.values().get(metric));
+                .flatMap(row -> Stream.ofNullable(row.values().get(metric)))
+                .sorted()
+                .toList();
+    }
+
+    /** Returns the median of the rounds. */
+    Optional<Double> value(String target, Metric metric) {
+        List<Double> values = rounds(target, metric);
+        return values.isEmpty()
+                ? Optional.empty()
+                : Optional.of((values.get((values.size() - 1) / 2) + values.get(values.size() / 2)) / 2);
     }
 
     /** Returns the first target's value divided by the second's, if both are positive. */

@@ -16,6 +16,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.StringJoiner;
 import java.util.function.Function;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** Writes {@code report.md} and its charts. The same results always yield the same files. */
@@ -67,6 +68,7 @@ public final class Report {
         if (targets.size() == 2) {
             text.append("\nRatios are " + targets.getFirst() + " divided by " + targets.getLast() + ".\n");
         }
+        Comparison.sections(comparisons).forEach((title, lines) -> text.append(renderSection(title, targets, lines)));
         TABLES.forEach(table -> text.append(render(table, targets, comparisons)));
 
         Map<String, String> charts = Charts.draw(comparisons);
@@ -84,6 +86,7 @@ public final class Report {
         row.values().forEach((metric, value) -> {
             switch (metric) {
                 case OPERATIONS_PER_SECOND -> line.add(Numbers.format(value) + " " + row.unit() + "/s");
+                case P50_MILLIS -> line.add("p50 " + Numbers.format(value) + " ms");
                 case P99_MILLIS -> line.add("p99 " + Numbers.format(value) + " ms");
                 case RESIDENT_MIB -> line.add(Numbers.format(value) + " MiB");
                 case FIGURE -> line.add(Numbers.format(value) + " " + row.figureUnit());
@@ -94,11 +97,51 @@ public final class Report {
         return line.toString();
     }
 
+    /** Returns a table with a line for each metric of each comparison. */
+    private static String renderSection(String title, List<String> targets, List<Comparison> comparisons) {
+        StringBuilder text = new StringBuilder("\n## " + title + "\n\n");
+        text.append("Medians of the rounds, with their ranges. Less is better, except for throughput.\n\n");
+        text.append("| | " + String.join(" | ", targets) + " | Ratio | Rounds |\n");
+        text.append("|---|" + "--:|".repeat(targets.size() + 2) + "\n");
+        for (Comparison line : comparisons) {
+            for (Metric metric : Stream.of(Metric.values()).filter(line::has).toList()) {
+                text.append("| " + line.any().title() + labelAndUnit(line.any(), metric) + " | ");
+                targets.forEach(target -> text.append(medianAndRange(line, target, metric) + " | "));
+                text.append(line.ratio(metric).map(Numbers::ratio).orElse(MISSING));
+                text.append(targets.stream()
+                        .map(target ->
+                                String.valueOf(line.rounds(target, metric).size()))
+                        .distinct()
+                        .collect(Collectors.joining(" and ", " | ", " |\n")));
+            }
+        }
+        return text.toString();
+    }
+
+    private static String medianAndRange(Comparison line, String target, Metric metric) {
+        List<Double> rounds = line.rounds(target, metric);
+        String median = line.value(target, metric).map(Numbers::format).orElse(MISSING);
+        return rounds.size() < 2
+                ? median
+                : median + " (" + Numbers.format(rounds.getFirst()) + "–" + Numbers.format(rounds.getLast()) + ")";
+    }
+
+    private static String labelAndUnit(Row row, Metric metric) {
+        String label = ": " + metric.label();
+        return switch (metric) {
+            case P50_MILLIS, P99_MILLIS, MAX_MILLIS -> label + ", ms";
+            case RESIDENT_MIB, ANONYMOUS_MIB, FILE_MIB -> label + ", MiB";
+            case SERVER_CPU_MICROS -> label + " of all members, µs each";
+            case GENERATOR_CPU_PERCENT -> label + ", % of all cores";
+            case OPERATIONS_PER_SECOND, FIGURE, LIMIT -> unit(row, metric);
+        };
+    }
+
     private static String render(Table table, List<String> targets, List<Comparison> comparisons) {
         List<Metric> metrics = Stream.concat(table.compared().stream(), table.details().stream())
                 .toList();
         List<Comparison> lines = comparisons.stream()
-                .filter(line -> line.has(metrics.getFirst()))
+                .filter(line -> line.any().section() == null && line.has(metrics.getFirst()))
                 .toList();
         if (lines.isEmpty()) {
             return "";

@@ -8,6 +8,7 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.Map;
 import java.util.Optional;
@@ -27,22 +28,24 @@ public final class ResultWriter {
         results.write(directory);
     }
 
-    /** Adds a row, and writes its latencies as an HdrHistogram log. */
+    /** Adds a row, and writes its latencies as an HdrHistogram log with one interval for each round. */
     public Row add(String target, Row.Builder builder) throws IOException {
         Row row = builder.build(target);
         results.rows().add(row);
         results.write(directory);
         Optional<Histogram> histogram = builder.histogram();
         if (histogram.isPresent()) {
-            String name = Row.slug(row.title() + " " + target);
+            Path file = directory.resolve("histograms").resolve(Row.slug(row.title() + " " + target) + ".hlog");
             ByteArrayOutputStream bytes = new ByteArrayOutputStream();
             HistogramLogWriter log = new HistogramLogWriter(bytes);
-            log.outputLogFormatVersion();
-            log.outputComment(row.title() + ", " + target + "; values in nanoseconds");
-            log.outputLegend();
+            if (!Files.exists(file)) {
+                log.outputLogFormatVersion();
+                log.outputComment(row.title() + ", " + target + "; values in nanoseconds");
+                log.outputLegend();
+            }
             log.outputIntervalHistogram(0, 0, histogram.get());
             log.close();
-            Files.write(directory.resolve("histograms").resolve(name + ".hlog"), bytes.toByteArray());
+            Files.write(file, bytes.toByteArray(), StandardOpenOption.CREATE, StandardOpenOption.APPEND);
         }
         return row;
     }

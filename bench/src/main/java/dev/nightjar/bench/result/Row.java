@@ -19,7 +19,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * One measurement of one target. Reports compare the rows of different targets that have the same {@link #title}.
+ * Rows with the same title and target are rounds of one measurement.
  *
+ * @param section the heading of a table at the start of the report that has the row instead of the common tables
  * @param size the position on a scaling curve, which consists of the rows with the same name
  * @param unit what an operation is, in the plural
  * @param headline the metrics that the summary chart shows
@@ -27,6 +29,7 @@ import org.jspecify.annotations.Nullable;
 public record Row(
         String target,
         String name,
+        @Nullable String section,
         @Nullable Phase phase,
         @Nullable Size size,
         @Nullable String unit,
@@ -73,6 +76,7 @@ public record Row(
         private final String name;
         private final Map<Metric, Double> values = new EnumMap<>(Metric.class);
         private final Set<Metric> headline = EnumSet.noneOf(Metric.class);
+        private @Nullable String section;
         private @Nullable Phase phase;
         private @Nullable Size size;
         private @Nullable String unit;
@@ -81,6 +85,11 @@ public record Row(
 
         private Builder(String name) {
             this.name = name;
+        }
+
+        public Builder section(String section) {
+            this.section = section;
+            return this;
         }
 
         public Builder phase(Phase phase) {
@@ -162,7 +171,15 @@ public record Row(
 
         Row build(String target) {
             return new Row(
-                    target, name, phase, size, unit, figureUnit, new EnumMap<>(values), EnumSet.copyOf(headline));
+                    target,
+                    name,
+                    section,
+                    phase,
+                    size,
+                    unit,
+                    figureUnit,
+                    new EnumMap<>(values),
+                    EnumSet.copyOf(headline));
         }
     }
 }

@@ -38,6 +38,11 @@ public interface Scenario {
         return nightjarOnly();
     }
 
+    /** Returns whether the scenario runs in several rounds, after a {@linkplain Trial#isWarmUp warm-up round}. */
+    default boolean repeated() {
+        return false;
+    }
+
     /** Runs the work, checks every response, and reports rows. After an exception, later scenarios still run. */
     void run(Trial trial) throws IOException, InterruptedException;
 }

@@ -16,6 +16,7 @@ import java.util.List;
 public final class Trial implements AutoCloseable {
     private final Target target;
     private final Scale scale;
+    private final boolean warmUp;
     private final Sink sink;
     private final List<Cluster> clusters = new ArrayList<>();
 
@@ -25,14 +26,20 @@ public final class Trial implements AutoCloseable {
         void accept(Row.Builder row) throws IOException;
     }
 
-    public Trial(Target target, Scale scale, Sink sink) {
+    public Trial(Target target, Scale scale, boolean warmUp, Sink sink) {
         this.target = target;
         this.scale = scale;
+        this.warmUp = warmUp;
         this.sink = sink;
     }
 
     public Scale scale() {
         return scale;
+    }
+
+    /** Returns whether this run only warms up the load generator. Its rows are discarded. */
+    public boolean isWarmUp() {
+        return warmUp;
     }
 
     /** Returns whether clusters are newly started processes, as opposed to remote endpoints. */
@@ -55,7 +62,9 @@ public final class Trial implements AutoCloseable {
 
     /** Saves a row. Call it when the checks that concern the row have passed. */
     public synchronized void report(Row.Builder row) throws IOException {
-        sink.accept(row);
+        if (!warmUp) {
+            sink.accept(row);
+        }
     }
 
     /** Closes all clusters, even if closing one fails. */

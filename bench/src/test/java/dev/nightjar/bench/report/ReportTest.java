@@ -55,6 +55,28 @@ class ReportTest {
     }
 
     @Test
+    void sections_come_first_with_medians_and_ranges() throws IOException {
+        ResultWriter results = writer("A", "B");
+        results.add("A", puts(1_000));
+        for (int seconds : List.of(9, 1, 2)) {
+            results.add("A", start(seconds));
+        }
+        results.add("B", start(3));
+        results.add("B", start(5));
+
+        assertThat(Report.write(Results.read(directory), directory))
+                .content(StandardCharsets.UTF_8)
+                .containsSubsequence(
+                        "## Start-up",
+                        "| Start, s | 2.00 (1.00–9.00) | 4.00 (3.00–5.00) | 0.50× | 3 and 2 |",
+                        "## Throughput")
+                .containsOnlyOnce("| Start, s");
+        assertThat(directory.resolve("start-up.svg"))
+                .content(StandardCharsets.UTF_8)
+                .contains("2.0× better");
+    }
+
+    @Test
     void same_results_yield_the_same_files() throws IOException {
         ResultWriter results = writer("A", "B");
         for (String target : List.of("A", "B")) {
@@ -89,6 +111,10 @@ class ReportTest {
         Map<String, String> versions = new LinkedHashMap<>();
         Stream.of(targets).forEach(target -> versions.put(target, "1.0"));
         return new ResultWriter(directory, Map.of(), versions);
+    }
+
+    private static Row.Builder start(int seconds) {
+        return Row.named("Start").section("Start-up").figure(seconds, "s").headline(Metric.FIGURE);
     }
 
     private static Row.Builder puts(long count) {
