@@ -6,6 +6,7 @@
 /** @file The entry point: navigation, login, the connection state and keyboard shortcuts around the current view. */
 
 import './dashboard/cluster-view.js';
+import './dashboard/usage-view.js';
 import './dashboard/watchers-view.js';
 import './keys/keys-view.js';
 import './login.js';
@@ -26,6 +27,7 @@ const VIEWS = [
   { name: 'watch', title: 'Watch', icon: 'pulse', content: html`<watch-view></watch-view>` },
   { name: 'watchers', title: 'Watchers', icon: 'eye', content: html`<watchers-view></watchers-view>` },
   { name: 'cluster', title: 'Cluster', icon: 'cluster', content: html`<cluster-view></cluster-view>` },
+  { name: 'usage', title: 'Usage', icon: 'pie', content: html`<usage-view></usage-view>` },
 ];
 
 const SHORTCUTS = [

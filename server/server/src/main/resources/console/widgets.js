@@ -18,6 +18,7 @@ const ICONS = {
   key: svg`<circle cx="5" cy="11" r="3"/><path d="m7.2 8.8 6.3-6.3M11 5l2 2"/>`,
   keyboard: svg`<rect x="1.5" y="3.5" width="13" height="9" rx="2"/><path d="M5 10h6M5 6.5h.1M8 6.5h.1M11 6.5h.1"/>`,
   lock: svg`<rect x="3" y="7" width="10" height="7" rx="1.5"/><path d="M5.5 7V4.5a2.5 2.5 0 0 1 5 0V7"/>`,
+  pie: svg`<circle cx="8" cy="8" r="6"/><path d="M8 2v6l4.2 4.2"/>`,
   plus: svg`<path d="M8 3v10M3 8h10"/>`,
   pulse: svg`<path d="M1.5 8h3L6.5 3l3 10 2-5h3"/>`,
   search: svg`<circle cx="7" cy="7" r="4.5"/><path d="m10.5 10.5 3.5 3.5"/>`,

@@ -3,7 +3,7 @@
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
 
-/** @file What the Watchers and Cluster views have in common. */
+/** @file What the Watchers, Cluster and Usage views have in common. */
 
 import { Code, call } from '../api.js';
 import { abbreviate, fromText } from '../bytes.js';

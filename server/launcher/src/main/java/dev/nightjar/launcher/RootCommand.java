@@ -66,6 +66,7 @@ final class RootCommand extends Subcommand {
             "role",
             "status",
             "watchers",
+            "usage",
             "make-mirror");
 
     private final PrintStream out;

@@ -22,6 +22,7 @@ import dev.nightjar.ctl.command.cluster.MemberCommand;
 import dev.nightjar.ctl.command.cluster.MoveLeaderCommand;
 import dev.nightjar.ctl.command.cluster.SnapshotCommand;
 import dev.nightjar.ctl.command.cluster.StatusCommand;
+import dev.nightjar.ctl.command.cluster.UsageCommand;
 import dev.nightjar.ctl.command.history.DiffCommand;
 import dev.nightjar.ctl.command.history.RevertCommand;
 import dev.nightjar.ctl.command.kv.CompactionCommand;
@@ -82,6 +83,7 @@ final class RootCommand extends CommandGroup {
             Map.entry("role", RoleCommand.class),
             Map.entry("status", StatusCommand.class),
             Map.entry("watchers", WatchersCommand.class),
+            Map.entry("usage", UsageCommand.class),
             Map.entry("completion", CompletionCommand.class),
             Map.entry("help", HelpCommand.class),
             Map.entry("version", VersionCommand.class));

@@ -15,6 +15,7 @@
  *   <li>History for watchers: {@code ChangeSource} and {@code Change}.
  *   <li>Compaction, on the maintenance thread: {@code Compaction}.
  *   <li>Hashes and backups, in etcd's format: {@code KvHash}, {@code PinnedHistory} and {@code EtcdRecord}.
+ *   <li>The space that each key takes: {@code UsageScan}.
  * </ul>
  */
 @org.jspecify.annotations.NullMarked

@@ -164,6 +164,11 @@ public final class Frame {
         return bodyLength(prefixLength(fields, key), valueLength);
     }
 
+    /** Returns the body length of a tombstone. */
+    public static int tombstoneLength(byte[] key, long revision) {
+        return 1 + Varint.size(key.length) + key.length + 1 + Varint.size(revision);
+    }
+
     private static int bodyLength(int prefixLength, int valueLength) {
         return valueLength == 0
                 ? prefixLength
@@ -203,7 +208,7 @@ public final class Frame {
     }
 
     public void tombstone(RecordFields fields, byte[] key) {
-        int body = 1 + Varint.size(key.length) + key.length + 1 + Varint.size(fields.revision);
+        int body = tombstoneLength(key, fields.revision);
         int pos = writeHeader(RecordType.TOMBSTONE, key.length, body, body);
         writeChangeFields(fields);
         pos = writeKeyField(pos, key);

@@ -123,7 +123,7 @@ final class JsonCall implements RawCall, HttpCall.Listener, JsonRequestReader.Si
 
     @Override
     public boolean isBounded() {
-        return !route.mayWaitForever();
+        return !route.isOpenEnded();
     }
 
     @Override

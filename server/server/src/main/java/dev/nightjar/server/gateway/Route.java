@@ -47,12 +47,13 @@ record Route(
      */
     static final Map<String, MethodDescriptor<?, ?>> METHODS = Collections.unmodifiableMap(methods());
 
-    private static final Set<MethodDescriptor<?, ?>> WAITING_METHODS = Set.of(
+    private static final Set<MethodDescriptor<?, ?>> OPEN_ENDED_METHODS = Set.of(
             WatchGrpc.getWatchMethod(),
             SubscriptionGrpc.getSubscribeMethod(),
             LockGrpc.getLockMethod(),
             ElectionGrpc.getCampaignMethod(),
-            ElectionGrpc.getObserveMethod());
+            ElectionGrpc.getObserveMethod(),
+            AdminGrpc.getDescribeUsageMethod());
 
     String name() {
         return method.getFullMethodName();
@@ -84,9 +85,9 @@ record Route(
         return method.getType().serverSendsOneMessage();
     }
 
-    /** Returns whether a call waits for other clients, and so has no deadline of its own. */
-    boolean mayWaitForever() {
-        return WAITING_METHODS.contains(method);
+    /** Returns whether a call waits for other clients or scans the store, and so has no deadline of its own. */
+    boolean isOpenEnded() {
+        return OPEN_ENDED_METHODS.contains(method);
     }
 
     private static Map<String, MethodDescriptor<?, ?>> methods() {
@@ -145,6 +146,7 @@ record Route(
         methods.put("/nightjar/v1/admin/watchers", AdminGrpc.getListWatchersMethod());
         methods.put("/nightjar/v1/admin/cluster", AdminGrpc.getDescribeClusterMethod());
         methods.put("/nightjar/v1/admin/replica/add", AdminGrpc.getAddReplicaMethod());
+        methods.put("/nightjar/v1/admin/usage", AdminGrpc.getDescribeUsageMethod());
         return methods;
     }
 }

@@ -36,6 +36,7 @@ import dev.nightjar.server.rpc.admin.ClusterServer;
 import dev.nightjar.server.rpc.admin.HealthService;
 import dev.nightjar.server.rpc.admin.MaintenanceServer;
 import dev.nightjar.server.rpc.admin.ReflectionService;
+import dev.nightjar.server.rpc.admin.UsageServer;
 import dev.nightjar.server.rpc.admin.WatcherListServer;
 import dev.nightjar.server.rpc.kv.KvServer;
 import dev.nightjar.server.rpc.lease.ElectionServer;
@@ -134,6 +135,7 @@ public final class ClientServices {
                 new PasswordHasher(config.client().auth().bcryptCost(), SecureRandom::new, node.passwordExecutor());
         RequestSizeLimit sizeLimit = new RequestSizeLimit(memberId, requests.maxRequestBytes());
         Duration electionTimeout = config.raft().electionTimeout();
+        Duration maxDelay = config.maxThrottleDelay();
         LeaseServer leases = new LeaseServer(
                 reads, node, node, registries, node::newLeaseRenewer, headers, observer, electionTimeout);
         LockQueue locks = new LockQueue(reads, node, shards, authView, leases, sizeLimit);
@@ -151,8 +153,7 @@ public final class ClientServices {
                 .add(new LockServer(node.store(), headers, locks))
                 .add(new ElectionServer(reads, shards, headers, locks))
                 .add(new AuthServer(reads, node, authView, headers, observer, tokens, passwords, sizeLimit))
-                .add(new MaintenanceServer(
-                        node, reads, node, node, registries, node.observer(), headers, config.maxThrottleDelay()))
+                .add(new MaintenanceServer(node, reads, node, node, registries, node.observer(), headers, maxDelay))
                 .add(new ClusterServer(
                         node,
                         node.members(),
@@ -163,6 +164,7 @@ public final class ClientServices {
                         InstantSource.system(),
                         observer))
                 .add(new WatcherListServer(memberId, node::watchStats, node.metricsExecutor()))
+                .add(new UsageServer(memberId, node.store(), node.reportedQuotaBytes(), reads.executor(), maxDelay))
                 .handlers();
         handlers.replaceAll(decorator);
         health = new HealthService(node::isOrdinaryLearner, () -> node.storageFault() == null);

@@ -48,7 +48,7 @@ class ConsoleTest {
     final FreshServer fresh = new FreshServer(ServerKind.NIGHTJAR);
 
     @ParameterizedTest
-    @ValueSource(strings = {"event-source.mjs", "keys.mjs", "shell.mjs", "watchers.mjs"})
+    @ValueSource(strings = {"event-source.mjs", "keys.mjs", "shell.mjs", "usage.mjs", "watchers.mjs"})
     void browser_tests_pass(String script) throws IOException, InterruptedException {
         run(script);
     }

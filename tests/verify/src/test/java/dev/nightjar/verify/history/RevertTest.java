@@ -54,7 +54,7 @@ class RevertTest {
 
     private final ServerKind kind;
 
-    private record Run(int code, String out, String err) {}
+    record Run(int code, String out, String err) {}
 
     RevertTest(ServerKind kind) {
         this.kind = kind;
@@ -270,6 +270,10 @@ class RevertTest {
     }
 
     private static Run ctl(InputStream in, String command) {
+        return ctl(server, in, command);
+    }
+
+    static Run ctl(ServerUnderTest target, InputStream in, String command) {
         ByteArrayOutputStream out = new ByteArrayOutputStream();
         ByteArrayOutputStream err = new ByteArrayOutputStream();
         Console console = new Console(
@@ -281,7 +285,7 @@ class RevertTest {
                 _ -> {},
                 () -> null,
                 _ -> {});
-        String options = " --command-timeout=60s --dial-timeout=60s --endpoints=" + server.endpoint();
+        String options = " --command-timeout=60s --dial-timeout=60s --endpoints=" + target.endpoint();
         int code = Ctl.run((command + options).split(" "), console);
         return new Run(code, out.toString(UTF_8), err.toString(UTF_8));
     }

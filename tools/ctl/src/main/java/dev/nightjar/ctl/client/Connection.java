@@ -97,6 +97,11 @@ public final class Connection implements AutoCloseable {
         return withDeadline(AdminGrpc.newBlockingStub(channel));
     }
 
+    /** Returns an Admin stub without a deadline, which fails fast if no server is reachable. */
+    public AdminGrpc.AdminBlockingStub adminWithoutDeadline() {
+        return AdminGrpc.newBlockingStub(channel);
+    }
+
     public MaintenanceGrpc.MaintenanceBlockingStub maintenance() {
         return withDeadline(MaintenanceGrpc.newBlockingStub(channel));
     }

@@ -17,6 +17,7 @@ import dev.nightjar.api.etcdserverpb.MemberListResponse;
 import dev.nightjar.api.etcdserverpb.ResponseHeader;
 import dev.nightjar.api.etcdserverpb.WatchResponse;
 import dev.nightjar.api.mvccpb.Event;
+import dev.nightjar.api.v1.DescribeUsageResponse;
 import dev.nightjar.api.v1.ListWatchersResponse;
 import dev.nightjar.api.v1.SubscribeResponse;
 import java.io.IOException;
@@ -208,6 +209,11 @@ final class JsonPrinter extends Printer {
 
     @Override
     public void watchers(String endpoint, ListWatchersResponse response) {
+        withIds(response);
+    }
+
+    @Override
+    public void usage(DescribeUsageResponse response) {
         withIds(response);
     }
 

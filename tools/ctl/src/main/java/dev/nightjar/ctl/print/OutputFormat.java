@@ -52,7 +52,9 @@ public enum OutputFormat {
         }
         return switch (this) {
             case SIMPLE ->
-                kind == Printer.Kind.WATCHERS ? new TablePrinter(output) : new SimplePrinter(output, hex, false);
+                kind == Printer.Kind.WATCHERS || kind == Printer.Kind.USAGE
+                        ? new TablePrinter(output)
+                        : new SimplePrinter(output, hex, false);
             case FIELDS -> new FieldsPrinter(output, hex);
             case JSON -> new JsonPrinter(output, hex);
             case PROTOBUF -> new ProtobufPrinter(output);
@@ -66,6 +68,7 @@ public enum OutputFormat {
             case USER, CLUSTER_CHANGE -> this != TABLE && this != FIELDS;
             case SUBSCRIPTION -> this != TABLE && this != PROTOBUF;
             case MEMBER_LIST, WATCHERS -> true;
+            case USAGE -> this != FIELDS;
             case ENDPOINT -> this != PROTOBUF;
         };
     }

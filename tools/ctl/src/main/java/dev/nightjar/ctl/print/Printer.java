@@ -27,6 +27,7 @@ import dev.nightjar.api.etcdserverpb.StatusResponse;
 import dev.nightjar.api.etcdserverpb.TxnResponse;
 import dev.nightjar.api.etcdserverpb.WatchResponse;
 import dev.nightjar.api.v1.AddReplicaResponse;
+import dev.nightjar.api.v1.DescribeUsageResponse;
 import dev.nightjar.api.v1.ListWatchersResponse;
 import dev.nightjar.api.v1.SubscribeResponse;
 import java.util.List;
@@ -55,7 +56,8 @@ public abstract class Printer {
         /** Membership changes, leadership transfers and downgrades. */
         CLUSTER_CHANGE,
         ENDPOINT,
-        WATCHERS
+        WATCHERS,
+        USAGE
     }
 
     /** The result of one endpoint's health check; {@code error} is empty if it is healthy. */
@@ -192,6 +194,10 @@ public abstract class Printer {
     }
 
     public void watchers(String endpoint, ListWatchersResponse response) {
+        print(response);
+    }
+
+    public void usage(DescribeUsageResponse response) {
         print(response);
     }
 }

@@ -5,6 +5,7 @@
 package dev.nightjar.ctl.print;
 
 import dev.nightjar.api.etcdserverpb.MemberListResponse;
+import dev.nightjar.api.v1.DescribeUsageResponse;
 import dev.nightjar.api.v1.ListWatchersResponse;
 import java.util.ArrayList;
 import java.util.List;
@@ -45,7 +46,28 @@ final class TablePrinter extends Printer {
         printTable(WatcherRows.COLUMNS, WatcherRows.of(response));
     }
 
+    @Override
+    public void usage(DescribeUsageResponse response) {
+        output.line(UsageRows.summary(response));
+        printUsage("PREFIX", UsageRows.prefixes(response));
+        if (response.getOmittedPrefixes() > 0) {
+            output.line("Smaller prefixes not listed: " + response.getOmittedPrefixes() + ". The sums include them.");
+        }
+        printUsage("LARGEST KEYS", UsageRows.keys(response.getLargestKeysList()));
+        printUsage("MOST REWRITTEN KEYS", UsageRows.keys(response.getMostRewrittenKeysList()));
+    }
+
+    private void printUsage(String title, List<List<String>> rows) {
+        if (!rows.isEmpty()) {
+            printTable(UsageRows.columns(title), rows, TablePrinter::alignLeft);
+        }
+    }
+
     private void printTable(List<String> headers, List<List<String>> cells) {
+        printTable(headers, cells, TablePrinter::alignRight);
+    }
+
+    private void printTable(List<String> headers, List<List<String>> cells, Alignment firstColumn) {
         List<List<String>> rows = cells.stream()
                 .map(row -> row.stream().map(String::strip).toList())
                 .toList();
@@ -58,11 +80,11 @@ final class TablePrinter extends Printer {
                     .orElse(0));
         }
         printBorder(widths, "┌", "┬", "┐");
-        row(widths, headers, TablePrinter::center);
+        row(widths, headers, TablePrinter::center, TablePrinter::center);
         if (!rows.isEmpty()) {
             printBorder(widths, "├", "┼", "┤");
         }
-        rows.forEach(row -> row(widths, row, TablePrinter::alignRight));
+        rows.forEach(row -> row(widths, row, firstColumn, TablePrinter::alignRight));
         printBorder(widths, "└", "┴", "┘");
     }
 
@@ -70,11 +92,11 @@ final class TablePrinter extends Printer {
         output.line(widths.stream().map(width -> "─".repeat(width + 2)).collect(Collectors.joining(middle, left, end)));
     }
 
-    private void row(List<Integer> widths, List<String> cells, Alignment alignment) {
+    private void row(List<Integer> widths, List<String> cells, Alignment first, Alignment others) {
         StringBuilder line = new StringBuilder("│");
         for (int column = 0; column < cells.size(); column++) {
             line.append(' ')
-                    .append(alignment.pad(cells.get(column), widths.get(column)))
+                    .append((column == 0 ? first : others).pad(cells.get(column), widths.get(column)))
                     .append(" │");
         }
         output.line(line.toString());
@@ -82,6 +104,10 @@ final class TablePrinter extends Printer {
 
     private interface Alignment {
         String pad(String cell, int width);
+    }
+
+    private static String alignLeft(String cell, int width) {
+        return cell + " ".repeat(width - width(cell));
     }
 
     private static String alignRight(String cell, int width) {

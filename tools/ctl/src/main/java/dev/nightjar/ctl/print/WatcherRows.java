@@ -85,7 +85,7 @@ final class WatcherRows {
     }
 
     /** Quotes bytes that contain spaces or need escapes, so that other clients' keys cannot control the terminal. */
-    private static String text(ByteString bytes) {
+    static String text(ByteString bytes) {
         String plain = bytes.toStringUtf8();
         String quoted = Quoted.of(bytes);
         return quoted.equals('"' + plain + '"') && !plain.contains(" ") ? plain : quoted;

@@ -140,6 +140,11 @@ public abstract class IndexScan {
             }
         }
 
+        /** Returns the word of the key's newest change at or below a revision, which may be a tombstone, or 0. */
+        public long wordAt(long revision) {
+            return index.wordAt(page, slot, revision);
+        }
+
         long addressAt(long revision) {
             return index.addressAt(page, slot, revision);
         }

@@ -288,7 +288,7 @@ public final class KeyIndex implements AutoCloseable {
         return slot < 0 ? 0 : wordAt(page, slot, revision);
     }
 
-    private long wordAt(int page, int slot, long revision) {
+    long wordAt(int page, int slot, long revision) {
         long word = pages.word(page, slot);
         if (ChangeWord.revision(word) <= revision) {
             return word;

@@ -89,8 +89,8 @@ final class AttackedServer implements AutoCloseable {
     private static final Set<String> NESTED_FIELDS = Set.of("ranges", "create_request", "success", "request_range");
 
     /** Methods that change nothing but need the root role. */
-    private static final Set<String> ROOT_METHODS =
-            Set.of("Snapshot", "UserList", "RoleList", "ListWatchers", "DescribeCluster", "Hash", "HashKV");
+    private static final Set<String> ROOT_METHODS = Set.of(
+            "Snapshot", "UserList", "RoleList", "ListWatchers", "DescribeCluster", "DescribeUsage", "Hash", "HashKV");
 
     final ServerUnderTest process;
     final ApiClient root;

@@ -1,0 +1,60 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.ctl.print;
+
+import dev.nightjar.api.v1.DescribeUsageResponse;
+import dev.nightjar.api.v1.KeyUsage;
+import dev.nightjar.api.v1.PrefixUsage;
+import dev.nightjar.api.v1.Usage;
+import java.util.ArrayList;
+import java.util.List;
+
+/** The tables of the {@code usage} command. Their own labels contain a space, for which a key would be quoted. */
+final class UsageRows {
+
+    private UsageRows() {}
+
+    static List<String> columns(String title) {
+        return List.of(title, "KEYS", "LIVE", "HISTORY", "REVISIONS");
+    }
+
+    static String summary(DescribeUsageResponse response) {
+        long quota = response.getDbSizeQuota();
+        return "Member " + Formats.hexId(response.getMemberId()) + ": revision " + response.getRevision() + ", db size "
+                + Formats.size(response.getDbSize()) + ", in use " + Formats.size(response.getDbSizeInUse())
+                + ", quota " + (quota < 0 ? "none" : Formats.size(quota));
+    }
+
+    static List<List<String>> prefixes(DescribeUsageResponse response) {
+        List<List<String>> rows = new ArrayList<>();
+        for (PrefixUsage prefix : response.getPrefixesList()) {
+            rows.add(row(WatcherRows.text(prefix.getPrefix()), prefix.getUsage()));
+        }
+        if (!rows.isEmpty() && response.getOther().getRevisions() > 0) {
+            rows.add(row("(other keys)", response.getOther()));
+        }
+        rows.add(row("(in total)", response.getTotal()));
+        return rows;
+    }
+
+    static List<List<String>> keys(List<KeyUsage> keys) {
+        return keys.stream().map(key -> row(label(key), key.getUsage())).toList();
+    }
+
+    private static String label(KeyUsage key) {
+        return WatcherRows.text(key.getKey())
+                + (key.getTruncated() ? " (truncated)" : "")
+                + (key.getUsage().getKeys() == 0 ? " (deleted)" : "");
+    }
+
+    private static List<String> row(String label, Usage usage) {
+        return List.of(
+                label,
+                Long.toString(usage.getKeys()),
+                Formats.size(usage.getLiveBytes()),
+                Formats.size(usage.getHistoryBytes()),
+                Long.toString(usage.getRevisions()));
+    }
+}
