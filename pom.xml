@@ -72,6 +72,9 @@
     <uplot.version>1.6.30</uplot.version>
     <jsdiff.version>5.1.0</jsdiff.version>
 
+    <!-- Only its descriptors are used, at build time, for the console's field names. -->
+    <kubernetes-proto.version>27.0.1</kubernetes-proto.version>
+
     <!-- Test dependencies -->
     <junit.version>6.1.3</junit.version>
     <assertj.version>3.27.7</assertj.version>
@@ -399,6 +402,11 @@
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-jar-plugin</artifactId>
+          <version>3.5.0</version>
+        </plugin>
+        <plugin>
+          <groupId>org.codehaus.mojo</groupId>
+          <artifactId>exec-maven-plugin</artifactId>
           <version>3.5.0</version>
         </plugin>
         <plugin>

@@ -4,7 +4,7 @@
  */
 
 /**
- * @file The fixture of the console's browser tests: headless Chromium, and the server that ConsoleTest has started.
+ * @file The fixture of the console's browser tests: headless Chromium, and the server that a Java test has started.
  * The tests of one file share both and run in order.
  */
 
@@ -139,7 +139,7 @@ export async function logIn(page, user, password = user) {
 }
 
 /**
- * Asks ConsoleTest to act on the server process, and waits until it has.
+ * Asks BrowserScript to act on the server process, and waits until it has.
  *
  * @param {'kill' | 'start'} command
  */

@@ -176,6 +176,105 @@ browserTest('history_has_diffs_and_deletions_down_to_the_compaction', async (pag
   assert.equal(await page.locator('ins').textContent(), 'three');
 });
 
+browserTest('broken_json_replaces_valid_json_only_with_consent', async (page) => {
+  const warning = page.getByText('Not saved: the stored value is JSON, and yours is not.');
+  await put('/json', '{"a": 1}');
+  await page.goto('#/keys?key=/json');
+  await button(page, 'Edit').click();
+  await editor(page).fill('{"a": 2,}');
+  await button(page, 'Save').click();
+  await warning.waitFor();
+  await editor(page).fill('{"a": 2}');
+  await warning.waitFor({ state: 'detached' });
+  await save(page);
+
+  await button(page, 'Edit').click();
+  await editor(page).fill('{"a": 3');
+  await button(page, 'Save').click();
+  await warning.waitFor();
+  assert.equal((await stored('/json')).value, base64('{"a": 2}'));
+  await put('/json', '[]');
+  await button(page, 'Save anyway').click();
+  await save(page, 'Overwrite');
+  assert.equal((await stored('/json')).value, base64('{"a": 3'));
+
+  await button(page, 'Edit').click();
+  await editor(page).fill('still not JSON');
+  await save(page);
+});
+
+async function beginRestore(page, key, revision) {
+  await page.goto('about:blank');
+  await page.goto(`#/keys?key=${key}`);
+  await button(page, 'History').click();
+  await page.getByText(/Older history has been compacted|No older revisions/).waitFor();
+  await page.getByRole('button', { name: `rev ${revision} ` }).click();
+  await button(page, 'Restore this version').click();
+  await page.getByText(`The value of revision ${revision} is written`).waitFor();
+}
+
+async function restore(page, name = 'Restore') {
+  await button(page, name).click();
+  await page.getByRole('dialog').waitFor({ state: 'detached' });
+}
+
+browserTest('a_restore_replaces_only_the_value_that_it_has_shown', async (page) => {
+  const value = Buffer.from([0xff, 0, 1]);
+  const good = await put('/undo', value);
+  await put('/undo', '{}');
+  await beginRestore(page, '/undo', good);
+  await page.getByText('The stored value is JSON, and this version is not').waitFor();
+  const revision = await put('/undo', 'theirs');
+  await button(page, 'Restore').click();
+  await page.getByText(`Not restored: the key was changed at revision ${revision}`).waitFor();
+  await page.getByRole('dialog').locator('del', { hasText: 'theirs' }).waitFor();
+  assert.equal((await stored('/undo')).value, base64('theirs'));
+  await restore(page, 'Restore anyway');
+  const { value: restored, mod_revision: written } = await stored('/undo');
+  assert.equal(restored, base64(value));
+  await page.getByRole('button', { name: `rev ${written} v4`, pressed: true }).waitFor();
+  assert.equal(await button(page, 'Restore this version').count(), 0);
+
+  await remove('/undo');
+  await beginRestore(page, '/undo', revision);
+  await page.getByText('This creates the key again').waitFor();
+  await restore(page);
+  assert.equal((await stored('/undo')).value, base64('theirs'));
+
+  await button(page, `rev ${good} Created`).click();
+  await page.locator('.hex').waitFor();
+  await call('/v3/kv/compaction', { revision: written });
+  await button(page, 'Restore this version').click();
+  await page.getByRole('dialog').getByText('required revision has been compacted').waitFor();
+  assert.ok(await button(page, 'Restore').isDisabled());
+});
+
+browserTest('a_restore_has_the_old_lease_and_drops_an_ended_one_only_with_consent', async (page) => {
+  const plain = await put('/tenant', 'plain');
+  await call('/v3/lease/grant', { ID: 171, TTL: 7200 });
+  const { header } = await call('/v3/kv/put', { key: base64('/tenant'), value: base64('leased'), lease: 171 });
+  await beginRestore(page, '/tenant', plain);
+  await page.getByText('The key loses the lease ab').waitFor();
+  await restore(page);
+  assert.equal((await stored('/tenant')).lease, undefined);
+
+  await beginRestore(page, '/tenant', header.revision);
+  await restore(page);
+  assert.equal((await stored('/tenant')).lease, '171');
+
+  await put('/tenant', 'later');
+  await beginRestore(page, '/tenant', header.revision);
+  await call('/v3/lease/revoke', { ID: 171 });
+  await button(page, 'Restore').click();
+  await page.getByText('The lease ab of this version has ended').waitFor();
+  assert.equal((await stored('/tenant')).value, base64('later'));
+
+  await beginRestore(page, '/tenant', header.revision);
+  await restore(page, 'Restore without a lease');
+  const { value, lease } = await stored('/tenant');
+  assert.deepEqual([value, lease], [base64('leased'), undefined]);
+});
+
 browserTest('hostile_keys_and_values_are_shown_as_text_and_saved_unchanged', async (page) => {
   const everyByte = Buffer.from(Array.from({ length: 256 }, (_, i) => i));
   const cases = [

@@ -40,6 +40,9 @@ export function fromText(text) {
 
 /** @returns {?string} the text, or null if the bytes are not UTF-8 */
 export function toText(bytes) {
+  if (!/[\x80-\xff]/.test(bytes)) {
+    return bytes;
+  }
   const array = new Uint8Array(bytes.length).map((_, i) => bytes.charCodeAt(i));
   try {
     return UTF8_DECODER.decode(array);

@@ -7,6 +7,8 @@
 
 import { percentDecode, percentEncode } from './bytes.js';
 
+const MAX_LINKED_KEY_BYTES = 4096;
+
 /** @returns {{view: string, parameters: Map<string, string>}} the current location */
 export function currentRoute() {
   const [, view, query] = /^#?\/?([^?]*)\??(.*)$/s.exec(location.hash);
@@ -24,4 +26,9 @@ export function href(view, parameters = {}) {
     .map(([name, value]) => `${name}=${percentEncode(value)}`)
     .join('&');
   return query ? `#/${view}?${query}` : `#/${view}`;
+}
+
+/** Returns the URL of a key in the Keys view, or undefined if the key is too long for a list of links. */
+export function keyHref(key) {
+  return key.length <= MAX_LINKED_KEY_BYTES ? href('keys', { key }) : undefined;
 }

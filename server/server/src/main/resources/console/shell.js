@@ -9,6 +9,7 @@ import './dashboard/cluster-view.js';
 import './dashboard/usage-view.js';
 import './dashboard/watchers-view.js';
 import './keys/keys-view.js';
+import './leases/leases-view.js';
 import './login.js';
 import './watch/watch-view.js';
 import { callAnonymously } from './api.js';
@@ -25,6 +26,7 @@ import { icon, loadingState } from './widgets.js';
 const VIEWS = [
   { name: 'keys', title: 'Keys', icon: 'key', content: html`<keys-view></keys-view>` },
   { name: 'watch', title: 'Watch', icon: 'pulse', content: html`<watch-view></watch-view>` },
+  { name: 'leases', title: 'Leases', icon: 'timer', content: html`<leases-view></leases-view>` },
   { name: 'watchers', title: 'Watchers', icon: 'eye', content: html`<watchers-view></watchers-view>` },
   { name: 'cluster', title: 'Cluster', icon: 'cluster', content: html`<cluster-view></cluster-view>` },
   { name: 'usage', title: 'Usage', icon: 'pie', content: html`<usage-view></usage-view>` },

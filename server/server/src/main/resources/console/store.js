@@ -4,7 +4,7 @@
  */
 
 /**
- * @file Reads and conditional writes of keys.
+ * @file Reads and conditional writes of keys, and the state of their leases.
  *
  * Reads are serializable, so that browsing works without a quorum. A stale read does no harm: the member's subscription
  * reports the change once it is applied, and every write compares revisions.
@@ -23,6 +23,9 @@ import { apiRangeEnd } from './ranges.js';
  * @property {bigint} version
  * @property {bigint} lease
  */
+
+/** The number of keys per request of a scan follows from their average size, within these limits. */
+const BATCH = { minKeys: 10, maxKeys: 5000, bytes: 500_000 };
 
 /** Converts a `KeyValue` message to an {@link Entry}. */
 export function toEntry(kv) {
@@ -54,18 +57,48 @@ export async function currentRevision(readableKey, signal) {
 /**
  * Returns the first keys of some ranges, without their values.
  *
- * @returns {Promise<{keys: string[], more: boolean}>} `more` is true if further keys may follow
+ * @returns {Promise<{keys: string[], leases: bigint[], more: boolean}>} `leases` has the lease of each key, and `more`
+ *     is true if further keys may follow
  */
 export async function listKeys(ranges, limit, signal) {
   const keys = [];
+  const leases = [];
   for (const part of ranges) {
     const { kvs = [] } = await range({ ...bounds(part), keys_only: true, limit: limit - keys.length }, signal);
     keys.push(...kvs.map((kv) => fromBase64(kv.key)));
+    leases.push(...kvs.map((kv) => BigInt(kv.lease ?? 0)));
     if (keys.length === limit) {
-      return { keys, more: true };
+      return { keys, leases, more: true };
     }
   }
-  return { keys, more: false };
+  return { keys, leases, more: false };
+}
+
+/** Returns the limit for the next {@link listKeys} of a scan, given the keys of the previous one. */
+export function nextBatchSize(keys) {
+  const averageBytes = keys.reduce((sum, key) => sum + key.length, 0) / keys.length;
+  return Math.min(Math.max(Math.floor(BATCH.bytes / averageBytes) || 0, BATCH.minKeys), BATCH.maxKeys);
+}
+
+/**
+ * Returns the keys of a range that were created first, without their values, and the number of all its keys.
+ *
+ * @returns {Promise<{entries: Entry[], count: number}>}
+ */
+export async function oldestEntries(part, limit, signal) {
+  const request = { ...bounds(part), keys_only: true, limit, sort_target: 'CREATE', sort_order: 'ASCEND' };
+  const { kvs = [], count = 0 } = await range(request, signal);
+  return { entries: kvs.map(toEntry), count: Number(count) };
+}
+
+/**
+ * Returns the times of a lease in seconds. Unlike the reads of keys, this needs a quorum.
+ *
+ * @returns {Promise<{ended: boolean, remaining: string, granted: string}>}
+ */
+export async function timeToLive(lease, signal) {
+  const { TTL: remaining = '0', grantedTTL: granted } = await call('/v3/lease/timetolive', { ID: `${lease}` }, signal);
+  return { ended: remaining.startsWith('-'), remaining, granted };
 }
 
 /** Returns the number of keys in some ranges. */
@@ -82,6 +115,12 @@ export async function countKeys(ranges, signal) {
  */
 export function putIfUnchanged(key, value, expected, signal) {
   const put = { key: toBase64(key), value: toBase64(value), ignore_lease: Boolean(expected?.lease) };
+  return compareAndSwap(key, expected, { request_put: put }, signal);
+}
+
+/** Like {@link putIfUnchanged}, but writes the lease of `entry` as well as its value. */
+export function restoreIfUnchanged({ key, value, lease }, expected, signal) {
+  const put = { key: toBase64(key), value: toBase64(value), lease: `${lease}` };
   return compareAndSwap(key, expected, { request_put: put }, signal);
 }
 

@@ -53,6 +53,11 @@ export function errorNotice(error) {
   return error ? html`<p class="notice danger" role="alert">${icon('alert')}<span>${error.message}</span></p>` : '';
 }
 
+/** A warning next to the content that it is about. */
+export function warningNotice(text) {
+  return html`<p class="notice warning" role="alert">${icon('alert')}<span>${text}</span></p>`;
+}
+
 /** A row of buttons that selects one of several names. */
 export function segmented(label, names, selected, onSelect) {
   return html`<div class="segmented" role="group" aria-label=${label}>

@@ -10,7 +10,7 @@ import { html } from '../lib/lit-html.js';
 import { session } from '../session.js';
 import { deleteIfUnchanged } from '../store.js';
 import { View } from '../view.js';
-import { errorNotice, icon } from '../widgets.js';
+import { errorNotice, warningNotice } from '../widgets.js';
 
 /** Dispatches `dialog-closed`. */
 class DeleteDialog extends View {
@@ -57,11 +57,8 @@ class DeleteDialog extends View {
       <dialog class="card" aria-labelledby="delete-title" @close=${() => this.emit('dialog-closed')}>
         <h1 id="delete-title">Delete this key?</h1>
         <p class="bytes">${abbreviate(this.entry.key)}</p>
-        ${this.#conflict ? html`
-          <p class="notice warning" role="alert">
-            ${icon('alert')}
-            <span>Not deleted: the key was changed at revision ${`${this.#conflict.modRevision}`}.</span>
-          </p>` : ''}
+        ${this.#conflict
+          ? warningNotice(`Not deleted: the key was changed at revision ${this.#conflict.modRevision}.`) : ''}
         ${errorNotice(this.#error)}
         <div class="toolbar">
           <span class="spacer"></span>

@@ -7,8 +7,11 @@
 
 import { escapeBytes, toText } from '../bytes.js';
 import { plural } from '../format.js';
+import { describeEncryption, kubernetesRows, loadSchemaFor } from '../kubernetes/objects.js';
+import { rowsToText } from '../kubernetes/yaml.js';
 import { diffArrays } from '../lib/diff.js';
 import { html } from '../lib/lit-html.js';
+import { icon } from '../widgets.js';
 import { formatHex, formatJson, formatText } from './value-format.js';
 
 const CONTEXT_LINES = 3;
@@ -20,11 +23,12 @@ const MAX_CHANGED_LINES = 1000;
 const LINE = /[^\n]{1,2000}\n?|\n/gu;
 const MAX_SHOWN_CHARACTERS = 200_000;
 
-/** Returns a template with the changes from one byte string to another. */
-export function renderDiff(before, after) {
+/** Resolves to a template with the changes from one byte string to another. */
+export async function renderDiff(before, after) {
   if (before === after) {
     return html`<p class="value muted">The values are identical.</p>`;
   }
+  await loadSchemaFor([before, after]);
   const [oldLines, newLines] = comparableTexts(before, after).map((text) => text.match(LINE) ?? []);
   const parts = diffArrays(oldLines, newLines, { maxEditLength: MAX_CHANGED_LINES })
     ?? [{ removed: true, value: oldLines }, { added: true, value: newLines }];
@@ -43,19 +47,32 @@ export function renderDiff(before, after) {
       rows.push(context(lines, index === 0, index === parts.length - 1));
     }
   }
-  return html`<div class="value bytes diff">${rows}</div>`;
+  return html`${encryptionNotice(after) || encryptionNotice(before)}<div class="value bytes diff">${rows}</div>`;
+}
+
+/** Explains why a value is unreadable; renders nothing unless it is encrypted. */
+export function encryptionNotice(value) {
+  const description = describeEncryption(value);
+  return description
+    ? html`<p class="notice accent">${icon('lock')}<span>${description}. The console cannot decrypt it.</span></p>`
+    : '';
 }
 
 /** Chooses the most readable representation in which the values differ. */
 function comparableTexts(...values) {
   const isText = values.every((value) => toText(value) !== null);
-  for (const format of isText ? [(value) => value && formatJson(value), formatText] : [formatHex]) {
-    const [first, second] = values.map(format);
+  for (const format of [formatKubernetes, ...(isText ? [formatJson, formatText] : [formatHex])]) {
+    const [first, second] = values.map((value) => value && format(value));
     if (first !== null && second !== null && first !== second) {
       return [first, second];
     }
   }
   return values.map((value) => escapeBytes(value, { multiline: true }));
+}
+
+function formatKubernetes(value) {
+  const rows = kubernetesRows(value);
+  return rows && rowsToText(rows);
 }
 
 /** Shows the unchanged lines that are next to a change. */

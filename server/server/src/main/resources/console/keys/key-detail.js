@@ -9,6 +9,7 @@ import './delete-dialog.js';
 import './key-editor.js';
 import './key-history.js';
 import './lease-status.js';
+import './restore-dialog.js';
 import './value-viewer.js';
 import { abbreviate } from '../bytes.js';
 import { formatSize } from '../format.js';
@@ -30,7 +31,9 @@ class KeyDetail extends View {
   #query;
   #tab = 'Value';
 
-  /** @type {{action: 'edit' | 'delete', entry: ?import('../store.js').Entry} | undefined} */
+  /**
+   * @type {{action: 'edit' | 'delete' | 'restore', entry: ?import('../store.js').Entry, readAt?: bigint} | undefined}
+   */
   #change;
 
   start() {
@@ -43,8 +46,8 @@ class KeyDetail extends View {
   }
 
   /** Remembers the entry that the user is looking at, which the write is compared with. */
-  #begin(action) {
-    this.#change = { action, entry: this.#query.value };
+  #begin(action, readAt) {
+    this.#change = { action, entry: this.#query.value, readAt };
     this.update();
   }
 
@@ -75,7 +78,10 @@ class KeyDetail extends View {
       </header>
       ${entry === undefined ? (error ? errorState(error) : loadingState()) : this.#content(entry, error)}
       ${this.#change?.action === 'delete'
-        ? html`<delete-dialog .entry=${this.#change.entry} @dialog-closed=${this.#end}></delete-dialog>` : ''}`;
+        ? html`<delete-dialog .entry=${this.#change.entry} @dialog-closed=${this.#end}></delete-dialog>` : ''}
+      ${this.#change?.action === 'restore' ? html`
+        <restore-dialog .key=${this.key} .readAt=${this.#change.readAt} @dialog-closed=${this.#end}></restore-dialog>`
+        : ''}`;
   }
 
   #actions(entry) {
@@ -103,7 +109,8 @@ class KeyDetail extends View {
     return html`
       <div class="tabs">${tab('Value', 'v')}${tab('History', 'h')}</div>
       ${this.#tab === 'History'
-        ? html`<key-history .key=${this.key} .modRevision=${entry?.modRevision ?? 0n}></key-history>`
+        ? html`<key-history .key=${this.key} .modRevision=${entry?.modRevision ?? 0n}
+                            @restore-requested=${({ detail }) => this.#begin('restore', detail)}></key-history>`
         : valueOf(entry)}`;
   }
 }

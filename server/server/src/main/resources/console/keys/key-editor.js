@@ -9,8 +9,9 @@ import { escapeBytes, fromHex, fromText, INVISIBLE, toHex, toText, unescapeBytes
 import { html } from '../lib/lit-html.js';
 import { putIfUnchanged } from '../store.js';
 import { View } from '../view.js';
-import { errorNotice, icon, segmented } from '../widgets.js';
+import { errorNotice, segmented, warningNotice } from '../widgets.js';
 import { renderDiff } from './diff.js';
+import { jsonBreakage } from './value-format.js';
 
 /** The notations in which a value can be edited. `format` returns null if the notation would corrupt the value. */
 const NOTATIONS = {
@@ -55,6 +56,12 @@ class KeyEditor extends View {
 
   /** @type {{key: string, current: ?import('../store.js').Entry, diff: unknown} | undefined} */
   #conflict;
+
+  /** @type {{value: string, error: string, overwrite: boolean} | undefined} a save that awaits confirmation */
+  #brokenJson;
+
+  /** The draft that the user wants to save although it is not JSON. */
+  #confirmedValue;
 
   start() {
     const value = this.expected?.value ?? '';
@@ -111,21 +118,42 @@ class KeyEditor extends View {
   async #save(overwrite) {
     this.#busy = true;
     this.#error = undefined;
+    this.#brokenJson = undefined;
     this.update();
     try {
       const key = this.key ?? unescapeBytes(this.querySelector('input').value);
       const value = this.#draft();
       const expected = overwrite && key === this.#conflict.key ? this.#conflict.current : this.expected;
-      const { succeeded, current } = await putIfUnchanged(key, value, expected, this.signal);
-      if (succeeded) {
-        this.#close(key);
+      const error = value === this.#confirmedValue ? null : jsonBreakage(expected?.value ?? '', value);
+      if (error) {
+        this.#brokenJson = { value, error, overwrite };
       } else {
-        this.#conflict = { key, current, diff: current && renderDiff(current.value, value) };
+        await this.#write(key, value, expected);
       }
     } catch (error) {
       this.#error = error;
     }
     this.#busy = false;
+    this.update();
+  }
+
+  async #write(key, value, expected) {
+    const { succeeded, current } = await putIfUnchanged(key, value, expected, this.signal);
+    if (succeeded) {
+      this.#close(key);
+    } else {
+      this.#conflict = { key, current, diff: current && await renderDiff(current.value, value) };
+    }
+  }
+
+  #saveBrokenJson() {
+    this.#confirmedValue = this.#brokenJson.value;
+    this.#save(this.#brokenJson.overwrite);
+  }
+
+  #onInput() {
+    this.#dirty = true;
+    this.#brokenJson = undefined;
     this.update();
   }
 
@@ -146,7 +174,7 @@ class KeyEditor extends View {
 
   render() {
     return html`
-      <form @submit=${this.#onSubmit} @keydown=${this.#onKeyDown} @input=${() => { this.#dirty = true; }}>
+      <form @submit=${this.#onSubmit} @keydown=${this.#onKeyDown} @input=${this.#onInput}>
         ${this.key === undefined ? html`
           <label>Key <input class="mono" value=${escapeBytes(this.suggestedKey)} spellcheck="false" required></label>`
           : ''}
@@ -157,12 +185,15 @@ class KeyEditor extends View {
         <textarea class="mono" aria-label="Value" spellcheck="false" .value=${this.#initialText}></textarea>
         ${errorNotice(this.#error)}
         ${this.#conflict ? this.#conflictNotice(this.#conflict) : ''}
+        ${this.#brokenJson
+          ? warningNotice(`Not saved: the stored value is JSON, and yours is not. ${this.#brokenJson.error}.`) : ''}
         <div class="toolbar">
           <button class="primary" ?hidden=${this.#conflict && this.key} ?disabled=${this.#busy}>Save</button>
           ${this.#conflict ? html`
             <button type="button" class="primary danger" ?disabled=${this.#busy} @click=${() => this.#save(true)}>
               ${this.#conflict.current ? 'Overwrite' : 'Create again'}
             </button>` : ''}
+          ${this.#brokenJson ? html`<button type="button" @click=${this.#saveBrokenJson}>Save anyway</button>` : ''}
           <button type="button" @click=${() => this.#close()}>Cancel</button>
         </div>
         ${this.#conflict?.diff ? html`<h2>From the stored value to yours</h2>${this.#conflict.diff}` : ''}
@@ -174,7 +205,7 @@ class KeyEditor extends View {
     if (current) {
       reason = this.expected ? `the key was changed at revision ${current.modRevision}` : 'the key already exists';
     }
-    return html`<p class="notice warning" role="alert">${icon('alert')}<span>Not saved: ${reason}.</span></p>`;
+    return warningNotice(`Not saved: ${reason}.`);
   }
 }
 

@@ -15,7 +15,10 @@ import { revisionsOf } from './revisions.js';
 
 const PAGE_SIZE = 20;
 
-/** The list is a snapshot, so that it does not move while it is read. A button loads newer revisions. */
+/**
+ * The list is a snapshot, so that it does not move while it is read. A button loads newer revisions. Dispatches
+ * `restore-requested`, with a revision at which the selected version can be read.
+ */
 class KeyHistory extends View {
   /** The key; set before the element is connected. */
   key;
@@ -114,7 +117,7 @@ class KeyHistory extends View {
       </div>
       <div class="comparison">
         ${errorNotice(this.#listError)}
-        ${this.#selection ? html`${this.#baseSelector(this.#selection)}${this.#comparison ?? loadingState()}` : ''}
+        ${this.#selection ? html`${this.#toolbar(this.#selection)}${this.#comparison ?? loadingState()}` : ''}
       </div>`;
   }
 
@@ -131,6 +134,17 @@ class KeyHistory extends View {
       default:
         return html`<p class="muted">${this.#revisions.length > 0 ? 'No older revisions.' : 'No revisions.'}</p>`;
     }
+  }
+
+  #toolbar(selection) {
+    const { revision, version, readAt } = this.#revisions[selection.shown];
+    return html`
+      <div class="toolbar">
+        ${this.#baseSelector(selection)}
+        <span class="spacer"></span>
+        ${version > 0n && revision !== this.#currentModRevision
+          ? html`<button @click=${() => this.emit('restore-requested', readAt)}>Restore this version</button>` : ''}
+      </div>`;
   }
 
   #baseSelector({ shown, base }) {

@@ -9,16 +9,13 @@ import { delay } from '../async.js';
 import { abbreviate } from '../bytes.js';
 import { plural } from '../format.js';
 import { intersect, prefixRange } from '../ranges.js';
-import { listKeys } from '../store.js';
+import { listKeys, nextBatchSize } from '../store.js';
 
 const DEBOUNCE_MILLIS = 150;
 const MAX_MATCHES = 200;
 
 /** The keys to scan before asking the user whether to continue. */
 const KEYS_PER_ROUND = 100_000;
-
-/** The number of keys per request follows from their average size, within these limits. */
-const BATCH = { minKeys: 10, maxKeys: 5000, bytes: 500_000 };
 
 /** Finds the keys that start with a text, and then those that contain it. */
 export class Search {
@@ -113,13 +110,12 @@ export class Search {
 
   async #scan() {
     const stop = this.#scanned + KEYS_PER_ROUND;
-    let limit = BATCH.minKeys;
+    let limit = nextBatchSize([]);
     while (this.#cursor !== null && this.#scanned < stop && !this.#isFull) {
       const { keys, more } = await this.#collect(prefixRange('', this.#cursor), Math.min(limit, stop - this.#scanned));
       this.#scanned += keys.length;
       this.#cursor = more ? `${keys.at(-1)}\0` : null;
-      const averageBytes = keys.reduce((sum, key) => sum + key.length, 0) / keys.length;
-      limit = Math.min(Math.max(Math.floor(BATCH.bytes / averageBytes), BATCH.minKeys), BATCH.maxKeys);
+      limit = nextBatchSize(keys);
     }
   }
 

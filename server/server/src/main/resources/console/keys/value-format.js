@@ -28,17 +28,14 @@ export function formatText(bytes) {
  * @returns {?string} null if the value is not JSON
  */
 export function formatJson(bytes) {
-  const text = toText(bytes) ?? '';
-  try {
-    JSON.parse(text);
-  } catch {
+  if (jsonError(bytes) !== null) {
     return null;
   }
   let level = 0;
   const lineBreak = () => `\n${'  '.repeat(Math.min(level, MAX_INDENT_LEVELS))}`;
   const opens = (token) => token === '{' || token === '[';
   const closes = (token) => token === '}' || token === ']';
-  return spellOutInvisible(text.match(JSON_TOKEN).map((token, i, tokens) => {
+  return spellOutInvisible(toText(bytes).match(JSON_TOKEN).map((token, i, tokens) => {
     if (opens(token)) {
       level++;
       return closes(tokens[i + 1]) ? token : token + lineBreak();
@@ -52,6 +49,24 @@ export function formatJson(bytes) {
     }
     return token === ':' ? ': ' : token;
   }).join(''));
+}
+
+/** @returns {?string} the syntax error, if a JSON object or array would be replaced by something that is not JSON */
+export function jsonBreakage(before, after) {
+  return /^\s*[[{]/.test(before) && jsonError(before) === null ? jsonError(after) : null;
+}
+
+function jsonError(bytes) {
+  const text = toText(bytes);
+  if (text === null) {
+    return 'It is not UTF-8';
+  }
+  try {
+    JSON.parse(text);
+    return null;
+  } catch (error) {
+    return spellOutInvisible(error.message);
+  }
 }
 
 /** Returns rows of an offset, the bytes in hex, and those that are printable ASCII. */

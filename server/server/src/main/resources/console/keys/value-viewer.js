@@ -3,13 +3,16 @@
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
 
-/** @file Shows a value as text, JSON or hex. */
+/** @file Shows a value as text, JSON, the fields of a Kubernetes object, or hex. */
 
 import { toText } from '../bytes.js';
 import { formatSize } from '../format.js';
+import { isKubernetes, kubernetesRows, loadSchemaFor } from '../kubernetes/objects.js';
+import { rowsToText } from '../kubernetes/yaml.js';
 import { html } from '../lib/lit-html.js';
 import { View } from '../view.js';
-import { segmented } from '../widgets.js';
+import { loadingState, segmented } from '../widgets.js';
+import { encryptionNotice } from './diff.js';
 import { formatHex, formatJson, formatText, JSON_TOKEN } from './value-format.js';
 
 /** More than this is shown only on request, and without highlighting. */
@@ -22,15 +25,29 @@ class ValueViewer extends View {
   #value;
   #json;
 
+  /** The rows of a Kubernetes object, once its field names have loaded. */
+  #rows;
+
   /** Undefined until the user has chosen one. */
   #chosenFormat;
   #showsAll = false;
 
   /** @param {string} value a byte string */
   set value(value) {
-    this.#value = value;
-    this.#json = formatJson(value);
-    this.update();
+    if (value !== this.#value) {
+      this.#value = value;
+      this.#json = formatJson(value);
+      this.#decode(value);
+      this.update();
+    }
+  }
+
+  async #decode(value) {
+    await loadSchemaFor([value]);
+    if (value === this.#value) {
+      this.#rows = kubernetesRows(value);
+      this.update();
+    }
   }
 
   #choose(format, showsAll) {
@@ -40,6 +57,9 @@ class ValueViewer extends View {
   }
 
   #detectFormat() {
+    if (isKubernetes(this.#value)) {
+      return 'Kubernetes';
+    }
     if (/^[[{]/.test(this.#json ?? '')) {
       return 'JSON';
     }
@@ -47,23 +67,37 @@ class ValueViewer extends View {
   }
 
   #text(format) {
+    if (format === 'Kubernetes') {
+      return rowsToText(this.#rows);
+    }
     if (format === 'Hex') {
       return formatHex(this.#showsAll ? this.#value : this.#value.slice(0, HEX_PREVIEW_BYTES));
     }
     return format === 'JSON' ? this.#json : formatText(this.#value);
   }
 
+  #highlight(format, text) {
+    if (format === 'Kubernetes') {
+      return highlightRows(this.#rows);
+    }
+    return format === 'JSON' ? highlightJson(text) : text;
+  }
+
   render() {
     if (!this.#value) {
       return html`<p class="value muted">The value is empty.</p>`;
     }
-    const formats = this.#json === null ? ['Text', 'Hex'] : ['Text', 'JSON', 'Hex'];
+    const formats = ['Text', this.#json && 'JSON', isKubernetes(this.#value) && 'Kubernetes', 'Hex'].filter(Boolean);
     const format = formats.includes(this.#chosenFormat) ? this.#chosenFormat : this.#detectFormat();
+    if (format === 'Kubernetes' && !this.#rows) {
+      return loadingState();
+    }
     const text = this.#text(format);
     const isLong = text.length > PREVIEW_CHARACTERS;
     const shown = this.#showsAll ? text : text.slice(0, PREVIEW_CHARACTERS);
-    const content = format === 'JSON' && !isLong ? highlight(shown) : shown;
+    const content = isLong ? shown : this.#highlight(format, shown);
     return html`
+      ${encryptionNotice(this.#value)}
       <div class="toolbar">
         ${segmented('Format', formats, format, (name) => this.#choose(name, false))}
         ${isLong && !this.#showsAll ? html`
@@ -75,7 +109,26 @@ class ValueViewer extends View {
   }
 }
 
-function highlight(json) {
+/** Folds `managedFields`, which is often longer than the rest of the object. */
+function highlightRows(rows) {
+  const show = ({ indent, name, value, style }) => [
+    indent, html`<span class="name">${name}</span>`, name && value && ' ', html`<span class=${style}>${value}</span>`,
+  ];
+  const lines = (part) => part.map((row) => [show(row), '\n']);
+  const start = rows.findIndex(({ indent, name }) => indent === '  ' && name === 'managedFields:');
+  if (start < 0) {
+    return lines(rows);
+  }
+  const next = rows.findIndex(({ indent }, index) => index > start && indent.length <= 2);
+  const end = next < 0 ? rows.length : next;
+  return [
+    lines(rows.slice(0, start)),
+    html`<details><summary>${show(rows[start])}</summary>${lines(rows.slice(start + 1, end))}</details>`,
+    lines(rows.slice(end)),
+  ];
+}
+
+function highlightJson(json) {
   const parts = [];
   let end = 0;
   for (const { 0: token, index } of json.matchAll(JSON_TOKEN)) {

@@ -7,8 +7,9 @@
 
 import { ApiError, Code } from '../api.js';
 import { abbreviate } from '../bytes.js';
+import { kubernetesPreview, loadSchemaFor } from '../kubernetes/objects.js';
 import { covers, intersect, prefixRange, readableRanges } from '../ranges.js';
-import { href } from '../router.js';
+import { keyHref } from '../router.js';
 import { currentRevision, toEntry } from '../store.js';
 import { subscribe } from '../subscription.js';
 
@@ -24,7 +25,6 @@ import { subscribe } from '../subscription.js';
  */
 
 export const MAX_ROWS = 500;
-const MAX_LINKED_KEY_BYTES = 4096;
 
 export class Tail {
   /** @type {(EventRow | {gap: string})[]} oldest first; a gap describes lost events */
@@ -71,13 +71,15 @@ export class Tail {
     const position = { changes_after: this.revision, resume_token: this.#resumeToken };
     let resetReason;
     for await (const response of subscribe(ranges, position, signal)) {
+      const events = response.changes?.events ?? [];
+      const shown = events.slice(-MAX_ROWS).map(({ type = 'PUT', kv }) => ({ type, ...toEntry(kv) }));
+      await loadSchemaFor(shown.map(({ value }) => value));
       signal.throwIfAborted();
       resetReason = response.reset?.reason ?? resetReason;
       if (response.synced && resetReason !== 'INITIAL') {
         staged = { rows: [this.#gap(resetReason, response.resume_revision)], eventCount: 0 };
       }
-      const events = response.changes?.events ?? [];
-      staged.rows = latest(staged.rows, events.slice(-MAX_ROWS).map(toRow));
+      staged.rows = latest(staged.rows, shown.map(toRow));
       staged.eventCount += events.length;
       if (response.resume_revision) {
         this.rows = latest(this.rows, staged.rows);
@@ -103,15 +105,14 @@ function latest(older, newer) {
   return older.concat(newer).slice(-MAX_ROWS);
 }
 
-function toRow({ type = 'PUT', kv }) {
-  const { key, value, modRevision } = toEntry(kv);
+function toRow({ type, key, value, modRevision }) {
   return {
     type,
     revision: modRevision,
     received: new Date(),
     label: abbreviate(key),
-    link: key.length <= MAX_LINKED_KEY_BYTES ? href('keys', { key }) : undefined,
-    preview: abbreviate(value),
+    link: keyHref(key),
+    preview: kubernetesPreview(value) ?? abbreviate(value),
     size: value.length,
   };
 }

@@ -141,7 +141,7 @@ function eventRow({ type, revision, received, label, link, preview, size }) {
       <td>${`${revision}`}</td>
       <td><span class="badge ${type === 'PUT' ? 'ok' : 'danger'}">${type}</span></td>
       <td><a class="bytes" href=${link ?? nothing}>${label}</a></td>
-      <td><span class="bytes muted">${preview}</span></td>
+      <td><span class="bytes muted" title=${preview}>${preview}</span></td>
       <td class="number muted">${type === 'PUT' ? formatSize(size) : ''}</td>
     </tr>`;
 }

@@ -59,6 +59,7 @@ record ConsoleFile(String contentType, byte[] content, String entityTag) {
             case "css" -> "text/css; charset=utf-8";
             case "html" -> "text/html; charset=utf-8";
             case "js" -> "text/javascript; charset=utf-8";
+            case "json" -> "application/json";
             case "svg" -> "image/svg+xml";
             default -> throw new IllegalArgumentException("no content type for " + name);
         };

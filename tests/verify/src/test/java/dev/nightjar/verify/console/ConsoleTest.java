@@ -4,8 +4,6 @@
  */
 package dev.nightjar.verify.console;
 
-import static org.assertj.core.api.Assertions.assertThat;
-
 import dev.nightjar.api.etcdserverpb.MemberAddRequest;
 import dev.nightjar.server.NightjarServer;
 import dev.nightjar.server.StartupException;
@@ -13,18 +11,11 @@ import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.testkit.ClusterSettings.MemberPorts;
 import dev.nightjar.verify.driver.CertificateFiles;
-import dev.nightjar.verify.driver.Commands;
 import dev.nightjar.verify.driver.FreshServer;
 import dev.nightjar.verify.driver.Ports;
 import dev.nightjar.verify.driver.ServerKind;
-import dev.nightjar.verify.driver.ToolCache;
-import java.io.BufferedReader;
 import java.io.IOException;
-import java.io.Writer;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
-import java.time.Duration;
-import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
@@ -41,14 +32,20 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Tag("chromium")
 @Timeout(value = 15, unit = TimeUnit.MINUTES)
 class ConsoleTest {
-    private static final Path SOURCES = ToolCache.clients().resolve("console");
-    private static final Duration SCRIPT_TIMEOUT = Duration.ofMinutes(10);
-
     @RegisterExtension
     final FreshServer fresh = new FreshServer(ServerKind.NIGHTJAR);
 
     @ParameterizedTest
-    @ValueSource(strings = {"event-source.mjs", "keys.mjs", "shell.mjs", "usage.mjs", "watchers.mjs"})
+    @ValueSource(
+            strings = {
+                "event-source.mjs",
+                "keys.mjs",
+                "kubernetes.mjs",
+                "leases.mjs",
+                "shell.mjs",
+                "usage.mjs",
+                "watchers.mjs"
+            })
     void browser_tests_pass(String script) throws IOException, InterruptedException {
         run(script);
     }
@@ -115,43 +112,6 @@ class ConsoleTest {
     }
 
     private void run(String script, String... arguments) throws IOException, InterruptedException {
-        ProcessBuilder builder = new ProcessBuilder(
-                        "node", script, fresh.server().endpoint())
-                .directory(SOURCES.toFile())
-                .redirectErrorStream(true);
-        builder.command().addAll(List.of(arguments));
-        builder.environment().put("NODE_PATH", ToolCache.nodeModules("console").toString());
-        Process node = builder.start();
-        Commands.destroyOnJvmExit(node);
-        // Reading the output cannot be interrupted, so a hung script has to be killed.
-        var _ = node.onExit()
-                .orTimeout(SCRIPT_TIMEOUT.toSeconds(), TimeUnit.SECONDS)
-                .exceptionally(_ -> node.destroyForcibly());
-        try {
-            String output = serveCommands(node);
-            assertThat(node.waitFor()).as(output).isZero();
-        } finally {
-            node.destroy();
-        }
-    }
-
-    /** Executes and acknowledges the script's commands until it exits, and returns its other output. */
-    private String serveCommands(Process node) throws IOException {
-        StringBuilder output = new StringBuilder();
-        try (BufferedReader lines = node.inputReader(StandardCharsets.UTF_8);
-                Writer acknowledgements = node.outputWriter(StandardCharsets.UTF_8)) {
-            for (String line = lines.readLine(); line != null; line = lines.readLine()) {
-                switch (line) {
-                    case "server: kill" -> fresh.server().kill();
-                    case "server: start" -> fresh.server().start();
-                    default -> {
-                        output.append(line).append('\n');
-                        continue;
-                    }
-                }
-                acknowledgements.append('\n').flush();
-            }
-        }
-        return output.toString();
+        BrowserScript.run(fresh.server(), script, arguments);
     }
 }

@@ -4,6 +4,9 @@
  */
 package dev.nightjar.verify.kubernetes;
 
+import com.google.protobuf.ByteString;
+import dev.nightjar.api.etcdserverpb.RangeRequest;
+import dev.nightjar.api.mvccpb.KeyValue;
 import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.CertificateFiles;
 import dev.nightjar.verify.driver.ServerKind;
@@ -50,6 +53,16 @@ record ControlPlane(ServerUnderTest storage, KubeApiServer apiServer, Certificat
     void compact(long revision) {
         try (ApiClient api = new ApiClient(storage.endpoint(), certificates.client("admin"))) {
             api.compact(revision);
+        }
+    }
+
+    /** Returns all objects as the API server has stored them. */
+    List<KeyValue> storedObjects() {
+        var request = RangeRequest.newBuilder()
+                .setKey(ByteString.copyFromUtf8("/registry/"))
+                .setRangeEnd(ByteString.copyFromUtf8("/registry0"));
+        try (ApiClient api = new ApiClient(storage.endpoint(), certificates.client("admin"))) {
+            return api.kv().range(request.build()).getKvsList();
         }
     }
 

@@ -8,9 +8,15 @@ import static dev.nightjar.verify.kubernetes.ControlPlane.CACHED;
 import static dev.nightjar.verify.kubernetes.ControlPlane.UNCACHED;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.gson.JsonObject;
+import dev.nightjar.api.etcdserverpb.PutRequest;
+import dev.nightjar.api.mvccpb.KeyValue;
+import dev.nightjar.verify.console.BrowserScript;
+import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.Await;
 import dev.nightjar.verify.driver.ClusterSize;
 import dev.nightjar.verify.driver.ServerKind;
+import dev.nightjar.verify.driver.ServerUnderTest;
 import dev.nightjar.verify.driver.ToolCache;
 import java.io.IOException;
 import java.net.http.HttpResponse;
@@ -309,16 +315,46 @@ class KubeApiServerTest {
                 .anyMatch(warning -> warning.contains("would violate PodSecurity"));
     }
 
+    /** The browser has no client certificate, so it reads copies of the stored values from another server. */
+    @Test
+    @Tag("node")
+    @Tag("chromium")
+    void console_shows_stored_objects_with_the_fields_that_the_api_returns(@TempDir Path files) throws Exception {
+        JsonObject responses = new JsonObject();
+        for (String manifest : documents(ToolCache.clients().resolve("console/kube-apiserver.yaml"))) {
+            HttpResponse<String> response = submit(manifest);
+            assertThat(response.statusCode()).as(response.body()).isEqualTo(201);
+            KubeObject object = KubeObject.parse(response.body());
+            responses.add(object.text("kind"), object.json());
+        }
+        Path expected = Files.writeString(files.resolve("responses.json"), responses.toString());
+
+        try (ServerUnderTest copy = ServerKind.NIGHTJAR.newServer(files, List.of())) {
+            copy.start();
+            try (ApiClient api = new ApiClient(copy.endpoint())) {
+                for (KeyValue stored : controlPlane.storedObjects()) {
+                    var put = PutRequest.newBuilder().setKey(stored.getKey()).setValue(stored.getValue());
+                    var _ = api.kv().put(put.build());
+                }
+            }
+            BrowserScript.run(copy, "kube-apiserver.mjs", expected.toString());
+        }
+    }
+
     /** Returns the YAML documents in {@code packaging/deploy/kubernetes}. */
     private static List<String> manifests() throws IOException {
         List<String> documents = new ArrayList<>();
         try (var files =
                 Files.newDirectoryStream(ToolCache.module().resolve("../../packaging/deploy/kubernetes"), "*.yaml")) {
             for (Path file : files) {
-                documents.addAll(List.of(Files.readString(file).split("(?m)^---$", -1)));
+                documents.addAll(documents(file));
             }
         }
         return documents;
+    }
+
+    private static List<String> documents(Path file) throws IOException {
+        return List.of(Files.readString(file).split("(?m)^---$", -1));
     }
 
     private HttpResponse<String> submit(String manifest) {
