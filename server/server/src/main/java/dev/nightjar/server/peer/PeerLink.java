@@ -56,14 +56,6 @@ final class PeerLink implements PeerStream.Listener {
     /** After this many consecutive failures, the link reconnects only on demand. */
     private static final int MAX_EXIT_PROBES = 5;
 
-    /** How the JDK and BoringSSL report that the peer has rejected this member's certificate. */
-    private static final List<String> BAD_CERTIFICATE_ALERTS = List.of(
-            "Received fatal alert: certificate_unknown",
-            "Received fatal alert: bad_certificate",
-            "ALERT_CERTIFICATE_UNKNOWN",
-            "ALERT_BAD_CERTIFICATE",
-            "ALERT_INTERNAL_ERROR"); // what Netty makes BoringSSL send for a trust manager's exception
-
     /** Receives the events that concern more than one link. */
     interface Listener {
         /** Called when the peer reports that the local member has been removed from the cluster. */
@@ -423,10 +415,11 @@ final class PeerLink implements PeerStream.Listener {
         }
     }
 
-    /** Returns the error text, with the alert for a rejected certificate mapped to the message that etcd logs. */
+    /** Returns the error text, with the JDK's alert for a rejected certificate mapped to the message that etcd logs. */
     private static String errorText(Status reason) {
         String errorText = String.valueOf(reason.getDescription());
-        return BAD_CERTIFICATE_ALERTS.stream().anyMatch(errorText::contains)
+        return errorText.contains("Received fatal alert: certificate_unknown")
+                        || errorText.contains("Received fatal alert: bad_certificate")
                 ? "remote error: tls: bad certificate"
                 : errorText;
     }

@@ -209,10 +209,13 @@ class PeerTlsTest {
         Peer two = start(flags);
         assertReachable(two, 1);
         Certificates.write(revoked, Certificates.crl(old.getCertificate()));
-        assertThatThrownBy(() -> two.network()
-                        .send(new MemberId(1), PeerChannel.WRITES, ByteBuffer.allocate(1), TIMEOUT)
-                        .get(60, TimeUnit.SECONDS))
-                .hasMessageContaining("bad certificate");
+        assertThat(isRejectedByHandler(two, 1)).isFalse();
+        // The first attempt reports BoringSSL's alert, and later ones the JDK's.
+        Polling.await()
+                .untilAsserted(() -> assertThatThrownBy(() -> two.network()
+                                .send(new MemberId(1), PeerChannel.WRITES, ByteBuffer.allocate(1), TIMEOUT)
+                                .get(60, TimeUnit.SECONDS))
+                        .hasMessageContaining("bad certificate"));
         assertReachable(two, 1); // the existing connection stays open
         X509Bundle next = Certificates.server(authority);
         Certificates.write(Path.of(flags.get("peer-key-file")), next.getPrivateKeyPEM());

@@ -43,9 +43,9 @@ import org.slf4j.LoggerFactory;
  * Builds TLS contexts from the files named in a {@link TlsConfig}. Thread-safe.
  *
  * <p>BoringSSL needs much less CPU time than the JDK's provider, above all in a new JVM. But it aborts the handshake if
- * the other side's certificate lacks the {@code digitalSignature} key usage or has an Ed25519 or P-521 key, all of which
- * Go accepts. That cannot be configured, and the certificate arrives after the provider has been chosen. A listener that
- * verifies certificates therefore uses BoringSSL only for clients that offer {@link #BORINGSSL_PROTOCOL}.
+ * the other side's certificate lacks the {@code digitalSignature} key usage or has an Ed25519 or P-521 key, all of
+ * which Go accepts. That cannot be configured, and the certificate arrives after the provider has been chosen. A
+ * listener that verifies certificates therefore uses BoringSSL only for clients that offer {@link #BORINGSSL_PROTOCOL}.
  */
 final class TlsContextFactory {
     private static final Logger LOG = LoggerFactory.getLogger(TlsContextFactory.class);
@@ -95,10 +95,10 @@ final class TlsContextFactory {
     }
 
     /**
-     * @param standard works with any certificate of the other side
+     * @param standard works with any client or peer
      * @param boringSsl works with most; null if it is unavailable or not needed
-     * @param clientTrust verifies clients' certificates; null if they are not required. It is not called for a resumed
-     *     session.
+     * @param clientTrust verifies clients' certificates; null if they are not required. The JDK does not call it for a
+     *     resumed session.
      */
     record Contexts(
             SslContext standard,
@@ -168,7 +168,7 @@ final class TlsContextFactory {
                 null);
     }
 
-    /** Returns null if BoringSSL is unavailable, or does not support this side's certificate or cipher suites. */
+    /** Returns null if BoringSSL is unavailable or known to be unusable. Other problems appear in a handshake. */
     private @Nullable SslContext boringSsl(
             SslContextBuilder builder, @Nullable KeyMaterial keyMaterial, ApplicationProtocolConfig alpn) {
         if (!EventLoops.isNativeAccessEnabled()

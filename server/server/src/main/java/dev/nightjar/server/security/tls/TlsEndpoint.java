@@ -16,6 +16,10 @@ import dev.nightjar.wire.WireTls;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelInboundHandlerAdapter;
+import io.netty.handler.codec.DecoderException;
 import io.netty.handler.ssl.ApplicationProtocolNames;
 import io.netty.handler.ssl.DelegatingSslContext;
 import io.netty.handler.ssl.NotSslRecordException;
@@ -41,6 +45,7 @@ import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLPeerUnverifiedException;
 import javax.net.ssl.SSLSession;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -151,8 +156,8 @@ public final class TlsEndpoint implements WireTls {
     }
 
     /**
-     * Returns the context for a new outgoing connection. It uses BoringSSL until a handshake fails, because the cause may
-     * be a certificate that only the JDK accepts. Callers must therefore retry.
+     * Returns the context for a new outgoing connection. It uses BoringSSL until the first TLS error, whose cause may be
+     * a certificate that only the JDK accepts. Callers must therefore retry.
      */
     public SslContext clientContext() {
         Contexts contexts = contexts();
@@ -167,12 +172,30 @@ public final class TlsEndpoint implements WireTls {
             @Override
             protected void initHandler(SslHandler handler) {
                 handler.handshakeFuture().addListener(handshake -> {
-                    if (handshake.cause() instanceof SSLException) {
-                        boringSslFailed = true;
+                    if (handshake.getNow() instanceof Channel channel) {
+                        String name = channel.pipeline().context(handler).name();
+                        channel.pipeline().addAfter(name, null, new AlertHandler());
+                    } else {
+                        onBoringSslError(handshake.cause());
                     }
                 });
             }
         };
+    }
+
+    /** In TLS 1.3, a peer rejects this member's certificate only after this side has completed the handshake. */
+    private final class AlertHandler extends ChannelInboundHandlerAdapter {
+        @Override
+        public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
+            onBoringSslError(cause instanceof DecoderException ? cause.getCause() : cause);
+            ctx.fireExceptionCaught(cause);
+        }
+    }
+
+    private void onBoringSslError(@Nullable Throwable cause) {
+        if (cause instanceof SSLException) {
+            boringSslFailed = true;
+        }
     }
 
     /** Returns whether {@link #clientContext} has fallen back to the JDK's provider. */
