@@ -40,6 +40,13 @@ browserTest('the_largest_prefix_leads_to_its_keys_and_a_deleted_key_to_its_histo
   await page.waitForURL(/#\/keys\?key=\/logs\/old/);
 });
 
+browserTest('a_change_of_depth_scans_the_prefix_that_was_typed', async (page) => {
+  await page.goto('#/usage');
+  await page.getByLabel('Prefix', { exact: true }).fill('/logs/');
+  await page.getByRole('group', { name: 'Depth' }).getByRole('button', { name: '3' }).click();
+  await page.getByText('with 5 revisions').waitFor();
+});
+
 browserTest('only_root_sees_usage_and_hostile_names_are_escaped', async (page) => {
   await put(HOSTILE + 'x'.repeat(200_000), '');
   await call('/v3/auth/user/add', { name: 'plain', password: 'plain' }, await enableAuth());

@@ -63,7 +63,9 @@ class UsageView extends View {
     this.update();
   }
 
-  #open(prefix, depth) {
+  /** Scans the prefix that is in the input, which the user may have changed without submitting it. */
+  #open(depth) {
+    const prefix = unescapeBytes(this.querySelector('input').value);
     if (prefix === this.#prefix && depth === this.#depth) {
       this.#scan();
     } else {
@@ -73,7 +75,7 @@ class UsageView extends View {
 
   #submit(event) {
     event.preventDefault();
-    this.#open(unescapeBytes(event.target.elements.prefix.value), this.#depth);
+    this.#open(this.#depth);
   }
 
   #show(table) {
@@ -94,7 +96,7 @@ class UsageView extends View {
           ${this.#prefix ? html`<a href=${link(parent(this.#prefix), this.#depth)}>Up one level</a>` : ''}
           <span class="spacer"></span>
           <span class="muted">Depth</span>
-          ${segmented('Depth', DEPTHS, this.#depth, (depth) => this.#open(this.#prefix, depth))}
+          ${segmented('Depth', DEPTHS, this.#depth, (depth) => this.#open(depth))}
         </form>
         ${this.#report ? this.#result(this.#report) : html`<div class="card">${this.#placeholder()}</div>`}
       </div>`;
