@@ -18,7 +18,7 @@ import java.util.zip.ZipEntry;
 import java.util.zip.ZipFile;
 
 /**
- * Writes the fields of Kubernetes' protobuf messages to a JSON file, which the console's {@code kubernetes.js} reads.
+ * Writes the fields of Kubernetes' protobuf messages to a JSON file, which the console's {@code objects.js} reads.
  * The build runs it, so that the server does not need the 13 MB of classes that contain the descriptors.
  */
 public final class KubernetesSchema {
