@@ -22,7 +22,6 @@ import dev.nightjar.wire.client.SimpleHttpClient;
 import io.grpc.ChannelCredentials;
 import io.grpc.Grpc;
 import io.grpc.ManagedChannel;
-import io.netty.handler.ssl.SslContext;
 import io.netty.handler.ssl.util.InsecureTrustManagerFactory;
 import java.io.IOException;
 import java.io.InputStream;
@@ -44,6 +43,7 @@ import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.TimeUnit;
 import javax.net.ssl.KeyManager;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLException;
@@ -96,12 +96,18 @@ class CertificateChainTest {
     void peer_client_verifies_server_chains() throws Exception {
         Path trusted = trustFile(SERVER_CHAINS);
         ServerConfig config = ServerConfig.of(Map.of("peer-trusted-ca-file", trusted.toString()));
-        SslContext tls = TlsEndpoint.openForPeerHttp(config.peer().outbound()).clientContext();
         try (EventLoops loops = EventLoops.create(1)) {
-            SimpleHttpClient client = new SimpleHttpClient(loops, Runnable::run, 1024);
-            assertClientVerdicts(SERVER_CHAINS, port -> {
-                var response = client.get(InetSocketAddress.createUnresolved("127.0.0.1", port), tls, "/version");
-                return () -> response.cancel(false);
+            SimpleHttpClient http = new SimpleHttpClient(loops, Runnable::run, 1024);
+            assertVerdicts(SERVER_CHAINS, row -> {
+                TlsEndpoint tls = TlsEndpoint.openForPeerHttp(config.peer().outbound());
+                Client client = port -> {
+                    var address = InetSocketAddress.createUnresolved("127.0.0.1", port);
+                    var ended =
+                            http.get(address, tls.clientContext(), "/version").handle((_, _) -> true);
+                    return () -> ended.get(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+                };
+                // As between members, a failure with BoringSSL is followed by an attempt with the JDK.
+                return isAcceptedBy(client, row) || (tls.hasFallenBack() && isAcceptedBy(client, row));
             });
         }
     }
@@ -216,28 +222,30 @@ class CertificateChainTest {
         }
     }
 
-    /** A TLS 1.3 server completes its handshake only after the client has accepted the chain. */
     private static void assertClientVerdicts(List<Row> rows, Client client) throws Exception {
-        assertVerdicts(rows, row -> {
-            try (ServerSocket listener = contextPresenting(row)
-                    .getServerSocketFactory()
-                    .createServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-                listener.setSoTimeout(TIMEOUT_MILLIS);
-                try (var _ = client.connect(listener.getLocalPort());
-                        var socket = (SSLSocket) listener.accept()) {
-                    socket.setSoTimeout(TIMEOUT_MILLIS);
-                    socket.setTcpNoDelay(true);
-                    socket.setEnabledProtocols(new String[] {"TLSv1.3"});
-                    socket.setHandshakeApplicationProtocolSelector((_, offered) -> offered.getFirst());
-                    try {
-                        socket.startHandshake();
-                        return true;
-                    } catch (SSLException | SocketException rejected) {
-                        return false;
-                    }
+        assertVerdicts(rows, row -> isAcceptedBy(client, row));
+    }
+
+    /** A TLS 1.3 server completes its handshake only after the client has accepted the chain. */
+    private static boolean isAcceptedBy(Client client, Row row) throws Exception {
+        try (ServerSocket listener = contextPresenting(row)
+                .getServerSocketFactory()
+                .createServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+            listener.setSoTimeout(TIMEOUT_MILLIS);
+            try (var _ = client.connect(listener.getLocalPort());
+                    var socket = (SSLSocket) listener.accept()) {
+                socket.setSoTimeout(TIMEOUT_MILLIS);
+                socket.setTcpNoDelay(true);
+                socket.setEnabledProtocols(new String[] {"TLSv1.3"});
+                socket.setHandshakeApplicationProtocolSelector((_, offered) -> offered.getFirst());
+                try {
+                    socket.startHandshake();
+                    return true;
+                } catch (SSLException | SocketException rejected) {
+                    return false;
                 }
             }
-        });
+        }
     }
 
     private Path trustFile(List<Row> rows) throws IOException, GeneralSecurityException {
