@@ -48,6 +48,8 @@ import org.slf4j.LoggerFactory;
 public final class HostApplication implements Callable<Boolean> {
     private static final int CYCLES = 20;
     private static final long SLACK_BYTES = 1 << 20;
+    private static final Duration TIMEOUT = Duration.ofSeconds(30);
+    private static final Duration POLL_INTERVAL = Duration.ofMillis(50);
 
     private final Path directory;
     private final Set<Thread> hostThreads = Thread.getAllStackTraces().keySet();
@@ -58,7 +60,10 @@ public final class HostApplication implements Callable<Boolean> {
 
     public static void main(String[] args) throws Exception {
         WeakReference<ClassLoader> loader = runInOwnLoader(Path.of(args[0]));
-        for (int i = 0; i < 10 && !loader.refersTo(null); i++) {
+        // The JIT compiler keeps a class loader alive while it compiles one of its methods.
+        long deadline = System.nanoTime() + TIMEOUT.toNanos();
+        while (!loader.refersTo(null) && System.nanoTime() - deadline < 0) {
+            Thread.sleep(POLL_INTERVAL);
             System.gc();
         }
         if (!loader.refersTo(null)) {
@@ -186,9 +191,10 @@ public final class HostApplication implements Callable<Boolean> {
             assertNoThreads("cycle " + i);
         }
         // Direct buffers are freed by a cleaner thread, some time after the collection.
-        long deadline = System.nanoTime() + Duration.ofSeconds(30).toNanos();
+        long deadline = System.nanoTime() + TIMEOUT.toNanos();
         Usage after = Usage.now();
         while (after.exceeds(before) && System.nanoTime() - deadline < 0) {
+            Thread.sleep(POLL_INTERVAL);
             after = Usage.now();
         }
         assertThat(after.exceeds(before)).as("%s grew to %s", before, after).isFalse();
