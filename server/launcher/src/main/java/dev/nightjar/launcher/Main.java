@@ -60,6 +60,7 @@ public final class Main {
     }
 
     public static void main(String[] arguments) throws InterruptedException {
+        Logging.flushOnExit();
         if (!isSubcommand(List.of(arguments))) {
             Signals.install(Signals::exit); // until there is a server to stop
         }

@@ -13,32 +13,54 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * Writes log lines on a dedicated thread, so that a stalled disk or an unread pipe cannot block the threads that log.
+ * Writes log lines on a dedicated thread, so that a slow disk or an unread pipe cannot block the threads that log.
  *
- * <p>The caller normally waits for its line, so no line is lost when the process exits. After one write has timed out,
- * lines are queued without waiting until the output has caught up; lines that exceed the queue are dropped. Not
- * thread-safe; the appender serializes calls.
+ * <p>The caller normally waits for its line, so that a crash does not lose it. Callers include the event loops, so a
+ * token bucket limits their waiting to a twentieth of the time. That also matters when the CPUs are saturated, because
+ * each wait then takes milliseconds and every request is logged as slow. After a wait has timed out, lines are queued
+ * without waiting until the output has caught up; lines that exceed the queue are dropped. Not thread-safe; the appender
+ * serializes calls.
  */
 final class AsyncOutput extends OutputStream {
     static final int MAX_QUEUED_BYTES = 1 << 20;
 
+    /** The time that must pass for each unit of waiting. */
+    private static final int REFILL_RATIO = 20;
+
+    private static final long CLOSE_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(2);
+
     private final LogOutput output;
-    private final Duration timeout;
+    private final long maxWaitNanos;
     private final AtomicLong queuedBytes = new AtomicLong();
     private final Executor writer;
+    private long budgetNanos;
+    private long lastWaitEndNanos = System.nanoTime();
 
-    /** Creates an output that writes on {@code writer}, which must run its tasks in order. */
-    AsyncOutput(LogOutput output, Executor writer, Duration timeout) {
+    /**
+     * @param writer must run its tasks in order
+     * @param maxWait the size of the token bucket
+     */
+    AsyncOutput(LogOutput output, Executor writer, Duration maxWait) {
         this.writer = writer;
         this.output = output;
-        this.timeout = timeout;
+        this.maxWaitNanos = maxWait.toNanos();
+        this.budgetNanos = maxWaitNanos;
     }
 
     @Override
     public void write(byte[] bytes, int offset, int length) {
-        if (queuedBytes.get() < MAX_QUEUED_BYTES) {
-            byte[] line = Arrays.copyOfRange(bytes, offset, offset + length);
-            run(length, () -> output.write(line, 0, length));
+        long backlog = queuedBytes.get();
+        if (backlog >= MAX_QUEUED_BYTES) {
+            return;
+        }
+        byte[] line = Arrays.copyOfRange(bytes, offset, offset + length);
+        CountDownLatch written = submit(length, () -> output.write(line, 0, length));
+        if (backlog == 0) {
+            long start = System.nanoTime();
+            budgetNanos = Math.min(maxWaitNanos, budgetNanos + (start - lastWaitEndNanos) / REFILL_RATIO);
+            await(written, budgetNanos);
+            lastWaitEndNanos = System.nanoTime();
+            budgetNanos -= lastWaitEndNanos - start;
         }
     }
 
@@ -47,13 +69,14 @@ final class AsyncOutput extends OutputStream {
         write(new byte[] {(byte) value}, 0, 1);
     }
 
+    /** Waits up to two seconds for the queued lines. */
     @Override
     public void close() {
-        run(0, output::close);
+        await(submit(0, output::close), CLOSE_TIMEOUT_NANOS);
     }
 
-    private void run(int bytes, Runnable task) {
-        boolean backlogged = queuedBytes.getAndAdd(bytes) > 0;
+    private CountDownLatch submit(int bytes, Runnable task) {
+        queuedBytes.addAndGet(bytes);
         CountDownLatch done = new CountDownLatch(1);
         writer.execute(() -> {
             try {
@@ -63,15 +86,13 @@ final class AsyncOutput extends OutputStream {
                 done.countDown();
             }
         });
-        if (!backlogged) {
-            await(done);
-        }
+        return done;
     }
 
-    private void await(CountDownLatch done) {
+    private static void await(CountDownLatch done, long nanos) {
         boolean interrupted = Thread.interrupted(); // an interrupted thread must still wait for its line
         try {
-            var _ = done.await(timeout.toNanos(), TimeUnit.NANOSECONDS);
+            var _ = done.await(nanos, TimeUnit.NANOSECONDS);
         } catch (InterruptedException e) {
             interrupted = true;
         }

@@ -54,8 +54,8 @@ public final class Logging {
     private static final List<String> FORWARDING_CLASSES = List.of(
             "org.slf4j.", "io.netty.util.internal.logging.", "java.", "jdk.", "sun.", PrintRedirector.class.getName());
 
-    /** How long a thread waits for its line to be written; well below the default election timeout. */
-    private static final Duration WRITE_TIMEOUT = Duration.ofMillis(400);
+    /** The longest that a thread waits for its line to be written; well below the default election timeout. */
+    private static final Duration MAX_WAIT = Duration.ofMillis(400);
 
     private static volatile boolean started;
 
@@ -68,6 +68,16 @@ public final class Logging {
     public static void redirectStandardStreams() {
         System.setOut(PrintRedirector.wrap(System.out));
         System.setErr(PrintRedirector.wrap(System.err));
+    }
+
+    /** Lets slow outputs write their queued lines when the process exits. */
+    public static void flushOnExit() {
+        Runtime.getRuntime()
+                .addShutdownHook(Thread.ofPlatform().name("nightjar-log-flush").unstarted(() -> {
+                    if (started) {
+                        ((LoggerContext) LoggerFactory.getILoggerFactory()).stop();
+                    }
+                }));
     }
 
     /** Applies the configuration to the whole process, including {@code java.util.logging}. */
@@ -129,7 +139,7 @@ public final class Logging {
         appender.setName("log");
         appender.setEncoder(encoder);
         appender.addFilter(sampler);
-        appender.setOutputStream(new AsyncOutput(stream, newSerialExecutor("nightjar-log-writer"), WRITE_TIMEOUT));
+        appender.setOutputStream(new AsyncOutput(stream, newSerialExecutor("nightjar-log-writer"), MAX_WAIT));
         appender.start();
         return appender;
     }

@@ -10,6 +10,7 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -38,6 +39,33 @@ class AsyncOutputTest {
             output.write(new byte[] {1, 2, 3}, 1, 2);
             assertThat(file.toByteArray()).containsExactly(2, 3);
         }
+    }
+
+    @Test
+    void slow_output_delays_callers_for_a_small_share_of_the_time_and_loses_no_line() throws IOException {
+        Duration writeLatency = Duration.ofMillis(20);
+        int lines = 100;
+        ByteArrayOutputStream slowFile = new ByteArrayOutputStream() {
+            @Override
+            public synchronized void write(byte[] bytes, int offset, int length) {
+                LockSupport.parkNanos(writeLatency.toNanos());
+                super.write(bytes, offset, length);
+            }
+        };
+        long blockedNanos = 0;
+        try (AsyncOutput output = new AsyncOutput(
+                new LogOutput(() -> slowFile), Logging.newSerialExecutor("test-log-writer"), Duration.ofMillis(100))) {
+            for (int i = 0; i < lines; i++) {
+                while (slowFile.size() < i) {
+                    LockSupport.parkNanos(1_000_000);
+                }
+                long start = System.nanoTime();
+                output.write(i);
+                blockedNanos += System.nanoTime() - start;
+            }
+        }
+        assertThat(Duration.ofNanos(blockedNanos)).isLessThan(writeLatency.multipliedBy(lines / 2));
+        assertThat(slowFile.size()).as("closing waits for the last line").isEqualTo(lines);
     }
 
     @Test
