@@ -25,6 +25,7 @@ final class StubServerMain {
             return new ServerProcess.RunningServer(
                     "1", clientUrls, List.of(), List.of(), List.of(), new CompletableFuture<>(), () -> {});
         };
+        Logging.flushOnExit();
         Main main = new Main(launcher, System.out, System.err);
         Logging.redirectStandardStreams();
         int code = main.run(List.of(arguments), System.getenv());

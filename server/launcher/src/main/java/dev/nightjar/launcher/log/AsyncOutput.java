@@ -27,7 +27,10 @@ final class AsyncOutput extends OutputStream {
     /** The time that must pass for each unit of waiting. */
     private static final int REFILL_RATIO = 20;
 
-    private static final long CLOSE_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(2);
+    private static final long CLOSE_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+    /** The end of the backlog that is still written if closing times out. It says why the process exits. */
+    private static final int TAIL_BYTES = 4096;
 
     private final LogOutput output;
     private final long maxWaitNanos;
@@ -35,6 +38,7 @@ final class AsyncOutput extends OutputStream {
     private final Executor writer;
     private long budgetNanos;
     private long lastWaitEndNanos = System.nanoTime();
+    private volatile boolean tailOnly;
 
     /**
      * @param writer must run its tasks in order
@@ -54,13 +58,17 @@ final class AsyncOutput extends OutputStream {
             return;
         }
         byte[] line = Arrays.copyOfRange(bytes, offset, offset + length);
-        CountDownLatch written = submit(length, () -> output.write(line, 0, length));
+        CountDownLatch written = submit(length, () -> {
+            if (!tailOnly || queuedBytes.get() - length <= TAIL_BYTES) {
+                output.write(line, 0, length);
+            }
+        });
         if (backlog == 0) {
             long start = System.nanoTime();
             budgetNanos = Math.min(maxWaitNanos, budgetNanos + (start - lastWaitEndNanos) / REFILL_RATIO);
             await(written, budgetNanos);
             lastWaitEndNanos = System.nanoTime();
-            budgetNanos -= lastWaitEndNanos - start;
+            budgetNanos = Math.max(-maxWaitNanos, budgetNanos - (lastWaitEndNanos - start));
         }
     }
 
@@ -69,10 +77,13 @@ final class AsyncOutput extends OutputStream {
         write(new byte[] {(byte) value}, 0, 1);
     }
 
-    /** Waits up to two seconds for the queued lines. */
+    /** Waits a second for the queued lines, and then another for only the last of them. */
     @Override
     public void close() {
-        await(submit(0, output::close), CLOSE_TIMEOUT_NANOS);
+        CountDownLatch closed = submit(0, output::close);
+        await(closed, CLOSE_TIMEOUT_NANOS);
+        tailOnly = true;
+        await(closed, CLOSE_TIMEOUT_NANOS);
     }
 
     private CountDownLatch submit(int bytes, Runnable task) {

@@ -8,8 +8,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.io.OutputStream;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -34,8 +37,7 @@ class AsyncOutputTest {
     @Test
     void line_is_written_before_the_call_returns() throws IOException {
         unblocked.complete(null);
-        try (AsyncOutput output = new AsyncOutput(
-                new LogOutput(() -> file), Logging.newSerialExecutor("test-log-writer"), Duration.ofMinutes(1))) {
+        try (AsyncOutput output = open(file, Duration.ofMinutes(1))) {
             output.write(new byte[] {1, 2, 3}, 1, 2);
             assertThat(file.toByteArray()).containsExactly(2, 3);
         }
@@ -43,20 +45,12 @@ class AsyncOutputTest {
 
     @Test
     void slow_output_delays_callers_for_a_small_share_of_the_time_and_loses_no_line() throws IOException {
-        Duration writeLatency = Duration.ofMillis(20);
         int lines = 100;
-        ByteArrayOutputStream slowFile = new ByteArrayOutputStream() {
-            @Override
-            public synchronized void write(byte[] bytes, int offset, int length) {
-                LockSupport.parkNanos(writeLatency.toNanos());
-                super.write(bytes, offset, length);
-            }
-        };
+        SlowFile slowFile = new SlowFile();
         long blockedNanos = 0;
-        try (AsyncOutput output = new AsyncOutput(
-                new LogOutput(() -> slowFile), Logging.newSerialExecutor("test-log-writer"), Duration.ofMillis(100))) {
+        try (AsyncOutput output = open(slowFile, Duration.ofMillis(100))) {
             for (int i = 0; i < lines; i++) {
-                while (slowFile.size() < i) {
+                while (slowFile.firstBytes.size() < i) {
                     LockSupport.parkNanos(1_000_000);
                 }
                 long start = System.nanoTime();
@@ -64,21 +58,57 @@ class AsyncOutputTest {
                 blockedNanos += System.nanoTime() - start;
             }
         }
-        assertThat(Duration.ofNanos(blockedNanos)).isLessThan(writeLatency.multipliedBy(lines / 2));
-        assertThat(slowFile.size()).as("closing waits for the last line").isEqualTo(lines);
+        assertThat(Duration.ofNanos(blockedNanos)).isLessThan(SlowFile.LATENCY.multipliedBy(lines / 2));
+        assertThat(slowFile.firstBytes).hasSize(lines);
+    }
+
+    @Test
+    void closing_writes_the_last_line_of_a_backlog_that_would_take_too_long() throws IOException {
+        SlowFile slowFile = new SlowFile();
+        try (AsyncOutput output = open(slowFile, Duration.ZERO)) {
+            for (int i = 0; i < 500; i++) {
+                output.write(new byte[1024]);
+            }
+            output.write(1);
+        }
+        assertThat(slowFile.firstBytes).endsWith(1);
     }
 
     @Test
     void stalled_output_blocks_no_caller_and_its_backlog_is_bounded() throws IOException {
         byte[] line = new byte[1024];
-        try (AsyncOutput output = new AsyncOutput(
-                new LogOutput(() -> file), Logging.newSerialExecutor("test-log-writer"), Duration.ofMillis(100))) {
+        try (AsyncOutput output = open(file, Duration.ofMillis(100))) {
             for (int i = 0; i < 2 * AsyncOutput.MAX_QUEUED_BYTES / line.length; i++) {
                 output.write(line);
             }
+            unblocked.complete(null);
+            while (file.size() < AsyncOutput.MAX_QUEUED_BYTES) {
+                LockSupport.parkNanos(1_000_000);
+            }
         }
-        unblocked.complete(null);
         closed.join();
         assertThat(file.size()).isEqualTo(AsyncOutput.MAX_QUEUED_BYTES);
+    }
+
+    private static AsyncOutput open(OutputStream destination, Duration maxWait) throws IOException {
+        return new AsyncOutput(new LogOutput(() -> destination), Logging.newSerialExecutor("test-log-writer"), maxWait);
+    }
+
+    /** Records the first byte of each line. */
+    private static final class SlowFile extends OutputStream {
+        static final Duration LATENCY = Duration.ofMillis(20);
+
+        final List<Integer> firstBytes = new CopyOnWriteArrayList<>();
+
+        @Override
+        public void write(byte[] bytes, int offset, int length) {
+            write(bytes[offset]);
+        }
+
+        @Override
+        public void write(int value) {
+            LockSupport.parkNanos(LATENCY.toNanos());
+            firstBytes.add(value);
+        }
     }
 }

@@ -192,6 +192,7 @@ class LoggingTest {
         }
         log.info("other");
         seconds.add(System.currentTimeMillis() / 1000);
+        context.stop(); // writes the lines that are still queued
 
         long counted = lines().stream().filter(line -> line.contains("flood")).count();
         if (seconds.get(0).equals(seconds.get(1))) {
