@@ -86,9 +86,11 @@ public final class Member {
             awaitNextAttempt();
         }
         try (Client client = new Client(endpoint())) {
+            CompletableFuture<Boolean> anySuccess = new CompletableFuture<>(); // also of an attempt that took too long
             while (true) {
                 try {
-                    request.apply(client).get(1, TimeUnit.SECONDS);
+                    var attempt = request.apply(client).thenRun(() -> anySuccess.complete(true));
+                    CompletableFuture.anyOf(anySuccess, attempt).get(1, TimeUnit.SECONDS);
                     return uptime();
                 } catch (ExecutionException | TimeoutException e) {
                     awaitNextAttempt();
