@@ -63,7 +63,7 @@ public final class HostApplication implements Callable<Boolean> {
         // The JIT compiler keeps a class loader alive while it compiles one of its methods.
         long deadline = System.nanoTime() + TIMEOUT.toNanos();
         while (!loader.refersTo(null) && System.nanoTime() - deadline < 0) {
-            Thread.sleep(POLL_INTERVAL);
+            LockSupport.parkNanos(POLL_INTERVAL.toNanos());
             System.gc();
         }
         if (!loader.refersTo(null)) {
@@ -194,7 +194,7 @@ public final class HostApplication implements Callable<Boolean> {
         long deadline = System.nanoTime() + TIMEOUT.toNanos();
         Usage after = Usage.now();
         while (after.exceeds(before) && System.nanoTime() - deadline < 0) {
-            Thread.sleep(POLL_INTERVAL);
+            LockSupport.parkNanos(POLL_INTERVAL.toNanos());
             after = Usage.now();
         }
         assertThat(after.exceeds(before)).as("%s grew to %s", before, after).isFalse();
