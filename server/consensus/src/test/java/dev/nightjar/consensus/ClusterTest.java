@@ -123,6 +123,7 @@ class ClusterTest {
         try (TestCluster cluster = new TestCluster(directory, 3)) {
             MemberId leader = cluster.awaitLeader();
             write(cluster, leader, "before");
+            cluster.awaitAgreement(1); // a member that does not know the leader yet would grant the PreVote
             long term = cluster.consensus(leader).status().term();
             List<MemberId> one = others(cluster, leader).subList(0, 1);
 

@@ -130,9 +130,15 @@ class DivergentMemberTest {
     void divergence_is_detected_by_the_compaction_hash_check() throws IOException {
         try (Cluster cluster = Cluster.start(ServerKind.NIGHTJAR, directory, 3, "--compact-hash-check-time=1s")) {
             int divergent = corruptFollower(cluster);
+            ApiClient healthy = cluster.api((divergent + 1) % 3);
+            healthy.compact(healthy.put("other", "value"));
+            // While only one of the others has its hash, there is no majority, and the alarm would name no member.
+            for (int other = 1; other <= 2; other++) {
+                var _ = cluster.server((divergent + other) % 3)
+                        .output()
+                        .await("finished scheduled compaction", TIMEOUT);
+            }
             cluster.server(divergent).start();
-            ApiClient leader = cluster.api(cluster.leader());
-            leader.compact(leader.put("other", "value"));
             assertCorruptAlarm(cluster, cluster.id(divergent));
         }
     }
