@@ -120,13 +120,15 @@ final class EverydayLoad implements AutoCloseable {
     private Window run(boolean restarting, LongPredicate continues) throws InterruptedException {
         Window current = new Window(restarting);
         window = current;
-        for (long elapsed = 0; continues.test(elapsed); elapsed += nextIntervalNanos()) {
+        // The first requests are a list, a put and a get, so that even a short window has one of each.
+        int[] firstKinds = {REQUESTS_PER_SECOND - 1, 0, PUTS_PER_SECOND};
+        int sent = 0;
+        for (long elapsed = 0; sent < firstKinds.length || continues.test(elapsed); elapsed += nextIntervalNanos()) {
             long due = current.startNanos + elapsed;
             Delays.waitUntil(due);
             await(() -> inFlight.get() < MAX_IN_FLIGHT, "no response");
             int member = random.nextInt(watchers.size());
-            // The first request is a list, so that even a short window has one.
-            int kind = elapsed == 0 ? REQUESTS_PER_SECOND - 1 : random.nextInt(REQUESTS_PER_SECOND);
+            int kind = sent < firstKinds.length ? firstKinds[sent++] : random.nextInt(REQUESTS_PER_SECOND);
             if (kind < PUTS_PER_SECOND) {
                 track(put(member, random.nextInt(keys), due), due, current, current.puts);
             } else if (kind < PUTS_PER_SECOND + GETS_PER_SECOND) {
