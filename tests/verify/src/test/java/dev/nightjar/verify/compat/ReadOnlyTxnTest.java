@@ -15,6 +15,7 @@ import dev.nightjar.api.etcdserverpb.RequestOp;
 import dev.nightjar.api.etcdserverpb.StatusRequest;
 import dev.nightjar.api.etcdserverpb.TxnRequest;
 import dev.nightjar.api.etcdserverpb.TxnResponse;
+import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.FreshServer;
 import dev.nightjar.verify.driver.OnEveryServer;
 import dev.nightjar.verify.driver.ServerKind;
@@ -120,7 +121,7 @@ class ReadOnlyTxnTest {
         assertThat(fresh.api().revision()).isEqualTo(2);
     }
 
-    /** With deadlines below two milliseconds only some calls complete; those that do must be correct. */
+    /** Most calls have a deadline below two milliseconds. Those that complete must be correct. */
     @Test
     void expired_reads_do_not_affect_other_requests() throws Exception {
         for (int i = 0; i < 100; i++) {
@@ -138,7 +139,9 @@ class ReadOnlyTxnTest {
                 outcomes.addAll(client.get());
             }
         }
-        assertThat(outcomes).hasSize(CLIENTS * CALLS_PER_CLIENT);
+        assertThat(outcomes)
+                .contains(expected(0), expected(49), expected(60), expected(1000))
+                .anyMatch(outcome -> outcome.startsWith("DEADLINE_EXCEEDED"));
         assertThat(fresh.api().put("k", "still here")).isEqualTo(102);
         TxnResponse last = fresh.api()
                 .kv()
@@ -150,7 +153,8 @@ class ReadOnlyTxnTest {
         List<String> outcomes = new ArrayList<>();
         for (int i = 0; i < CALLS_PER_CLIENT; i++) {
             long revision = List.of(0L, 49L, 60L, 1000L).get((client + i) % 4);
-            KVGrpc.KVBlockingStub kv = fresh.api().kv().withDeadlineAfter(i % 20 * 100L, TimeUnit.MICROSECONDS);
+            long timeoutMicros = i % 21 == 20 ? TimeUnit.SECONDS.toMicros(ApiClient.TIMEOUT_SECONDS) : i % 21 * 100L;
+            KVGrpc.KVBlockingStub kv = fresh.api().kv().withDeadlineAfter(timeoutMicros, TimeUnit.MICROSECONDS);
             String outcome = i % 5 == 0 ? range(kv, revision) : txn(kv, revision, i % 3 == 0);
             if (!outcome.startsWith("DEADLINE_EXCEEDED")) {
                 assertThat(outcome).isEqualTo(expected(revision));

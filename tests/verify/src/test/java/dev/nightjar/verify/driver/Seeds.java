@@ -16,7 +16,12 @@ public final class Seeds {
 
     /** Returns the seed from {@value #PROPERTY}, or 1, so that every build tests the same inputs. */
     public static long seed() {
-        return Long.getLong(PROPERTY, 1);
+        return seed(1);
+    }
+
+    /** Like {@link #seed()}, for a test whose seed selects what the gate should cover. */
+    public static long seed(long defaultSeed) {
+        return Long.getLong(PROPERTY, defaultSeed);
     }
 
     /** Returns a generator whose sequence is determined by {@code seed} and {@code stream}. */
@@ -26,7 +31,6 @@ public final class Seeds {
 
     /** Returns the command that reruns a test with this seed, for failure messages. */
     public static String replayCommand(Class<?> test, long seed) {
-        return "replay: JAVA_HOME=$(bash build-support/find-jdk) ./mvnw -pl tests/verify -am test -Dsurefire.failIfNoSpecifiedTests=false -Dtest=%s -D%s=%d"
-                .formatted(test.getSimpleName(), PROPERTY, seed);
+        return "replay: ./check --test %s -D%s=%d".formatted(test.getSimpleName(), PROPERTY, seed);
     }
 }

@@ -25,10 +25,10 @@ public final class HeapLeakDetector {
 
     private final List<Long> samples = new ArrayList<>();
 
-    /** Samples the live heap. Call between workloads, while the server is idle. */
+    /** Samples the live heap. Call between workloads, while the server is idle. Needs Nightjar. */
     public void sample(ServerUnderTest server) {
         server.trimMemory();
-        server.liveHeapBytes().ifPresent(this::addSample);
+        addSample(server.liveHeapBytes().orElseThrow());
         LOG.info(
                 "live heap {} KiB, {}",
                 samples.stream().map(bytes -> bytes >> 10).toList(),
@@ -39,13 +39,19 @@ public final class HeapLeakDetector {
         samples.add(bytes);
     }
 
-    /** Fails if every sample in the second half exceeds every sample in the first half by the tolerance. */
+    public boolean hasEnoughSamples() {
+        return samples.size() >= MIN_SAMPLES;
+    }
+
+    /**
+     * Fails if there are too few samples, or if every sample in the second half exceeds every sample in the first half by
+     * the tolerance.
+     */
     public void assertNoLeak() {
-        if (samples.size() >= MIN_SAMPLES) {
-            int half = samples.size() / 2;
-            assertThat(Collections.min(samples.subList(half, samples.size())))
-                    .as("live heap after each workload: %s", samples)
-                    .isLessThan(Collections.max(samples.subList(0, half)) + TOLERANCE_BYTES);
-        }
+        assertThat(samples).as("samples of the live heap").hasSizeGreaterThanOrEqualTo(MIN_SAMPLES);
+        int half = samples.size() / 2;
+        assertThat(Collections.min(samples.subList(half, samples.size())))
+                .as("live heap after each workload: %s", samples)
+                .isLessThan(Collections.max(samples.subList(0, half)) + TOLERANCE_BYTES);
     }
 }

@@ -24,6 +24,12 @@ class HeapLeakDetectorTest {
     }
 
     @Test
+    void too_few_samples_are_reported() {
+        addSamples(20, 20, 20);
+        assertThatThrownBy(detector::assertNoLeak).hasMessageContaining("samples of the live heap");
+    }
+
+    @Test
     void heap_that_keeps_growing_is_reported() {
         addSamples(20, 25, 30, 35, 40, 45);
         assertThatThrownBy(detector::assertNoLeak).hasMessageContaining("live heap after each workload");

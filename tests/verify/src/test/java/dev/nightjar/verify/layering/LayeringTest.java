@@ -54,7 +54,8 @@ class LayeringTest {
             "testkit",
             "ctl",
             "rpc",
-            "client");
+            "client",
+            "embedded");
 
     private static final JavaClasses ALL = new ClassFileImporter()
             .withImportOption(ImportOption.Predefined.DO_NOT_INCLUDE_TESTS)
@@ -307,7 +308,8 @@ class LayeringTest {
                         "dev.nightjar.wire..",
                         "dev.nightjar.consensus..",
                         "dev.nightjar.core..",
-                        "dev.nightjar.server..")
+                        "dev.nightjar.server..",
+                        "dev.nightjar.embedded..")
                 .and()
                 .doNotHaveSimpleName("ProfileHandler")
                 .should()

@@ -76,16 +76,15 @@ class WatchSlowReaderTest {
             create(call, 20);
             // Exceeds the server's in-memory cache of recent events.
             putValues(2000, 32_000);
-            long compacted = history.revision() - 10;
-            fresh.api().compact(compacted);
-            history.recordCompaction(compacted);
+            // Nightjar's grace period for lagging watchers ends after eight more compactions.
+            for (long compacted = history.revision() - 20; compacted <= history.revision() - 10; compacted++) {
+                fresh.api().compact(compacted);
+                history.recordCompaction(compacted);
+            }
             readAll(call);
         }
         fresh.kind().watchChecks().assertNoViolations(List.of(log), history);
-        assertThat(log.watches()).hasSize(20);
-        if (kind.isEtcd()) { // Nightjar cancels only watches that need more than ten seconds to catch up
-            assertThat(log.watches()).anyMatch(WatchLog::isCanceled);
-        }
+        assertThat(log.watches()).hasSize(20).anyMatch(WatchLog::isCanceled);
     }
 
     /** The responses total several gigabytes, so they are checked as they arrive instead of being recorded. */

@@ -20,7 +20,8 @@ import org.junit.jupiter.api.Test;
 class ClusterRoundsTest {
     private static final int ROUNDS_PER_CLUSTER = 5;
 
-    private static final int ROUNDS = Integer.getInteger("nightjar.rounds", 8);
+    /** By default, these rounds and a quarter as many with read replicas together inject each fault. */
+    private static final int ROUNDS = Integer.getInteger("nightjar.rounds", Math.ceilDiv(Fault.values().length * 4, 5));
 
     private final long firstSeed = Seeds.seed();
 
@@ -34,8 +35,9 @@ class ClusterRoundsTest {
 
     @Test
     void client_histories_on_read_replicas_are_consistent_under_random_faults() throws Exception {
-        long end = firstSeed + Math.max(1, ROUNDS / 4);
-        for (long seed = firstSeed; seed < end; seed = nextClusterSeed(seed)) {
+        long first = Seeds.seed(1 + ROUNDS);
+        long end = first + Math.ceilDiv(ROUNDS, 4);
+        for (long seed = first; seed < end; seed = nextClusterSeed(seed)) {
             runRounds(seed, Math.min(end, nextClusterSeed(seed)), 2);
         }
     }

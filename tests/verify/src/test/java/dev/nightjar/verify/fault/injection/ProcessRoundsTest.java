@@ -14,6 +14,7 @@ import dev.nightjar.verify.driver.Seeds;
 import dev.nightjar.verify.driver.ServerKind;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -46,7 +47,9 @@ class ProcessRoundsTest {
     private final ServerKind kind;
     private final Path directory = FreshServer.newDirectory();
     private final History history = new History();
-    private final long firstSeed = Seeds.seed();
+
+    /** By default, the rounds inject the faults that are signals, which {@link ClusterRoundsTest} can only simulate. */
+    private final long firstSeed = Seeds.seed(List.of(Fault.values()).indexOf(Fault.KILL));
 
     ProcessRoundsTest(ServerKind kind) throws IOException {
         this.kind = kind;

@@ -47,12 +47,14 @@ class RandomWatchTest {
      */
     private static final String MINUTES_PROPERTY = "nightjar.minutes";
 
+    private static final Duration DURATION = Duration.ofMinutes(Integer.getInteger(MINUTES_PROPERTY, 0));
+
     private static final int PHASES = 6;
     private static final int CLIENTS = 4;
     private static final int WATCHES_PER_CLIENT = 6;
 
-    /** Upper bound on the acknowledged writes between two random actions; a few hundred milliseconds of load. */
-    private static final int MAX_WRITES = 1_000;
+    /** Upper bound on the acknowledged writes between two random actions. */
+    private static final int MAX_WRITES = DURATION.isZero() ? 200 : 1_000;
 
     private static final Duration RESPONSE_TIMEOUT = Duration.ofSeconds(ApiClient.TIMEOUT_SECONDS);
 
@@ -74,18 +76,20 @@ class RandomWatchTest {
     void watch_guarantees_hold_under_random_load_and_restarts() throws InterruptedException {
         LOG.info("{}", Seeds.replayCommand(RandomWatchTest.class, seed));
         long startNanos = System.nanoTime();
-        long durationNanos =
-                Duration.ofMinutes(Integer.getInteger(MINUTES_PROPERTY, 0)).toNanos();
+        long durationNanos = DURATION.toNanos();
         HeapLeakDetector leakDetector = new HeapLeakDetector();
         try {
-            for (int round = 0; round == 0 || System.nanoTime() - startNanos < durationNanos; round++) {
-                boolean restarts = round == 0 || System.nanoTime() - startNanos < durationNanos / 2;
-                runRound(round, restarts);
-                if (!restarts) {
+            int round = 0;
+            do {
+                runRound(round++, true);
+            } while (System.nanoTime() - startNanos < durationNanos / 2);
+            if (fresh.kind().isNightjar()) {
+                while (!leakDetector.hasEnoughSamples() || System.nanoTime() - startNanos < durationNanos) {
+                    runRound(round++, false);
                     leakDetector.sample(fresh.server());
                 }
+                leakDetector.assertNoLeak();
             }
-            leakDetector.assertNoLeak();
         } catch (ExecutionException | AssertionError | RuntimeException e) {
             throw new AssertionError(Seeds.replayCommand(RandomWatchTest.class, seed), e);
         }
@@ -107,8 +111,9 @@ class RandomWatchTest {
             try {
                 List<Future<?>> running = new ArrayList<>();
                 clients.forEach(client -> running.add(threads.submit(client)));
-                for (int phase = 1; phase <= PHASES; phase++) {
-                    runPhase(witness, round * PHASES + phase, restarts && phase < PHASES);
+                // A round without restarts is short, so that there are many samples of the heap.
+                for (int phase = restarts ? 1 : PHASES; phase <= PHASES; phase++) {
+                    runPhase(witness, round * PHASES + phase, phase < PHASES);
                 }
                 long last = putEndMarker();
                 clients.forEach(client -> client.finish(last));

@@ -61,12 +61,13 @@ class RandomCallsTest {
                 Duration.ofMinutes(Integer.getInteger(MINUTES_PROPERTY, 0)).toNanos();
         HeapLeakDetector leakDetector = new HeapLeakDetector();
         try {
-            for (int round = 0; round < MIN_ROUNDS || System.nanoTime() - startNanos < durationNanos; round++) {
-                boolean restarts = round < MIN_ROUNDS || System.nanoTime() - startNanos < durationNanos / 2;
-                runRound(round, restarts);
-                if (!restarts) {
-                    leakDetector.sample(fresh.server());
-                }
+            int round = 0;
+            while (round < MIN_ROUNDS || System.nanoTime() - startNanos < durationNanos / 2) {
+                runRound(round++, true);
+            }
+            while (!leakDetector.hasEnoughSamples() || System.nanoTime() - startNanos < durationNanos) {
+                runRound(round++, false);
+                leakDetector.sample(fresh.server());
             }
             leakDetector.assertNoLeak();
             assertNoErrorsLogged();
