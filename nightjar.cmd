@@ -26,6 +26,7 @@ popd
 if not "%result%"=="0" exit /b 1
 set /p current=<"%build%\current"
 
+if "%~1"=="build" exit /b 0
 if "%~1"=="ctl" goto client
 if "%~1"=="snapshot" goto subcommand
 if "%~1"=="help" goto subcommand
@@ -123,8 +124,8 @@ for /f "delims=" %%f in ('xcopy %* /d /l /y /exclude:.build\windows\excluded') d
 exit /b 0
 
 :maven
-echo nightjar: building; this takes a few minutes 1>&2
+echo nightjar: building; this takes about a minute 1>&2
 setlocal
 set "JAVA_HOME=%jdk%"
-call .\mvnw.cmd -B -Dmaven.test.skip=true -Dspotless.skip=true -Dcheckstyle.skip=true -Dmaven.javadoc.skip=true %* 1>&2
+call .\mvnw.cmd -B --threads 1C -Dmaven.test.skip=true -Dmaven.javadoc.skip=true %* 1>&2
 exit /b %errorlevel%

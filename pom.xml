@@ -41,8 +41,6 @@
   </modules>
 
   <properties>
-    <!-- Pass -Dspotless.goal=apply to reformat the sources instead of failing the build. -->
-    <spotless.goal>check</spotless.goal>
     <maven.compiler.release>25</maven.compiler.release>
     <maven.compiler.testRelease>25</maven.compiler.testRelease>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
@@ -84,17 +82,19 @@
     <jazzer.version>0.30.0</jazzer.version>
 
     <!-- Static analysis -->
-    <maven.javadoc.failOnWarnings>true</maven.javadoc.failOnWarnings>
     <errorprone.version>2.52.0</errorprone.version>
     <nullaway.version>0.14.3</nullaway.version>
     <palantir.version>2.103.0</palantir.version>
     <checkstyle.version>13.5.0</checkstyle.version>
-
-    <!-- Excluded by default: comparisons with an installed etcdctl. Run them with
-         -Dnightjar.excludedTags=none -Dtest=… -->
-    <nightjar.excludedTags>etcdctl</nightjar.excludedTags>
-
     <errorprone.args>-XepDisableWarningsInGeneratedCode -XepExcludedPaths:.*/generated-sources/.* -Xep:ArrayRecordComponent:OFF -Xep:MissingSummary:OFF -Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=true -XepOpt:NullAway:CustomInitializerAnnotations=org.openjdk.jmh.annotations.Setup -XepOpt:NullAway:ExcludedFieldAnnotations=org.openjdk.jmh.annotations.Param</errorprone.args>
+
+    <!-- Tags select the tiers; see CONTRIBUTING.md. The second property is for the command line. -->
+    <nightjar.tier.excludedTags>soak</nightjar.tier.excludedTags>
+    <nightjar.excludedTags/>
+    <nightjar.quick>false</nightjar.quick>
+
+    <!-- The phase for tests that need the published jars. -->
+    <nightjar.packaged.phase>integration-test</nightjar.packaged.phase>
     <nightjar.test.args>--enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow</nightjar.test.args>
 
     <!-- Most test JVMs exit before the optimizing compiler has paid for its CPU time. Turning it off also shrinks the
@@ -151,6 +151,14 @@
         <groupId>dev.nightjar</groupId>
         <artifactId>nightjar-wire</artifactId>
         <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <!-- Makes every test class of a module fail if it leaks a buffer. -->
+        <groupId>dev.nightjar</groupId>
+        <artifactId>nightjar-wire</artifactId>
+        <version>${project.version}</version>
+        <type>test-jar</type>
+        <scope>test</scope>
       </dependency>
       <dependency>
         <groupId>dev.nightjar</groupId>
@@ -361,27 +369,7 @@
           <version>3.15.0</version>
           <configuration>
             <parameters>true</parameters>
-            <showWarnings>true</showWarnings>
-            <compilerArgs>
-              <arg>-Xlint:all,-processing,-serial,-requires-automatic,-classfile</arg>
-              <arg>-Werror</arg>
-              <arg>-XDcompilePolicy=simple</arg>
-              <arg>-XDaddTypeAnnotationsToSymbol=true</arg>
-              <arg>--should-stop=ifError=FLOW</arg>
-              <arg>-Xplugin:ErrorProne ${errorprone.args}</arg>
-            </compilerArgs>
-            <annotationProcessorPaths>
-              <path>
-                <groupId>com.google.errorprone</groupId>
-                <artifactId>error_prone_core</artifactId>
-                <version>${errorprone.version}</version>
-              </path>
-              <path>
-                <groupId>com.uber.nullaway</groupId>
-                <artifactId>nullaway</artifactId>
-                <version>${nullaway.version}</version>
-              </path>
-            </annotationProcessorPaths>
+            <showWarnings>false</showWarnings>
           </configuration>
         </plugin>
         <plugin>
@@ -392,10 +380,14 @@
             <argLine>${nightjar.test.args} ${nightjar.test.jit}</argLine>
             <runOrder>alphabetical</runOrder>
             <trimStackTrace>false</trimStackTrace>
-            <excludedGroups>${nightjar.excludedTags}</excludedGroups>
+            <redirectTestOutputToFile>true</redirectTestOutputToFile>
+            <excludedGroups>${nightjar.tier.excludedTags},${nightjar.excludedTags}</excludedGroups>
             <systemPropertyVariables>
               <junit.jupiter.execution.timeout.default>600 s</junit.jupiter.execution.timeout.default>
               <junit.jupiter.execution.timeout.threaddump.enabled>true</junit.jupiter.execution.timeout.threaddump.enabled>
+              <nightjar.quick>${nightjar.quick}</nightjar.quick>
+              <!-- A leak report shows only the allocation, because a stack trace for every access is slow. -->
+              <io.netty.leakDetection.targetRecords>0</io.netty.leakDetection.targetRecords>
             </systemPropertyVariables>
           </configuration>
         </plugin>
@@ -520,6 +512,27 @@
             <skipAttach>true</skipAttach>
           </configuration>
         </plugin>
+        <plugin>
+          <groupId>com.diffplug.spotless</groupId>
+          <artifactId>spotless-maven-plugin</artifactId>
+          <version>3.11.0</version>
+          <configuration>
+            <java>
+              <includes>
+                <include>src/main/java/**/*.java</include>
+                <include>src/test/java/**/*.java</include>
+              </includes>
+              <palantirJavaFormat>
+                <version>${palantir.version}</version>
+              </palantirJavaFormat>
+              <removeUnusedImports/>
+              <licenseHeader>
+                <file>${maven.multiModuleProjectDirectory}/build-support/header.txt</file>
+                <delimiter>(package|import|module) </delimiter>
+              </licenseHeader>
+            </java>
+          </configuration>
+        </plugin>
       </plugins>
     </pluginManagement>
     <plugins>
@@ -544,89 +557,23 @@
           </execution>
         </executions>
       </plugin>
-      <plugin>
-        <groupId>com.diffplug.spotless</groupId>
-        <artifactId>spotless-maven-plugin</artifactId>
-        <version>3.11.0</version>
-        <configuration>
-          <java>
-            <includes>
-              <include>src/main/java/**/*.java</include>
-              <include>src/test/java/**/*.java</include>
-            </includes>
-            <palantirJavaFormat>
-              <version>${palantir.version}</version>
-            </palantirJavaFormat>
-            <removeUnusedImports/>
-            <licenseHeader>
-              <file>${maven.multiModuleProjectDirectory}/build-support/header.txt</file>
-              <delimiter>(package|import|module) </delimiter>
-            </licenseHeader>
-          </java>
-        </configuration>
-        <executions>
-          <execution>
-            <phase>process-sources</phase>
-            <goals>
-              <goal>${spotless.goal}</goal>
-            </goals>
-          </execution>
-        </executions>
-      </plugin>
-      <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-checkstyle-plugin</artifactId>
-        <version>3.6.0</version>
-        <configuration>
-          <configLocation>${maven.multiModuleProjectDirectory}/build-support/checkstyle.xml</configLocation>
-          <includeTestSourceDirectory>true</includeTestSourceDirectory>
-          <!-- A resource directory can be the repository root, in which other modules are being built. -->
-          <includeResources>false</includeResources>
-          <sourceDirectories>
-            <sourceDirectory>src/main/java</sourceDirectory>
-          </sourceDirectories>
-          <testSourceDirectories>
-            <testSourceDirectory>src/test/java</testSourceDirectory>
-          </testSourceDirectories>
-          <violationSeverity>warning</violationSeverity>
-          <consoleOutput>true</consoleOutput>
-        </configuration>
-        <dependencies>
-          <dependency>
-            <groupId>com.puppycrawl.tools</groupId>
-            <artifactId>checkstyle</artifactId>
-            <version>${checkstyle.version}</version>
-          </dependency>
-        </dependencies>
-        <executions>
-          <execution>
-            <phase>process-test-classes</phase>
-            <goals>
-              <goal>check</goal>
-            </goals>
-          </execution>
-        </executions>
-      </plugin>
     </plugins>
   </build>
 
   <profiles>
     <profile>
-      <!-- The quick tier of ./check: skips tests tagged "full", and most of the verify module. -->
+      <!-- The quick tier of ./check. -->
       <id>quick</id>
       <properties>
-        <nightjar.excludedTags>etcdctl,full</nightjar.excludedTags>
+        <nightjar.tier.excludedTags>soak,full</nightjar.tier.excludedTags>
+        <nightjar.quick>true</nightjar.quick>
       </properties>
     </profile>
     <profile>
-      <!-- Error Prone and the formatter use javac's internals, and each JDK adds warnings. They run only on JDK 25. -->
-      <id>later-jdk</id>
-      <activation>
-        <jdk>[26,)</jdk>
-      </activation>
+      <!-- Static analysis. Needs JDK 25: Error Prone and the formatter use javac's internals, and each JDK adds warnings. -->
+      <id>lint</id>
       <properties>
-        <spotless.skip>true</spotless.skip>
-        <maven.javadoc.failOnWarnings>false</maven.javadoc.failOnWarnings>
+        <maven.javadoc.failOnWarnings>true</maven.javadoc.failOnWarnings>
       </properties>
       <build>
         <pluginManagement>
@@ -635,13 +582,114 @@
               <groupId>org.apache.maven.plugins</groupId>
               <artifactId>maven-compiler-plugin</artifactId>
               <configuration>
-                <compilerArgs combine.self="override">
-                  <arg>-Xlint:none</arg>
+                <showWarnings>true</showWarnings>
+                <compilerArgs>
+                  <arg>-Xlint:all,-processing,-serial,-requires-automatic,-classfile</arg>
+                  <arg>-Werror</arg>
+                  <arg>-XDcompilePolicy=simple</arg>
+                  <arg>-XDaddTypeAnnotationsToSymbol=true</arg>
+                  <arg>--should-stop=ifError=FLOW</arg>
+                  <arg>-Xplugin:ErrorProne ${errorprone.args}</arg>
                 </compilerArgs>
+                <annotationProcessorPaths>
+                  <path>
+                    <groupId>com.google.errorprone</groupId>
+                    <artifactId>error_prone_core</artifactId>
+                    <version>${errorprone.version}</version>
+                  </path>
+                  <path>
+                    <groupId>com.uber.nullaway</groupId>
+                    <artifactId>nullaway</artifactId>
+                    <version>${nullaway.version}</version>
+                  </path>
+                </annotationProcessorPaths>
               </configuration>
             </plugin>
           </plugins>
         </pluginManagement>
+        <plugins>
+          <plugin>
+            <groupId>com.diffplug.spotless</groupId>
+            <artifactId>spotless-maven-plugin</artifactId>
+            <executions>
+              <execution>
+                <phase>process-sources</phase>
+                <goals>
+                  <goal>check</goal>
+                </goals>
+              </execution>
+            </executions>
+          </plugin>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-checkstyle-plugin</artifactId>
+            <version>3.6.0</version>
+            <configuration>
+              <configLocation>${maven.multiModuleProjectDirectory}/build-support/checkstyle.xml</configLocation>
+              <includeTestSourceDirectory>true</includeTestSourceDirectory>
+              <!-- A resource directory can be the repository root, in which other modules are being built. -->
+              <includeResources>false</includeResources>
+              <sourceDirectories>
+                <sourceDirectory>src/main/java</sourceDirectory>
+              </sourceDirectories>
+              <testSourceDirectories>
+                <testSourceDirectory>src/test/java</testSourceDirectory>
+              </testSourceDirectories>
+              <violationSeverity>warning</violationSeverity>
+              <consoleOutput>true</consoleOutput>
+            </configuration>
+            <dependencies>
+              <dependency>
+                <groupId>com.puppycrawl.tools</groupId>
+                <artifactId>checkstyle</artifactId>
+                <version>${checkstyle.version}</version>
+              </dependency>
+            </dependencies>
+            <executions>
+              <execution>
+                <phase>process-test-classes</phase>
+                <goals>
+                  <goal>check</goal>
+                </goals>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+    <profile>
+      <!-- Maven downloads a plugin even to skip it, unless it is bound to no phase. -->
+      <id>no-tests</id>
+      <activation>
+        <property>
+          <name>maven.test.skip</name>
+          <value>true</value>
+        </property>
+      </activation>
+      <properties>
+        <nightjar.packaged.phase>none</nightjar.packaged.phase>
+      </properties>
+      <build>
+        <plugins>
+          <plugin>
+            <artifactId>maven-compiler-plugin</artifactId>
+            <executions>
+              <execution>
+                <id>default-testCompile</id>
+                <phase>none</phase>
+              </execution>
+            </executions>
+          </plugin>
+          <plugin>
+            <artifactId>maven-surefire-plugin</artifactId>
+            <executions>
+              <execution>
+                <id>default-test</id>
+                <phase>none</phase>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
       </build>
     </profile>
   </profiles>

@@ -15,9 +15,9 @@ jar_is_current() {
 build_jar() {
   local log=$root/bench/target/build.log
   mkdir -p "${log%/*}"
-  printf 'bench: building; this takes a few minutes (log: %s)\n' "$log" >&2
-  if ! (cd "$root" && JAVA_HOME=$jdk ./mvnw -B -Pdist -Dmaven.test.skip=true -Dspotless.skip=true \
-    -Dcheckstyle.skip=true -Dmaven.javadoc.skip=true -pl bench -am package) >"$log" 2>&1 </dev/null; then
+  printf 'bench: building; this takes about a minute (log: %s)\n' "$log" >&2
+  if ! (cd "$root" && JAVA_HOME=$jdk ./mvnw -B --threads 1C -Pdist -Dmaven.test.skip=true \
+    -Dmaven.javadoc.skip=true -pl bench -am package) >"$log" 2>&1 </dev/null; then
     rm -f "$jar"
     printf 'bench: the build failed:\n' >&2
     grep -m 20 '^\[ERROR\] ' "$log" >&2 || tail -n 20 "$log" >&2

@@ -33,6 +33,8 @@ jobs:
           java-version: 25
           cache: maven
 
+      - run: ./check --lint
+
       - run: ./check
 
       - name: Upload the test reports and server logs
@@ -41,6 +43,7 @@ jobs:
         with:
           name: test-reports-${{ matrix.os }}
           path: |
+            target/check.log
             **/target/surefire-reports
             tests/verify/target/servers/**/*.log
           retention-days: 14

@@ -40,6 +40,7 @@ jobs:
         with:
           name: soak-reports
           path: |
+            target/check.log
             **/target/surefire-reports
             tests/verify/target/servers/**/*.log
             tests/verify/target/fuzz

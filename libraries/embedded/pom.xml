@@ -37,6 +37,11 @@
       <artifactId>awaitility</artifactId>
       <scope>test</scope>
     </dependency>
+    <dependency>
+      <groupId>dev.nightjar</groupId>
+      <artifactId>nightjar-wire</artifactId>
+      <type>test-jar</type>
+    </dependency>
   </dependencies>
 
   <build>

@@ -84,7 +84,7 @@
           <execution>
             <!-- Runs the tests as a user would: against the published jars, without JVM flags. -->
             <id>default-test</id>
-            <phase>integration-test</phase>
+            <phase>${nightjar.packaged.phase}</phase>
             <configuration>
               <argLine combine.self="override"/>
               <classesDirectory>${project.build.directory}/${project.build.finalName}.jar</classesDirectory>

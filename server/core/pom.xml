@@ -49,4 +49,13 @@
       <scope>test</scope>
     </dependency>
   </dependencies>
+  <profiles>
+    <profile>
+      <!-- The tests that need the optimizing compiler are tagged "full". -->
+      <id>quick</id>
+      <properties>
+        <nightjar.test.jit>-XX:TieredStopAtLevel=1</nightjar.test.jit>
+      </properties>
+    </profile>
+  </profiles>
 </project>

@@ -130,6 +130,11 @@
       <type>test-jar</type>
       <scope>test</scope>
     </dependency>
+    <dependency>
+      <groupId>dev.nightjar</groupId>
+      <artifactId>nightjar-wire</artifactId>
+      <type>test-jar</type>
+    </dependency>
   </dependencies>
 
   <build>
@@ -173,18 +178,6 @@
             </exclusions>
           </dependency>
         </dependencies>
-      </plugin>
-      <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-surefire-plugin</artifactId>
-        <configuration>
-          <systemPropertyVariables>
-            <!-- BufferLeakCheck turns detection on, and must not see the buffers of other test classes. -->
-            <io.netty.leakDetection.level>disabled</io.netty.leakDetection.level>
-            <!-- Records only the allocation, because a stack trace for every access is slow. -->
-            <io.netty.leakDetection.targetRecords>0</io.netty.leakDetection.targetRecords>
-          </systemPropertyVariables>
-        </configuration>
       </plugin>
     </plugins>
   </build>

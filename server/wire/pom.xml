@@ -113,13 +113,23 @@
     <plugins>
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-surefire-plugin</artifactId>
-        <configuration>
-          <systemPropertyVariables>
-            <!-- Tracks every buffer, so that a leak fails the tests. -->
-            <io.netty.leakDetection.level>paranoid</io.netty.leakDetection.level>
-          </systemPropertyVariables>
-        </configuration>
+        <artifactId>maven-jar-plugin</artifactId>
+        <executions>
+          <execution>
+            <goals>
+              <goal>test-jar</goal>
+            </goals>
+            <configuration>
+              <includes>
+                <include>**/LeakCheck.class</include>
+                <include>META-INF/services/*</include>
+                <include>junit-platform.properties</include>
+              </includes>
+              <!-- Maven resolves test dependencies even if it skips the tests. -->
+              <skip>false</skip>
+            </configuration>
+          </execution>
+        </executions>
       </plugin>
     </plugins>
   </build>

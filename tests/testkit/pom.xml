@@ -34,5 +34,10 @@
       <artifactId>awaitility</artifactId>
       <scope>test</scope>
     </dependency>
+    <dependency>
+      <groupId>dev.nightjar</groupId>
+      <artifactId>nightjar-wire</artifactId>
+      <type>test-jar</type>
+    </dependency>
   </dependencies>
 </project>

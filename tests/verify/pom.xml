@@ -104,6 +104,11 @@
       <artifactId>awaitility</artifactId>
       <scope>test</scope>
     </dependency>
+    <dependency>
+      <groupId>dev.nightjar</groupId>
+      <artifactId>nightjar-wire</artifactId>
+      <type>test-jar</type>
+    </dependency>
   </dependencies>
 
   <build>
@@ -123,7 +128,7 @@
           <execution>
             <id>default-test</id>
             <configuration>
-              <excludedGroups>${nightjar.excludedTags},packaged</excludedGroups>
+              <excludedGroups>${nightjar.tier.excludedTags},${nightjar.excludedTags},packaged</excludedGroups>
             </configuration>
           </execution>
         </executions>
@@ -162,7 +167,7 @@
             <executions>
               <execution>
                 <id>packaged</id>
-                <phase>integration-test</phase>
+                <phase>${nightjar.packaged.phase}</phase>
                 <goals>
                   <goal>test</goal>
                 </goals>
@@ -184,13 +189,14 @@
             <groupId>org.apache.maven.plugins</groupId>
             <artifactId>maven-surefire-plugin</artifactId>
             <configuration>
+              <forkCount>2</forkCount>
+              <argLine>${nightjar.test.args} ${nightjar.test.jit}</argLine>
               <includes>
                 <include>dev/nightjar/verify/SmokeTest.java</include>
                 <include>dev/nightjar/verify/check/*Test.java</include>
                 <include>dev/nightjar/verify/layering/*Test.java</include>
                 <include>dev/nightjar/verify/recipes/*Test.java</include>
                 <include>dev/nightjar/verify/store/*Test.java</include>
-                <include>dev/nightjar/verify/subscribe/SubscribeModelTest.java</include>
               </includes>
             </configuration>
           </plugin>
@@ -245,7 +251,7 @@
                 <configuration>
                   <forkCount>${nightjar.verify.forks}</forkCount>
                   <argLine>${nightjar.test.args} ${nightjar.test.jit}</argLine>
-                  <excludedGroups>${nightjar.excludedTags},timing</excludedGroups>
+                  <excludedGroups>${nightjar.tier.excludedTags},${nightjar.excludedTags},timing</excludedGroups>
                   <systemPropertyVariables>
                     <nightjar.verify.java.options>${nightjar.test.jit}</nightjar.verify.java.options>
                   </systemPropertyVariables>

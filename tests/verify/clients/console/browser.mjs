@@ -21,7 +21,9 @@ const { chromium } = createRequire(import.meta.url)('playwright-core');
 /** Only has to detect hangs, also on a loaded machine. */
 const TIMEOUT_MILLIS = 60_000;
 const MAX_TXN_OPS = 128;
-const BROWSERS = ['chromium', 'chromium-browser', 'google-chrome'];
+
+/** The headless shell needs a third less CPU time. */
+const BROWSERS = ['chromium-headless-shell', 'chromium', 'chromium-browser', 'google-chrome'];
 
 /** The server's URL, without a trailing slash. */
 export const origin = `http://${process.argv[2]}`;

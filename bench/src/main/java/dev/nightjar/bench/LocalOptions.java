@@ -59,7 +59,7 @@ final class LocalOptions {
 
     private static Path buildNightjar(Path sourceTree) throws IOException, InterruptedException {
         Path script = sourceTree.resolve("nightjar").toAbsolutePath();
-        execute(sourceTree, script.toString(), "--help"); // builds the jar and the AOT cache if they are stale
+        execute(sourceTree, script.toString(), "build"); // includes the AOT cache
         return script;
     }
 

@@ -23,6 +23,7 @@ import java.nio.file.Path;
 import java.util.Map;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.springframework.boot.actuate.health.HealthIndicator;
@@ -37,6 +38,7 @@ import org.springframework.cloud.client.discovery.ReactiveDiscoveryClient;
 import org.springframework.context.ApplicationContext;
 
 @NightjarTest(resetBeforeEach = true)
+@Tag("full")
 class AutoConfigurationTest {
     private static void awaitHealth(ApplicationContext context, String status) {
         HealthIndicator indicator = context.getBean("nightjarHealthIndicator", HealthIndicator.class);

@@ -10,6 +10,7 @@ import dev.nightjar.common.fs.testing.AlsoWithWindowsRules;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -33,6 +34,7 @@ class CatchUpTest {
     }
 
     @Test
+    @Tag("full")
     void snapshot_download_resumes_after_a_disconnect_and_a_restart() throws Exception {
         try (TestCluster cluster = TestCluster.withoutElectionTimeout(directory, 3)) {
             Consensus leader = cluster.consensus(cluster.awaitLeader());
@@ -60,6 +62,7 @@ class CatchUpTest {
     }
 
     @Test
+    @Tag("full")
     void follower_with_a_blocked_apply_thread_bounds_its_backlog() throws Exception {
         try (TestCluster cluster = TestCluster.withoutElectionTimeout(directory, 3)) {
             Consensus leader = cluster.consensus(cluster.awaitLeader());

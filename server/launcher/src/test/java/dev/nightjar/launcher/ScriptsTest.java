@@ -5,6 +5,7 @@
 package dev.nightjar.launcher;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import dev.nightjar.server.config.Version;
 import java.io.File;
@@ -13,11 +14,16 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.nio.file.attribute.FileTime;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -28,10 +34,22 @@ import org.junit.jupiter.params.provider.ValueSource;
 class ScriptsTest {
     private static final Path ROOT = Path.of("../..").toAbsolutePath().normalize();
 
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
+
+    /** Builds the jar of the module after {@code -pl}, once that has a file {@code unblocked}. */
+    private static final String BLOCKING_MAVEN = """
+            while [ "$1" != -pl ]; do shift; done
+            mkdir -p "$2/target/dist"
+            echo $$ >pid && mv pid "$2"
+            until [ -e "$2/unblocked" ]; do sleep 0.05; done
+            touch "$2/target/dist/nightjar-${2#*/}.jar"
+            """;
+
     @TempDir
     Path directory;
 
     private final Map<String, String> environment = new HashMap<>();
+    private final List<Process> processes = new ArrayList<>();
 
     /** Sets a PATH without {@code java}, and turns the download off. */
     @BeforeEach
@@ -168,6 +186,7 @@ class ScriptsTest {
         Path home = checkout();
         Path build = Files.createDirectories(home.resolve(".build/1"));
         Files.createSymbolicLink(home.resolve(".build/current"), Path.of("1"));
+        Files.createFile(build.resolve("server.jar"));
         Files.createFile(build.resolve("complete"));
         String release = directory.resolve("jdk/release").toString();
         String sum = run(List.of("sh", "-c", "cksum <" + release)).split(" ", 2)[0];
@@ -218,6 +237,102 @@ class ScriptsTest {
     }
 
     @Test
+    void server_starts_before_ctl_is_built_and_its_exit_ends_that_build() throws Exception {
+        String script = scriptWithMaven(BLOCKING_MAVEN);
+        unblock("server/launcher");
+
+        Process server = start(List.of(script, "--name=a"));
+        awaitFile("served");
+        ProcessHandle maven = awaitBlockedMaven("tools/ctl");
+        server.destroyForcibly();
+
+        assertThat(maven.onExit()).succeedsWithin(TIMEOUT);
+        unblock("tools/ctl");
+        assertThat(run(List.of(script, "ctl", "get", "key"))).endsWith("Ctl get key\n");
+    }
+
+    @Test
+    void ctl_waits_for_the_build_beside_the_server_but_not_for_the_aot_caches() throws Exception {
+        String script = scriptWithMaven(BLOCKING_MAVEN);
+        Files.writeString(directory.resolve("home/build-support/train"), "train() { touch training; sleep 600; }");
+        unblock("server/launcher");
+        var _ = start(List.of("sh", "-c", "cd \"${0%/*}\" && exec \"$0\"", script));
+        var _ = awaitBlockedMaven("tools/ctl");
+
+        Process ctl = start(List.of(script, "ctl", "version"));
+        unblock("tools/ctl");
+
+        assertThat(outputOf(ctl)).endsWith("Ctl version\n");
+        awaitFile("training");
+    }
+
+    @Test
+    void build_creates_both_jars_and_the_aot_caches_once() throws Exception {
+        String script = scriptWithMaven(BLOCKING_MAVEN);
+        Files.writeString(
+                directory.resolve("home/build-support/train"),
+                "train() { ls \"$jars\"/{server,ctl}.jar; touch \"$server_aot_cache\"; }");
+        unblock("server/launcher");
+        unblock("tools/ctl");
+
+        assertThat(run(List.of(script, "build"))).containsSubsequence("server.jar", "ctl.jar", "AOT caches");
+        assertThat(run(List.of(script, "build"))).isEmpty();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"TERM", "KILL"})
+    void interrupted_build_ends_and_can_be_repeated(String signal) throws Exception {
+        String script = scriptWithMaven(BLOCKING_MAVEN);
+        Process first = start(List.of(script, "ctl", "version"));
+        var _ = awaitBlockedMaven("tools/ctl");
+        List<ProcessHandle> descendants = first.descendants().toList();
+
+        var _ = run(List.of("sh", "-c", "kill -" + signal + " " + first.pid()));
+
+        assertThat(descendants)
+                .isNotEmpty()
+                .allSatisfy(process -> assertThat(process.onExit()).succeedsWithin(TIMEOUT));
+        unblock("tools/ctl");
+        assertThat(run(List.of(script, "ctl", "version"))).endsWith("Ctl version\n");
+    }
+
+    @Test
+    void both_jars_are_built_although_a_source_changes_between_them() throws Exception {
+        String script = scriptWithMaven(BLOCKING_MAVEN);
+        unblock("tools/ctl");
+        Process help = start(List.of(script, "help", "ctl"));
+        var _ = awaitBlockedMaven("server/launcher");
+
+        Files.setLastModifiedTime(directory.resolve("home/pom.xml"), FileTime.from(Instant.now()));
+        unblock("server/launcher");
+
+        assertThat(outputOf(help)).endsWith("Ctl help\n");
+        assertThat(directory.resolve("home/.build/current/server.jar")).exists();
+        assertThat(directory.resolve("home/.build/current/ctl.jar")).exists();
+    }
+
+    private void unblock(String module) throws IOException {
+        Files.createFile(
+                Files.createDirectories(directory.resolve("home/" + module)).resolve("unblocked"));
+    }
+
+    private ProcessHandle awaitBlockedMaven(String module) throws IOException {
+        String pid = Files.readString(awaitFile(module + "/pid")).strip();
+        return ProcessHandle.of(Long.parseLong(pid)).orElseThrow();
+    }
+
+    private Path awaitFile(String name) {
+        Path file = directory.resolve("home/" + name);
+        await().atMost(TIMEOUT).until(() -> Files.exists(file));
+        return file;
+    }
+
+    @AfterEach
+    void stopProcesses() {
+        processes.forEach(Process::destroyForcibly);
+    }
+
+    @Test
     void help_for_install_needs_no_jdk() throws Exception {
         assertThat(run(List.of("bash", "./nightjar", "install", "--help"))).contains("local Maven repository");
     }
@@ -235,6 +350,7 @@ class ScriptsTest {
                 "nightjar",
                 "pom.xml",
                 "build-support/find-jdk",
+                "build-support/jobs",
                 "packaging/tree/lib/launch.sh",
                 "packaging/tree/lib/memory.sh")) {
             Files.createDirectories(home.resolve(file).getParent());
@@ -243,11 +359,15 @@ class ScriptsTest {
         return home;
     }
 
-    /** Returns the script of a checkout whose {@code mvnw} runs the given shell commands. */
+    /** Returns the script of a checkout whose {@code mvnw} runs the given shell commands, and whose server idles. */
     private String scriptWithMaven(String commands) throws IOException {
         environment.put("PATH", "/usr/bin:/bin");
         environment.put("JAVA_HOME", jdk("jdk", "25").toString());
         Path home = checkout();
+        Files.writeString(
+                directory.resolve("jdk/bin/java"),
+                "#!/bin/sh\ncase $* in *.Ctl*) echo \"$@\" ;; *) touch '%s/served'; exec sleep 600 ;; esac\n"
+                        .formatted(home));
         Files.setPosixFilePermissions(
                 Files.writeString(home.resolve("mvnw"), "#!/bin/sh\n" + commands),
                 PosixFilePermissions.fromString("rwxr-xr-x"));
@@ -277,13 +397,21 @@ class ScriptsTest {
     }
 
     private String run(List<String> command) throws Exception {
+        return outputOf(start(command));
+    }
+
+    private Process start(List<String> command) throws IOException {
         ProcessBuilder builder = new ProcessBuilder(command)
                 .directory(ROOT.toFile())
                 .redirectErrorStream(true)
                 .redirectInput(new File("/dev/null"));
         builder.environment().clear();
         builder.environment().putAll(environment);
-        Process process = builder.start();
+        processes.add(builder.start());
+        return processes.getLast();
+    }
+
+    private static String outputOf(Process process) throws Exception {
         String output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
         assertThat(process.waitFor(60, TimeUnit.SECONDS)).isTrue();
         assertThat(process.exitValue()).as(output).isZero();

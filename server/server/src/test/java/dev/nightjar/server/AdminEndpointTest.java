@@ -37,6 +37,7 @@ import java.util.Map;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -157,6 +158,7 @@ final class AdminEndpointTest {
     }
 
     @Test
+    @Tag("full")
     void listing_of_long_keys_fits_the_default_message_size_of_grpc() throws Exception {
         int count = 5000;
         ByteString key = ByteString.copyFromUtf8("k".repeat(600));

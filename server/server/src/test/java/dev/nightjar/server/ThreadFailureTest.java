@@ -33,6 +33,7 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -120,6 +121,7 @@ class ThreadFailureTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"nodeimpl", "readonlyservice", "fsmcaller"})
+    @Tag("full")
     void death_of_a_jraft_thread_stops_the_server(String queue) throws Exception {
         Thread.getAllStackTraces().keySet().stream()
                 .filter(thread -> thread.getName().contains(queue + "-disruptor"))

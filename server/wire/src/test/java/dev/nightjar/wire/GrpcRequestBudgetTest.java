@@ -9,7 +9,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.nightjar.wire.server.TestServer;
 import dev.nightjar.wire.testing.Bytes;
 import dev.nightjar.wire.testing.H2Client;
-import dev.nightjar.wire.testing.LeakCheck;
 import dev.nightjar.wire.testing.Limits;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -19,10 +18,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.zip.GZIPOutputStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Tests how gRPC calls charge the {@link RequestBudget}. */
-@ExtendWith(LeakCheck.class)
 class GrpcRequestBudgetTest {
     private static final int MESSAGE_BYTES = 100_000;
 

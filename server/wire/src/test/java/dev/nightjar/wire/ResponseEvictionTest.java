@@ -11,7 +11,6 @@ import dev.nightjar.wire.inprocess.InProcessResponses;
 import dev.nightjar.wire.server.TestServer;
 import dev.nightjar.wire.testing.Bytes;
 import dev.nightjar.wire.testing.H2Client;
-import dev.nightjar.wire.testing.LeakCheck;
 import io.grpc.Status;
 import java.io.IOException;
 import java.util.Map;
@@ -20,10 +19,8 @@ import java.util.concurrent.TimeUnit;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Tests how each transport ends a call that the {@link ResponsePool} evicts. */
-@ExtendWith(LeakCheck.class)
 class ResponseEvictionTest {
     private static final int INITIAL_WINDOW = 4; // SETTINGS_INITIAL_WINDOW_SIZE
     private static final int LARGE_WINDOW = 1 << 30;

@@ -24,6 +24,7 @@ class AutoDisarmClusterTest {
     private static final int VALUE_BYTES = 1 << 20;
 
     @Test
+    @Tag("full")
     void compaction_clears_nospace_for_all_members_while_one_is_down_and_leaves_corrupt() throws Exception {
         ClusterSettings settings = ClusterSettings.of(3)
                 .with("auto-disarm-nospace", "true")

@@ -7,12 +7,14 @@ package dev.nightjar.testkit;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.wire.EventLoops;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 @Timeout(60)
 class BusyEventLoopTest {
     @Test
+    @Tag("full")
     void leader_keeps_serving_its_followers_while_its_client_event_loops_are_blocked() throws Exception {
         try (LocalCluster cluster = LocalCluster.start(ClusterSettings.of(3).with("election-timeout", "3000"))) {
             LocalMember leader = cluster.member(cluster.leader());

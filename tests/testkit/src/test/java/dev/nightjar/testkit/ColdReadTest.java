@@ -63,6 +63,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Named;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -182,6 +183,7 @@ final class ColdReadTest {
 
     @ParameterizedTest
     @MethodSource("reads")
+    @Tag("full")
     void cold_reads_delay_no_bystander(Callable<ByteString> read) throws Exception {
         assertThat(whileDiskIsBlocked(CALLERS, read)).containsOnly(VALUE);
     }

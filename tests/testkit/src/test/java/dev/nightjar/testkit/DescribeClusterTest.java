@@ -12,6 +12,7 @@ import dev.nightjar.server.StartupException;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Predicate;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -23,6 +24,7 @@ final class DescribeClusterTest {
     }
 
     @Test
+    @Tag("full")
     void every_role_describes_the_cluster_also_after_losing_the_leader() throws StartupException {
         try (LocalCluster cluster = LocalCluster.start(
                 ClusterSettings.of(1).with("heartbeat-interval", "50").with("election-timeout", "500"))) {

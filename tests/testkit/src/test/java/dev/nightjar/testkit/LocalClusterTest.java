@@ -19,6 +19,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -31,6 +32,7 @@ class LocalClusterTest {
     }
 
     @Test
+    @Tag("full")
     void write_is_replicated_to_all_members_and_survives_a_restart(@TempDir Path directory) throws Exception {
         ClusterSettings settings = new ClusterSettings(ClusterSettings.of(3).ports(), directory, Map.of());
         try (LocalCluster cluster = LocalCluster.start(settings);
@@ -114,6 +116,7 @@ class LocalClusterTest {
     }
 
     @Test
+    @Tag("full")
     void acknowledged_writes_survive_a_power_loss_on_all_members() throws Exception {
         try (LocalCluster cluster = LocalCluster.start(fastElections())) {
             try (TextClient client = new TextClient(cluster.member(0))) {

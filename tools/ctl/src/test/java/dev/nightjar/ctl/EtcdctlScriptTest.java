@@ -9,9 +9,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.nightjar.ctl.Script.Exchange;
 import dev.nightjar.ctl.ScriptRunner.Outcome;
 import dev.nightjar.ctl.ScriptRunner.Result;
+import java.io.File;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -20,18 +22,21 @@ import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.DynamicContainer;
 import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.TestFactory;
 import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.Timeout;
 
 /**
- * Runs the scripts against the real etcdctl to verify their expectations. Excluded from the build; run it with
- * {@code -Dnightjar.excludedTags=none -Dtest=EtcdctlScriptTest} and set {@code -Dnightjar.etcdctl} to an etcdctl 3.7
- * binary. {@code -Dnightjar.etcdctl.record=true} rewrites the scripts with the observed behavior.
+ * Runs the scripts against the real etcdctl to verify their expectations. Builds it with Go, unless
+ * {@code -Dnightjar.etcdctl} names an etcdctl 3.7 binary. {@code -Dnightjar.etcdctl.record=true} rewrites the scripts
+ * with the observed behavior.
  */
-@Tag("etcdctl")
+@Tag("full")
+@Tag("go")
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class EtcdctlScriptTest {
 
@@ -42,10 +47,24 @@ class EtcdctlScriptTest {
     private static final Pattern TIME = Pattern.compile("\\b\\d+(\\.\\d+)?(µs|ms)");
 
     private final ScriptRunner runner;
-    private final String etcdctl = System.getProperty("nightjar.etcdctl", "");
+    private String etcdctl = System.getProperty("nightjar.etcdctl", "");
 
     EtcdctlScriptTest() throws IOException {
         runner = new ScriptRunner();
+    }
+
+    @BeforeAll
+    @Timeout(value = 20, unit = TimeUnit.MINUTES)
+    void buildEtcdctl() throws IOException, InterruptedException {
+        if (etcdctl.isEmpty()) {
+            etcdctl = Path.of("target/etcdctl").toAbsolutePath().toString();
+            Process go = new ProcessBuilder("go", "build", "-trimpath", "-o", etcdctl, "go.etcd.io/etcd/etcdctl/v3")
+                    .directory(new File("../../tests/verify/clients/peers"))
+                    .redirectErrorStream(true)
+                    .start();
+            String output = new String(read(go.getInputStream()), StandardCharsets.UTF_8);
+            assertThat(go.waitFor()).as(output).isZero();
+        }
     }
 
     @AfterAll

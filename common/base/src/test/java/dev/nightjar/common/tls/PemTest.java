@@ -33,11 +33,18 @@ final class PemTest {
         return Pem.privateKey(pem.getBytes(StandardCharsets.US_ASCII), null);
     }
 
+    private static PrivateKey generateKey(String algorithm) throws Exception {
+        KeyPairGenerator generator = KeyPairGenerator.getInstance(algorithm);
+        if (algorithm.equals("RSA")) {
+            generator.initialize(1024); // the default size takes seconds
+        }
+        return generator.generateKeyPair().getPrivate();
+    }
+
     @Test
     void pkcs8_key_is_parsed() throws Exception {
         for (String algorithm : new String[] {"RSA", "EC", "Ed25519"}) {
-            PrivateKey key =
-                    KeyPairGenerator.getInstance(algorithm).generateKeyPair().getPrivate();
+            PrivateKey key = generateKey(algorithm);
             assertThat(read("PRIVATE KEY", key.getEncoded())).isEqualTo(key);
             assertThat(read("EC PRIVATE KEY", key.getEncoded())).isEqualTo(key);
         }
@@ -45,8 +52,7 @@ final class PemTest {
 
     @Test
     void pkcs1_rsa_key_is_parsed() throws Exception {
-        var key = (RSAPrivateCrtKey)
-                KeyPairGenerator.getInstance("RSA").generateKeyPair().getPrivate();
+        var key = (RSAPrivateCrtKey) generateKey("RSA");
         byte[] encoded = Der.sequence(
                 Der.integer(BigInteger.ZERO),
                 Der.integer(key.getModulus()),

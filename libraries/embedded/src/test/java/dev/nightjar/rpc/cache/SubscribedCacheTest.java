@@ -39,6 +39,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.IntSupplier;
 import java.util.function.Predicate;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -165,6 +166,7 @@ class SubscribedCacheTest {
 
     @ParameterizedTest
     @ValueSource(longs = {1, 2})
+    @Tag("full")
     void cache_and_listeners_equal_the_store_at_every_revision_that_they_report(long seed) throws Exception {
         Random random = new Random(seed);
         Random faults = new Random(seed);

@@ -32,6 +32,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -273,8 +274,9 @@ class FailStopTest {
     }
 
     @Test
+    @Tag("full")
     void close_under_load_completes_every_proposal_once() throws Exception {
-        for (int round = 0; round < 5; round++) {
+        for (int round = 0; round < Integer.getInteger("nightjar.rounds", 1); round++) {
             RecordingStateMachine machine = new RecordingStateMachine();
             Consensus consensus = start(machine, new FaultyLogFileSystem(), new FaultyLogFileSystem());
             machine.awaitLeading();

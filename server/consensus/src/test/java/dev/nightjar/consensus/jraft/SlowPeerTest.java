@@ -39,6 +39,7 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -92,6 +93,7 @@ class SlowPeerTest {
     }
 
     @Test
+    @Tag("full")
     void member_is_elected_and_commits_although_responses_take_several_election_timeouts() throws Exception {
         script = _ -> after(ELECTION.multipliedBy(5).dividedBy(2));
         try (Consensus consensus = start(ELECTION, voteFiles)) {
@@ -133,6 +135,7 @@ class SlowPeerTest {
     }
 
     @Test
+    @Tag("full")
     void prevote_that_is_granted_after_a_leader_has_appeared_starts_no_election() throws Exception {
         CompletableFuture<Boolean> grant = new CompletableFuture<>();
         try (Consensus _ = start(Duration.ofSeconds(2), voteFiles)) {

@@ -12,6 +12,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 import java.util.TreeMap;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -35,6 +36,7 @@ class LogCrashTest {
     }
 
     @Test
+    @Tag("full")
     void acknowledged_operations_survive_power_loss_at_any_step() throws Exception {
         long seed = Long.getLong("nightjar.seed", 1);
         try {

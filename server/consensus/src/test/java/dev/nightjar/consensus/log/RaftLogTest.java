@@ -16,6 +16,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -132,6 +133,7 @@ class RaftLogTest {
     }
 
     @Test
+    @Tag("full")
     void large_last_segment_is_deleted_when_all_its_entries_are_truncated() throws Exception {
         ByteBuffer large = ByteBuffer.allocate(LogOptions.FIRST_SEGMENT_BYTES);
         try (RaftLog log = TestLogs.open(files)) {

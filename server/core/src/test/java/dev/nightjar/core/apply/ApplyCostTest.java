@@ -34,10 +34,12 @@ import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Log entries are cheap to check and apply. Measures allocation, which unlike time does not depend on the machine. */
+@Tag("full")
 final class ApplyCostTest {
     private static final int MB = 1 << 20;
 

@@ -23,6 +23,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -41,6 +42,7 @@ final class DeferredReadModelTest {
     private final Random random = new Random(seed);
 
     @Test
+    @Tag("full")
     void deferred_responses_equal_immediate_ones() throws IOException {
         try (TestStateMachine copying = new TestStateMachine(immediateDirectory);
                 TestStateMachine deferring = new TestStateMachine(

@@ -43,6 +43,7 @@ import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -193,6 +194,7 @@ final class DeferredResponseTest {
     }
 
     @Test
+    @Tag("full")
     void deferred_ranges_see_only_the_preceding_writes() {
         RequestOp delete = deleteOp(key(100), key(200));
         Result result = run(txn(

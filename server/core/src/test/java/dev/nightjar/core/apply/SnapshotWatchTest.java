@@ -22,6 +22,7 @@ import java.util.List;
 import java.util.Random;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -68,6 +69,7 @@ class SnapshotWatchTest {
     }
 
     @Test
+    @Tag("full")
     void watchers_see_each_event_once_across_snapshot_installs() {
         for (int round = 0; round < ROUNDS; round++) {
             long roundSeed = seed + round;

@@ -46,6 +46,7 @@ import java.util.Objects;
 import java.util.Random;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** A restored backup must equal the original store in keys, history and metadata. */
@@ -358,6 +359,7 @@ class BackupTest {
     }
 
     @Test
+    @Tag("full")
     void corrupt_snapshot_is_restored_or_rejected_with_an_io_exception() throws IOException {
         Random random = new Random(9);
         writeAndCompact(random, 100);

@@ -19,6 +19,7 @@ import java.util.Map;
 import java.util.Random;
 import java.util.TreeMap;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -136,6 +137,7 @@ class DatabaseTest {
     }
 
     @Test
+    @Tag("full")
     void corrupt_file_is_read_or_rejected_as_malformed() throws IOException {
         Random random = new Random(7);
         byte[] intact = write(List.of(

@@ -35,6 +35,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 @AlsoWithWindowsRules
@@ -119,6 +120,7 @@ class CompactionTest {
     }
 
     @Test
+    @Tag("full")
     void merge_syncs_a_large_segment_incrementally() throws IOException {
         FaultyFileSystem files = new FaultyFileSystem();
         SegmentLog.Options options =

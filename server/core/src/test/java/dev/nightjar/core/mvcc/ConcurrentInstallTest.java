@@ -27,6 +27,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -73,6 +74,7 @@ class ConcurrentInstallTest {
 
     /** Every revision writes all keys, so a result with two mod revisions would be a mix of two states. */
     @Test
+    @Tag("full")
     void read_sees_either_the_old_or_the_new_state() throws Exception {
         putMany(leader, KEYS, "0");
         install();

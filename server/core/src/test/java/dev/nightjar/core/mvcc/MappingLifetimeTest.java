@@ -42,6 +42,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -283,6 +284,7 @@ class MappingLifetimeTest {
     }
 
     @Test
+    @Tag("full")
     void readers_never_fail_while_segments_are_merged_and_replaced() throws Exception {
         long seed = Long.getLong("nightjar.seed", 1);
         LOG.info("seed {}", seed);

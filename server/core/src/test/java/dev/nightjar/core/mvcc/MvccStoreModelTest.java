@@ -29,6 +29,7 @@ import java.util.List;
 import java.util.Random;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Applies random histories to the store and to {@link Model} and compares all results. */
@@ -63,6 +64,7 @@ class MvccStoreModelTest {
     }
 
     @Test
+    @Tag("full")
     void store_restarted_from_index_snapshots_matches_the_model() throws Exception {
         FaultyFileSystem files = new FaultyFileSystem();
         snapshots = true;

@@ -31,6 +31,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Chunked reads. Segments are 4096 bytes in these tests, so large ranges span many files. */
@@ -45,6 +46,7 @@ class RangeCursorTest {
     private final ResponseBudget budget = new ResponseBudget(Long.MAX_VALUE);
 
     @Test
+    @Tag("full")
     void cursor_applies_filter_sort_and_limit() throws IOException {
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             fill(store);
@@ -218,6 +220,7 @@ class RangeCursorTest {
     }
 
     @Test
+    @Tag("full")
     void buffered_cursor_pins_no_revision_and_survives_segment_deletion() throws IOException {
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             fill(store);

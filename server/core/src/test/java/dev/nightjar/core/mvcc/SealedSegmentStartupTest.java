@@ -21,6 +21,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Startup does not read the sealed segments that the index snapshot lists. */
@@ -91,6 +92,7 @@ class SealedSegmentStartupTest {
     }
 
     @Test
+    @Tag("full")
     void corrupt_segment_list_falls_back_to_reading_all_segments() throws IOException {
         for (int offset = 0; offset < 3000; offset += 3) {
             FaultyFileSystem damaged = files.copy();

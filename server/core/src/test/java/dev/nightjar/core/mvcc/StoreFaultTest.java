@@ -18,6 +18,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.TreeMap;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -27,7 +28,7 @@ import org.junit.jupiter.api.Test;
 @AlsoWithWindowsRules
 class StoreFaultTest {
 
-    private static final int ROUNDS = Integer.getInteger("nightjar.rounds", 200);
+    private static final int ROUNDS = Integer.getInteger("nightjar.rounds", 60);
     private static final int RESTARTS = 5;
     private static final int STEPS = 60;
 
@@ -48,6 +49,7 @@ class StoreFaultTest {
     }
 
     @Test
+    @Tag("full")
     void store_survives_every_fault_at_any_step() throws IOException {
         for (int round = 0; round < ROUNDS; round++) {
             long roundSeed = seed + round;

@@ -27,7 +27,7 @@ import org.junit.jupiter.api.Test;
 @AlsoWithWindowsRules
 class StoreInstallTest {
 
-    private static final int ROUNDS = Integer.getInteger("nightjar.rounds", 60);
+    private static final int ROUNDS = Integer.getInteger("nightjar.rounds", 20);
     private static final int SNAPSHOTS = 5;
     private static final int MAX_BATCHES = 30;
 

@@ -11,7 +11,6 @@ import com.google.protobuf.util.JsonFormat;
 import dev.nightjar.api.etcdserverpb.KVGrpc;
 import dev.nightjar.api.etcdserverpb.RangeResponse;
 import dev.nightjar.api.mvccpb.KeyValue;
-import dev.nightjar.server.BufferLeakCheck;
 import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.WireObserver;
@@ -37,14 +36,12 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.api.extension.ExtendWith;
 
 /**
  * Checks that large messages are converted off the event loop. The server has one event loop, and the test runs the
  * offloaded tasks by hand.
  */
 @Timeout(300)
-@ExtendWith(BufferLeakCheck.class)
 class LargeMessagesTest {
     private static final String RANGE = KVGrpc.getRangeMethod().getFullMethodName();
     private static final int MESSAGE_LIMIT = 10 << 20;

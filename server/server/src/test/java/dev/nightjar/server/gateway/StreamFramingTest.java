@@ -13,7 +13,6 @@ import dev.nightjar.api.etcdserverpb.WatchGrpc;
 import dev.nightjar.api.etcdserverpb.WatchResponse;
 import dev.nightjar.api.mvccpb.Event;
 import dev.nightjar.api.mvccpb.KeyValue;
-import dev.nightjar.server.BufferLeakCheck;
 import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.WireObserver;
@@ -49,14 +48,12 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.api.extension.ExtendWith;
 
 /**
  * Random messages, sent alone, several at a time and in parts, each arrive as one HTTP/1.1 chunk or one WebSocket
  * message. Replay with {@code -Dnightjar.seed}.
  */
 @Timeout(300)
-@ExtendWith(BufferLeakCheck.class)
 class StreamFramingTest {
     private static final String RESULT = "{\"result\":";
     private static final String ERROR = "{\"error\":{\"code\":14,\"message\":\"two\\nlines\"}}";

@@ -36,6 +36,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -162,6 +163,7 @@ final class NodeTest {
     }
 
     @Test
+    @Tag("full")
     void log_that_ends_before_the_store_is_rejected_and_left_unchanged() throws Exception {
         start(1 << 30).close();
         Path data = directory.resolve("data");

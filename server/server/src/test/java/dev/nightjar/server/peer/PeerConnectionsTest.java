@@ -39,6 +39,7 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -469,6 +470,7 @@ class PeerConnectionsTest {
     }
 
     @Test
+    @Tag("full")
     void transfer_that_makes_progress_outlasts_its_timeout_in_both_directions() throws Exception {
         Peer two = peers.start(2);
         two.network().serve(PeerChannel.LOG, PeerConnectionsTest::echo);

@@ -13,7 +13,6 @@ import dev.nightjar.wire.WireTls;
 import dev.nightjar.wire.server.TestServer;
 import dev.nightjar.wire.server.WireServer.Encryption;
 import dev.nightjar.wire.testing.Bytes;
-import dev.nightjar.wire.testing.LeakCheck;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
@@ -37,10 +36,8 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.api.extension.ExtendWith;
 
 @Timeout(120)
-@ExtendWith(LeakCheck.class)
 class StreamClientTest {
 
     private static final Duration LONG = Duration.ofMinutes(2);

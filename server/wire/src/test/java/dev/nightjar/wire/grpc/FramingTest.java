@@ -10,7 +10,6 @@ import dev.nightjar.wire.WireLimits;
 import dev.nightjar.wire.server.TestServer;
 import dev.nightjar.wire.testing.Bytes;
 import dev.nightjar.wire.testing.H2Client;
-import dev.nightjar.wire.testing.LeakCheck;
 import io.netty.handler.codec.http2.DefaultHttp2Headers;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -20,10 +19,8 @@ import java.util.zip.GZIPOutputStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Tests message framing and malformed requests with hand-written HTTP/2 frames. */
-@ExtendWith(LeakCheck.class)
 class FramingTest {
 
     private final TestServer port = TestServer.open();

@@ -11,7 +11,6 @@ import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.server.TestServer;
 import dev.nightjar.wire.testing.Bytes;
 import dev.nightjar.wire.testing.EchoHandlers;
-import dev.nightjar.wire.testing.LeakCheck;
 import dev.nightjar.wire.testing.Limits;
 import dev.nightjar.wire.testing.ResponseCollector;
 import io.grpc.CallOptions;
@@ -33,10 +32,8 @@ import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Tests the four gRPC call types, cancellation and errors with the grpc-java client. */
-@ExtendWith(LeakCheck.class)
 class GrpcCallTest {
 
     private final TestServer port =

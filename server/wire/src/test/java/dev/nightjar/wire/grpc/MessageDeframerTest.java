@@ -7,7 +7,6 @@ package dev.nightjar.wire.grpc;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.wire.testing.Bytes;
-import dev.nightjar.wire.testing.LeakCheck;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufAllocator;
 import io.netty.buffer.Unpooled;
@@ -18,10 +17,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Feeds random messages in random fragments to a listener that pauses at random. */
-@ExtendWith(LeakCheck.class)
 class MessageDeframerTest {
 
     private static final long SEED = Long.getLong("nightjar.seed", 1);

@@ -9,7 +9,6 @@ import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import dev.nightjar.wire.server.TestServer;
 import dev.nightjar.wire.testing.Bytes;
-import dev.nightjar.wire.testing.LeakCheck;
 import dev.nightjar.wire.testing.ResponseCollector;
 import io.grpc.CallOptions;
 import io.grpc.ClientInterceptors;
@@ -41,10 +40,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Tests services and interceptors that are written against grpc-java's stubs. */
-@ExtendWith(LeakCheck.class)
 class ServerCallAdapterTest {
 
     private static final String SERVICE = "test.Service";

@@ -10,7 +10,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.nightjar.wire.HttpCall;
 import dev.nightjar.wire.HttpExchange;
 import dev.nightjar.wire.server.TestServer;
-import dev.nightjar.wire.testing.LeakCheck;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
@@ -28,10 +27,8 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Tests WebSocket calls with the JDK client. */
-@ExtendWith(LeakCheck.class)
 class WebSocketTest {
 
     private final LinkedBlockingQueue<String> received = new LinkedBlockingQueue<>();

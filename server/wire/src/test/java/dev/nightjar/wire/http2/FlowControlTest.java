@@ -11,7 +11,6 @@ import dev.nightjar.wire.server.TestServer;
 import dev.nightjar.wire.testing.Bytes;
 import dev.nightjar.wire.testing.EchoHandlers;
 import dev.nightjar.wire.testing.H2Client;
-import dev.nightjar.wire.testing.LeakCheck;
 import dev.nightjar.wire.testing.Limits;
 import dev.nightjar.wire.transport.AbstractCall;
 import io.netty.buffer.ByteBuf;
@@ -30,10 +29,8 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Tests flow control and flushing with slow readers, paused handlers and concurrent streams. */
-@ExtendWith(LeakCheck.class)
 class FlowControlTest {
 
     private static final int INITIAL_WINDOW = 4; // SETTINGS_INITIAL_WINDOW_SIZE

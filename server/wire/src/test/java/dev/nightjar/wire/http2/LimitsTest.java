@@ -11,7 +11,6 @@ import dev.nightjar.wire.WireLimits;
 import dev.nightjar.wire.server.TestServer;
 import dev.nightjar.wire.testing.Bytes;
 import dev.nightjar.wire.testing.H2Client;
-import dev.nightjar.wire.testing.LeakCheck;
 import dev.nightjar.wire.testing.Limits;
 import dev.nightjar.wire.testing.Tunings;
 import dev.nightjar.wire.transport.PortConfig;
@@ -20,11 +19,10 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Tests the limits on headers, streams, connections and control frames. */
-@ExtendWith(LeakCheck.class)
 class LimitsTest {
 
     private static final int CONTINUATION = 9;
@@ -187,6 +185,7 @@ class LimitsTest {
     }
 
     @Test
+    @Tag("full")
     void idle_client_is_pinged_and_disconnected_without_an_ack() throws Exception {
         try (var port = withLimits(limits -> limits.keepalive(Duration.ofMillis(100), Duration.ofSeconds(5)))) {
             var client = port.rawClient().sendPreface();

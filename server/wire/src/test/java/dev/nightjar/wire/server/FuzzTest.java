@@ -8,7 +8,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.wire.testing.Bytes;
 import dev.nightjar.wire.testing.H2Client;
-import dev.nightjar.wire.testing.LeakCheck;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -19,10 +18,8 @@ import java.util.Arrays;
 import java.util.Random;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Sends random and corrupted input, which may close its own connection but must not affect others. */
-@ExtendWith(LeakCheck.class)
 class FuzzTest {
 
     private static final long SEED = Long.getLong("nightjar.seed", 1);

@@ -10,7 +10,6 @@ import dev.nightjar.wire.HttpCall;
 import dev.nightjar.wire.HttpExchange;
 import dev.nightjar.wire.WireTls;
 import dev.nightjar.wire.testing.Bytes;
-import dev.nightjar.wire.testing.LeakCheck;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
@@ -32,13 +31,12 @@ import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
 import javax.net.ssl.SSLContext;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** Tests HTTP/1.1 clients that end their output after the request and then wait for the response. */
-@ExtendWith(LeakCheck.class)
 @ParameterizedClass
 @EnumSource(HalfCloseTest.Mode.class)
 class HalfCloseTest {
@@ -122,6 +120,7 @@ class HalfCloseTest {
     }
 
     @Test
+    @Tag("full")
     void response_that_has_to_wait_for_the_socket_is_complete() throws Exception {
         sendAndHalfClose(get("/large"));
         completeResponse();

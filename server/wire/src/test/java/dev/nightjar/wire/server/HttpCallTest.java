@@ -11,7 +11,6 @@ import dev.nightjar.wire.HttpCall;
 import dev.nightjar.wire.HttpExchange;
 import dev.nightjar.wire.testing.Bytes;
 import dev.nightjar.wire.testing.H2Client;
-import dev.nightjar.wire.testing.LeakCheck;
 import dev.nightjar.wire.testing.Limits;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
@@ -30,10 +29,8 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Tests streamed requests and responses over HTTP/1.1 and HTTP/2. */
-@ExtendWith(LeakCheck.class)
 class HttpCallTest {
 
     private static final int QUEUE_BYTES = 100_000;

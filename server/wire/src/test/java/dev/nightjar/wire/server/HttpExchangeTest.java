@@ -12,7 +12,6 @@ import dev.nightjar.wire.HttpExchange;
 import dev.nightjar.wire.WireLimits;
 import dev.nightjar.wire.testing.Bytes;
 import dev.nightjar.wire.testing.H2Client;
-import dev.nightjar.wire.testing.LeakCheck;
 import dev.nightjar.wire.testing.Limits;
 import dev.nightjar.wire.testing.Tunings;
 import io.grpc.Status;
@@ -42,10 +41,8 @@ import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Tests plain HTTP requests over HTTP/1.1 and HTTP/2. */
-@ExtendWith(LeakCheck.class)
 class HttpExchangeTest {
 
     private final LinkedBlockingQueue<HttpExchange> pendingExchanges = new LinkedBlockingQueue<>();

@@ -14,7 +14,6 @@ import dev.nightjar.wire.server.WireServer.ListenException;
 import dev.nightjar.wire.testing.Bytes;
 import dev.nightjar.wire.testing.EchoHandlers;
 import dev.nightjar.wire.testing.H2Client;
-import dev.nightjar.wire.testing.LeakCheck;
 import dev.nightjar.wire.testing.ResponseCollector;
 import io.grpc.CallOptions;
 import io.grpc.Metadata;
@@ -36,11 +35,9 @@ import java.time.Duration;
 import java.util.HashSet;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests binding, draining and closing a server. */
-@ExtendWith(LeakCheck.class)
 class LifecycleTest {
 
     @Test

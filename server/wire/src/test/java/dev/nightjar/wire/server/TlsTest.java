@@ -18,7 +18,6 @@ import dev.nightjar.wire.server.WireServer.Encryption;
 import dev.nightjar.wire.testing.Bytes;
 import dev.nightjar.wire.testing.EchoHandlers;
 import dev.nightjar.wire.testing.H2Client;
-import dev.nightjar.wire.testing.LeakCheck;
 import dev.nightjar.wire.testing.Limits;
 import dev.nightjar.wire.testing.Tunings;
 import io.grpc.CallOptions;
@@ -68,12 +67,11 @@ import javax.net.ssl.SSLSession;
 import javax.net.ssl.SSLSocket;
 import javax.net.ssl.TrustManagerFactory;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.extension.ExtendWith;
 import org.slf4j.LoggerFactory;
 
 /** Tests TLS handshakes, ALPN and certificate rotation. */
-@ExtendWith(LeakCheck.class)
 class TlsTest {
 
     private volatile X509Bundle certificate = selfSigned("localhost");
@@ -316,6 +314,7 @@ class TlsTest {
     }
 
     @Test
+    @Tag("full")
     void client_that_requests_key_updates_without_reading_is_disconnected() throws Exception {
         byte[] blocksTheSocket = new byte[8 << 20];
         var responded = new CountDownLatch(1);

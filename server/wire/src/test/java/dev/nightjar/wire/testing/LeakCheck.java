@@ -9,7 +9,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
-import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufAllocator;
 import io.netty.util.ResourceLeakDetector;
 import java.util.List;
@@ -18,46 +17,45 @@ import org.junit.jupiter.api.extension.BeforeAllCallback;
 import org.junit.jupiter.api.extension.ExtensionContext;
 import org.slf4j.LoggerFactory;
 
-/** Fails a test class if Netty's leak detector reports a leaked buffer. Requires the paranoid detection level. */
+/**
+ * Fails a test class if Netty's leak detector reports a leaked buffer. Registers itself for every test class of a module
+ * that depends on this test jar.
+ */
 public final class LeakCheck implements BeforeAllCallback, AfterAllCallback {
 
     private static final int COLLECTIONS = 3;
 
-    private final ListAppender<ILoggingEvent> reports = new ListAppender<>();
+    /**
+     * grpc-java's client leaks received data when a call is canceled with unread messages (see grpc/grpc-java#12355). Only
+     * it uses this allocator; the server uses Netty's default.
+     */
+    private static final String GRPC_JAVA_ALLOCATOR = "io.netty.buffer.PooledByteBufAllocator.";
+
+    private static final ListAppender<ILoggingEvent> REPORTS = new ListAppender<>();
 
     @Override
     public void beforeAll(ExtensionContext context) {
-        start();
+        ResourceLeakDetector.setLevel(ResourceLeakDetector.Level.PARANOID);
+        REPORTS.start();
+        ((Logger) LoggerFactory.getLogger(ResourceLeakDetector.class)).addAppender(REPORTS);
     }
 
     @Override
     public void afterAll(ExtensionContext context) {
-        List<String> leaks = leaks();
-        stop();
-        assertThat(leaks).as("leaked buffers").isEmpty();
+        assertNoLeaks();
     }
 
-    void start() {
-        assertThat(ResourceLeakDetector.getLevel()).isEqualTo(ResourceLeakDetector.Level.PARANOID);
-        reports.start();
-        logger().addAppender(reports);
-    }
-
-    void stop() {
-        logger().detachAppender(reports);
-    }
-
-    /** Runs the garbage collector and returns the leaks reported so far. */
-    List<String> leaks() {
+    /** Runs the garbage collector, and fails if leaks were reported since the last call. */
+    static void assertNoLeaks() {
         for (int i = 0; i < COLLECTIONS; i++) {
             System.gc();
-            ByteBuf probe = ByteBufAllocator.DEFAULT.directBuffer(16);
-            probe.release();
+            ByteBufAllocator.DEFAULT.directBuffer(1).release(); // Netty reports leaks during an allocation
         }
-        return reports.list.stream().map(ILoggingEvent::getFormattedMessage).toList();
-    }
-
-    private static Logger logger() {
-        return (Logger) LoggerFactory.getLogger(ResourceLeakDetector.class);
+        List<String> leaks = REPORTS.list.stream()
+                .map(ILoggingEvent::getFormattedMessage)
+                .filter(report -> !report.contains(GRPC_JAVA_ALLOCATOR))
+                .toList();
+        REPORTS.list.clear();
+        assertThat(leaks).as("leaked buffers").isEmpty();
     }
 }

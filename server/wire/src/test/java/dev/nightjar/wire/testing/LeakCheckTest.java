@@ -4,27 +4,23 @@
  */
 package dev.nightjar.wire.testing;
 
-import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.netty.buffer.ByteBufAllocator;
-import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** Verifies that {@link LeakCheck} can fail. */
+/** Verifies that {@link LeakCheck} can fail, and that it watches a class that does not ask for it. */
 class LeakCheckTest {
-
     private static final int ATTEMPTS = 100;
 
     @Test
     void leaked_buffer_is_reported() {
-        var check = new LeakCheck();
-        check.start();
-        List<String> leaks = List.of();
-        for (int i = 0; i < ATTEMPTS && leaks.isEmpty(); i++) {
-            ByteBufAllocator.DEFAULT.directBuffer(1000);
-            leaks = check.leaks();
-        }
-        check.stop();
-        assertThat(leaks).isNotEmpty();
+        assertThatThrownBy(() -> {
+                    for (int i = 0; i < ATTEMPTS; i++) {
+                        var _ = ByteBufAllocator.DEFAULT.directBuffer(1000);
+                        LeakCheck.assertNoLeaks();
+                    }
+                })
+                .hasMessageContaining("leaked_buffer_is_reported");
     }
 }

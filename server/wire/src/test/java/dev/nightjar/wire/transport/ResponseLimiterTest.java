@@ -11,7 +11,6 @@ import dev.nightjar.wire.server.TestServer;
 import dev.nightjar.wire.testing.Bytes;
 import dev.nightjar.wire.testing.EchoHandlers;
 import dev.nightjar.wire.testing.H2Client;
-import dev.nightjar.wire.testing.LeakCheck;
 import dev.nightjar.wire.testing.Tunings;
 import io.grpc.Metadata;
 import io.grpc.Status;
@@ -24,10 +23,8 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Tests clients that send requests but do not read the responses. */
-@ExtendWith(LeakCheck.class)
 @Tag("full")
 class ResponseLimiterTest {
 

@@ -51,37 +51,42 @@ class ProceduresTest {
     @ParameterizedTest
     @ValueSource(
             strings = {
-                "replace_member_directory etcd",
                 "replace_member_directory nightjar",
-                "restore_into_data_directory etcd etcd 1",
                 "restore_into_data_directory etcd nightjar 3",
                 "restore_into_data_directory nightjar etcd 1",
-                "restore_into_data_directory nightjar etcd 3",
                 "restore_into_data_directory nightjar nightjar 1",
-                "restore_into_data_directory nightjar nightjar 3",
-                "remove_and_add_member etcd",
                 "remove_and_add_member nightjar",
-                "set_image_to_etcd etcd",
                 "set_image_to_etcd nightjar",
-                "test_for_member_wal etcd",
                 "test_for_member_wal nightjar",
-                "restore_under_running_server etcd etcdutl",
                 "restore_under_running_server nightjar etcdutl",
                 "restore_under_running_server nightjar nightjar"
             })
-    void procedure_for_etcd_works_on_both_servers(String call) throws IOException {
+    void procedure_for_etcd_works_on_nightjar(String call) throws IOException {
         run("layout.sh", EtcdBinaries.LATEST, call);
         FreshServer.deleteTree(directory);
     }
 
+    @Tag("soak")
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "replace_member_directory etcd",
+                "restore_into_data_directory etcd etcd 1",
+                "restore_into_data_directory nightjar etcd 3",
+                "restore_into_data_directory nightjar nightjar 3",
+                "remove_and_add_member etcd",
+                "set_image_to_etcd etcd",
+                "test_for_member_wal etcd",
+                "restore_under_running_server etcd etcdutl"
+            })
+    void procedure_works_on_etcd_and_with_other_cluster_sizes(String call) throws IOException {
+        procedure_for_etcd_works_on_nightjar(call);
+    }
+
     @ParameterizedTest
     @CsvSource(textBlock = """
-        3.5, import_and_go_back
-        3.6, import_and_go_back wal
-        3.7, import_and_go_back
+        3.7, import_and_go_back wal
         3.5, import_restored_directory
-        3.6, import_restored_directory
-        3.7, import_restored_directory
         """)
     void complete_etcd_directory_is_imported(String version, String call) throws IOException {
         run("import.sh", version, call);
@@ -92,10 +97,7 @@ class ProceduresTest {
     @CsvSource(textBlock = """
         3.7, member_of_cluster
         3.5, member_with_learner
-        3.6, member_with_learner
         3.7, restored_member_among_etcd_peers
-        3.5, running_or_crashed_etcd
-        3.6, running_or_crashed_etcd
         3.7, running_or_crashed_etcd
         3.7, damaged wal wal
         3.7, damaged database
@@ -103,6 +105,23 @@ class ProceduresTest {
         3.5, v2_keys
         """)
     void refusal_changes_nothing_and_its_advice_works(String version, String call) throws IOException {
+        run("import.sh", version, call);
+        FreshServer.deleteTree(directory);
+    }
+
+    @Tag("soak")
+    @ParameterizedTest
+    @CsvSource(textBlock = """
+        3.5, import_and_go_back
+        3.6, import_and_go_back wal
+        3.7, import_and_go_back
+        3.6, import_restored_directory
+        3.7, import_restored_directory
+        3.6, member_with_learner
+        3.5, running_or_crashed_etcd
+        3.6, running_or_crashed_etcd
+        """)
+    void imports_and_refusals_work_with_the_other_etcd_versions(String version, String call) throws IOException {
         run("import.sh", version, call);
         FreshServer.deleteTree(directory);
     }

@@ -33,6 +33,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.random.RandomGenerator;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -43,17 +44,17 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.extension.TestExecutionExceptionHandler;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedClass;
-import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * Follows the runbook's procedures with ctl, for a member at each position of the endpoint list. The members that a
+ * Follows the runbook's procedures with ctl, for a member at some position of the endpoint list. The members that a
  * procedure leaves behind then return: they must stop, and the cluster must not. The seed decides whether the fourth
  * member is a replica or a learner, whether it is paused or down while it is away, and the old term.
  */
 @Tag("full")
 @Timeout(180)
 @ParameterizedClass
-@ValueSource(ints = {0, 1, 2})
+@MethodSource("positions")
 final class RunbookTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(40);
     private static final long SEED = Seeds.seed();
@@ -71,6 +72,11 @@ final class RunbookTest {
     private LocalMember member;
     private List<LocalMember> others;
     private LocalMember nonVoter;
+
+    /** The gate takes the first position, at which ctl has to pass over the lost member. A soak run takes all three. */
+    static IntStream positions() {
+        return IntStream.range(0, Integer.getInteger("nightjar.rounds", 1)).map(round -> round % 3);
+    }
 
     RunbookTest(int position) {
         this.position = position;

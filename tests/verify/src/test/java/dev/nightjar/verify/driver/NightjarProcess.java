@@ -4,12 +4,15 @@
  */
 package dev.nightjar.verify.driver;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import com.google.protobuf.ByteString;
 import dev.nightjar.api.etcdserverpb.RangeRequest;
 import java.io.File;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -23,6 +26,7 @@ import java.util.OptionalLong;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -48,6 +52,9 @@ public class NightjarProcess extends ServerUnderTest {
 
     /** Needed to measure JIT compiler memory. */
     private static final String MEMORY_TRACKING = "-XX:NativeMemoryTracking=summary";
+
+    /** Tracks one buffer in 128, which is too few to affect measurements. */
+    private static final String LEAK_DETECTION = "-Dio.netty.leakDetection.level=simple";
 
     /**
      * Applied unless the test sets {@code -Xmx}. Larger than in the start script, to keep resizing out of measurements.
@@ -80,6 +87,7 @@ public class NightjarProcess extends ServerUnderTest {
         command.add(javaTool("java"));
         command.addAll(shippedOptions());
         command.add(MEMORY_TRACKING);
+        command.add(LEAK_DETECTION);
         if (javaOptions.stream().noneMatch(option -> option.startsWith("-Xmx"))) {
             command.addAll(MIN_HEAP_OPTIONS);
         }
@@ -130,6 +138,21 @@ public class NightjarProcess extends ServerUnderTest {
         // GC.run would start a concurrent cycle, which leaves some garbage.
         var _ = jcmd("GC.class_histogram");
         var _ = jcmd("System.trim_native_heap");
+    }
+
+    /** Also fails if any run of the server has reported a leaked buffer. */
+    @Override
+    public void close() {
+        super.close();
+        if (Files.exists(logFile())) {
+            try (Stream<String> lines = Files.lines(logFile(), StandardCharsets.ISO_8859_1)) {
+                assertThat(lines.filter(line -> line.contains("LEAK: ")))
+                        .as("buffers leaked by %s", this)
+                        .isEmpty();
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+        }
     }
 
     private long compilerMemoryKib() {

@@ -162,7 +162,7 @@ final class JazzerProcess {
             return report;
         }
         Path input = Path.of(finding.group(1));
-        return "%s%ninput: %s%nin base64: %s%nreplay: JAVA_HOME=$(bash build-support/find-jdk) ./mvnw -pl tests/verify -am test -Dsurefire.failIfNoSpecifiedTests=false -Dtest=DecoderFuzzTest#%s -D%s=%s"
+        return "%s%ninput: %s%nin base64: %s%nreplay: ./check --test DecoderFuzzTest#%s -D%s=%s"
                 .formatted(
                         report,
                         input,

@@ -6,7 +6,6 @@ package dev.nightjar.verify.javaclient;
 
 import dev.nightjar.verify.driver.ServerKind;
 import java.io.IOException;
-import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -17,9 +16,9 @@ import org.junit.jupiter.params.Parameter;
 import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Runs the tests of a subclass on one shared cluster of Nightjar, and then on one of etcd. */
+/** Runs the tests of a subclass on one shared cluster for each selected kind of server: Nightjar, etcd or both. */
 @ParameterizedClass(name = "{0}", allowZeroInvocations = true)
-@MethodSource("kinds")
+@MethodSource("dev.nightjar.verify.driver.ServerKind#selected()")
 @Tag("go")
 @SuppressWarnings("NullAway.Init") // JUnit sets the fields
 abstract class OnBothClusters {
@@ -33,12 +32,6 @@ abstract class OnBothClusters {
 
     @Parameter
     ServerKind kind;
-
-    static List<ServerKind> kinds() {
-        return System.getProperty(ServerKind.KINDS_PROPERTY, "").isEmpty()
-                ? List.of(ServerKind.NIGHTJAR, ServerKind.ETCD)
-                : ServerKind.selected();
-    }
 
     @BeforeParameterizedClassInvocation
     static void startCluster(ServerKind kind) throws IOException {

@@ -5,8 +5,10 @@
 package dev.nightjar.verify.store;
 
 import org.junit.jupiter.api.Nested;
+import org.junit.jupiter.api.Tag;
 
 /** The contract through the client, on Nightjar. */
+@Tag("full")
 class ClientStoreTest {
     @Nested
     class Requests extends StoreContract {

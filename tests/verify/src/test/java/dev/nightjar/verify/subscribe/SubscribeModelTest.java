@@ -23,6 +23,7 @@ import org.slf4j.LoggerFactory;
  * read replica in this JVM. Set {@code -Dnightjar.rounds=200} for a longer run. A failure prints its seed, which
  * repeats the steps but not their timing.
  */
+@Tag("full")
 class SubscribeModelTest {
     private static final Logger LOG = LoggerFactory.getLogger(SubscribeModelTest.class);
     private static final int ROUNDS = Integer.getInteger("nightjar.rounds", 2);
@@ -39,13 +40,11 @@ class SubscribeModelTest {
     }
 
     @Test
-    @Tag("full")
     void copy_equals_the_store_for_many_seeds() throws StartupException {
         simulate(Seeds.seed() + 1, ROUNDS);
     }
 
     @Test
-    @Tag("full")
     void stalled_snapshot_lets_a_compaction_finish_and_starts_again() throws StartupException {
         try (LocalCluster cluster = start(1);
                 Simulation simulation = new Simulation(cluster, Replicas.add(cluster), Seeds.seed())) {

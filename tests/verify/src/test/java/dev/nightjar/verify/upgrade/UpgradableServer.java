@@ -54,7 +54,8 @@ final class UpgradableServer extends NightjarProcess {
 
     /** Builds the server jar with the release's own POMs and dependencies, without tests and static checks. */
     private static void build(Path target) {
-        String extract = "set -o pipefail; git archive $(<\"$1\") | tar -xf - -C \"$2\"";
+        String extract = "set -o pipefail; git archive $(<\"$1\") | tar -xf - -C \"$2\""
+                + " && sed -i.original '/-Xplugin:ErrorProne/d' \"$2/pom.xml\"";
         var _ = Commands.run(
                 ROOT, BUILD_TIMEOUT, List.of("bash", "-c", extract, "-", COMMIT_FILE.toString(), target.toString()));
         List<String> command = new ArrayList<>(List.of(
@@ -66,7 +67,6 @@ final class UpgradableServer extends NightjarProcess {
                 "-Dmaven.test.skip=true",
                 "-Dspotless.skip=true",
                 "-Dcheckstyle.skip=true",
-                "-Derrorprone.args=-XepDisableAllChecks",
                 "package"));
         String repository = System.getProperty("nightjar.maven.repository");
         if (repository != null) {

@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /**
- * Runs a test class twice. The second time, {@link TestFileSystems} enforces {@link WindowsRules}, and a violation fails
+ * Runs a test class twice, except in the quick tier. The second time, {@link TestFileSystems} enforces {@link WindowsRules}, and a violation fails
  * the test. The tag selects these classes for the workflow's Windows and macOS jobs.
  */
 @Target(ElementType.TYPE)

@@ -64,7 +64,8 @@ public final class TestFileSystems implements ClassTemplateInvocationContextProv
 
     @Override
     public Stream<ClassTemplateInvocationContext> provideClassTemplateInvocationContexts(ExtensionContext context) {
-        return Stream.of(new ClassTemplateInvocationContext() {}, new WindowsRun());
+        ClassTemplateInvocationContext plain = new ClassTemplateInvocationContext() {};
+        return Boolean.getBoolean("nightjar.quick") ? Stream.of(plain) : Stream.of(plain, new WindowsRun());
     }
 
     private static final class WindowsRun

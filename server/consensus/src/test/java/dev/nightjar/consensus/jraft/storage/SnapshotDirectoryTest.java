@@ -36,6 +36,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -149,6 +150,7 @@ class SnapshotDirectoryTest {
     }
 
     @Test
+    @Tag("full")
     void power_loss_at_any_step_of_a_download_leaves_an_intact_snapshot_and_the_download_can_finish() throws Exception {
         Path home = directory.resolve("follower");
         PowerLossRecorder disk = new PowerLossRecorder(home);

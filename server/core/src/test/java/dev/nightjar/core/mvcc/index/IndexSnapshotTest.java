@@ -36,6 +36,7 @@ import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 @AlsoWithWindowsRules
@@ -77,6 +78,7 @@ class IndexSnapshotTest {
     }
 
     @Test
+    @Tag("full")
     void corrupt_snapshot_falls_back_to_full_replay() throws IOException {
         List<String> state;
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
@@ -110,6 +112,7 @@ class IndexSnapshotTest {
     }
 
     @Test
+    @Tag("full")
     void malformed_snapshot_with_valid_checksums_is_ignored() throws IOException {
         for (int size : new int[] {2, 40, 8000}) {
             for (int kind : new int[] {IndexSnapshot.PAGES, IndexSnapshot.HISTORY, IndexSnapshot.ROWS, 77}) {

@@ -18,6 +18,7 @@ import java.util.TreeMap;
 import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class KeyIndexTest {
@@ -103,6 +104,7 @@ class KeyIndexTest {
     }
 
     @Test
+    @Tag("full")
     void compaction_merges_pages_and_nodes_until_the_tree_is_empty() {
         putAll(60_000, i -> "%08d".formatted(i * 31L % 60_013));
         assertThat(index.root().hasLeafChildren).isFalse();

@@ -31,6 +31,7 @@ import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Offline checks of the segments and the directory layout. */
@@ -97,6 +98,7 @@ class StoreCheckTest {
     }
 
     @Test
+    @Tag("full")
     void bit_flip_is_reported_as_corruption_exactly_if_startup_or_scrub_rejects_it() throws IOException {
         createStore(files);
         int rejected = 0;
@@ -247,6 +249,7 @@ class StoreCheckTest {
 
     /** Power losses during writes, compactions, merges and snapshots are not reported as corruption. */
     @Test
+    @Tag("full")
     void store_passes_the_check_after_any_crash() throws IOException {
         Random random = new Random(seed);
         for (int round = 0; round < 60; round++) {

@@ -21,6 +21,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 @AlsoWithWindowsRules
@@ -74,6 +75,7 @@ class CheckpointTest {
     }
 
     @Test
+    @Tag("full")
     void corrupt_checkpoint_is_rejected_and_the_log_is_unchanged() throws IOException {
         Path copy = Path.of("/copy");
         files.createDirectories(copy);

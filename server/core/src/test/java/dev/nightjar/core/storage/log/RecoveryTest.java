@@ -27,6 +27,7 @@ import java.util.ArrayDeque;
 import java.util.List;
 import java.util.Queue;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 @AlsoWithWindowsRules
@@ -215,6 +216,7 @@ class RecoveryTest {
     }
 
     @Test
+    @Tag("full")
     void power_loss_leaves_a_prefix_that_matches_its_applied_index() throws IOException {
         Random random = new Random(seed);
         try {

@@ -16,7 +16,6 @@ import dev.nightjar.api.etcdserverpb.WatchResponse;
 import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.core.watch.model.WatchLimits;
-import dev.nightjar.server.BufferLeakCheck;
 import dev.nightjar.server.budget.ResourceBudget;
 import dev.nightjar.server.node.Node;
 import dev.nightjar.server.node.NodeSettings;
@@ -43,12 +42,10 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The limit on watchers applies to a connection, across all its streams. */
 @Timeout(300)
-@ExtendWith(BufferLeakCheck.class)
 final class WatcherQuotaTest {
     private static final int MAX_WATCHERS = 2;
 

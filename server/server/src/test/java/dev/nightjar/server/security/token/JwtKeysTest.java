@@ -16,6 +16,7 @@ import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.security.KeyPair;
 import java.security.KeyStore;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -40,6 +41,7 @@ class JwtKeysTest {
 
     @ParameterizedTest
     @EnumSource(names = {"RSA", "P256", "P384", "P521"})
+    @Tag("full")
     void pkcs1_and_sec1_private_keys_are_parsed(KeyType keyType) throws GeneralSecurityException {
         KeyPair pair = KeyFiles.pair(keyType);
         byte[] inner = KeyFiles.inner(pair.getPrivate().getEncoded());

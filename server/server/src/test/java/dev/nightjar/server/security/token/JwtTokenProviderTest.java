@@ -25,6 +25,7 @@ import java.util.Base64;
 import java.util.List;
 import java.util.Random;
 import javax.crypto.spec.SecretKeySpec;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -66,6 +67,7 @@ class JwtTokenProviderTest {
 
     @ParameterizedTest
     @EnumSource
+    @Tag("full")
     void signed_token_with_missing_or_invalid_claims_is_rejected(JwtAlgorithm algorithm) throws Exception {
         TokenProvider tokens = signing(algorithm);
         long now = clock.instant().getEpochSecond();
@@ -132,6 +134,7 @@ class JwtTokenProviderTest {
 
     @ParameterizedTest
     @EnumSource(names = {"HS256", "RS256", "PS256", "ES256", "EDDSA"})
+    @Tag("full")
     void modified_token_is_rejected(JwtAlgorithm algorithm) throws IOException, ConfigException {
         TokenProvider tokens = signing(algorithm);
         char[] token = tokens.issue("u", 7, "").toCharArray();

@@ -49,7 +49,8 @@ final class KeyFiles {
                 case P256 -> generator.initialize(new ECGenParameterSpec("secp256r1"));
                 case P384 -> generator.initialize(new ECGenParameterSpec("secp384r1"));
                 case P521 -> generator.initialize(new ECGenParameterSpec("secp521r1"));
-                case RSA, ED25519, SECRET -> {}
+                case RSA -> generator.initialize(2048); // the default size takes seconds
+                case ED25519, SECRET -> {}
             }
             return generator.generateKeyPair();
         } catch (GeneralSecurityException e) {

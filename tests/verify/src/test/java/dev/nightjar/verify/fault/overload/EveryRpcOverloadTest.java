@@ -20,7 +20,12 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.EnumMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -61,8 +66,19 @@ class EveryRpcOverloadTest {
         server.close();
     }
 
+    /** Each method on the transport with the fewest cases so far, and the small responses on each transport. */
     @TestFactory
     Stream<DynamicTest> bystander_is_served() throws IOException {
+        return cases(true);
+    }
+
+    @Tag("soak")
+    @TestFactory
+    Stream<DynamicTest> bystander_is_served_in_the_other_combinations() throws IOException {
+        return cases(false);
+    }
+
+    private Stream<DynamicTest> cases(boolean inGate) throws IOException {
         List<MethodDescriptor<?, ?>> methods = new ArrayList<>(ClientServices.methods());
         methods.add(ServerReflectionGrpc.getServerReflectionInfoMethod());
         List<MethodDescriptor<?, ?>> large = new ArrayList<>();
@@ -76,24 +92,42 @@ class EveryRpcOverloadTest {
                 .contains("Range", "Txn", "Leader", "LeaseTimeToLive", "RoleGet", "UserList");
         methods.removeAll(large);
 
-        List<DynamicTest> tests = new ArrayList<>();
+        // Grouped by transport, because the last one needs another server.
+        Map<Transport, List<DynamicTest>> tests = new EnumMap<>(Transport.class);
         for (Transport transport : Transport.values()) {
-            tests.add(test("small responses", transport, () -> attack(transport, methods, 2, 10)));
-            for (MethodDescriptor<?, ?> method : large) {
-                // The result of a unary in-process call is a return value, which belongs to the host application.
-                boolean returned =
-                        transport == Transport.IN_PROCESS && method.getType().serverSendsOneMessage();
-                if (!returned && transport.supports(server.request(method))) {
-                    tests.add(test(method.getFullMethodName(), transport, () -> {
+            DynamicTest small = test("small responses", transport, () -> attack(transport, methods, 2, 10));
+            tests.put(transport, new ArrayList<>(inGate ? List.of(small) : List.of()));
+        }
+        List<Transport> chosen = new ArrayList<>();
+        for (MethodDescriptor<?, ?> method : large) {
+            List<Transport> transports = transports(method);
+            Comparator<Transport> byUse = Comparator.comparingInt(each -> Collections.frequency(chosen, each));
+            chosen.add(Collections.min(transports, byUse));
+            for (Transport transport : transports) {
+                if ((transport == chosen.getLast()) == inGate) {
+                    Objects.requireNonNull(tests.get(transport)).add(test(method.getFullMethodName(), transport, () -> {
                         assertDeliversLargeResponse(transport, method);
                         attack(transport, List.of(method), CONNECTIONS, 1);
                     }));
                 }
             }
         }
+        assertThat(chosen).contains(Transport.values());
+
         Pattern selected = Pattern.compile(System.getProperty("nightjar.calls", ""));
-        return tests.stream()
+        return tests.values().stream()
+                .flatMap(List::stream)
                 .filter(test -> selected.matcher(test.getDisplayName()).find());
+    }
+
+    private List<Transport> transports(MethodDescriptor<?, ?> method) throws IOException {
+        Transport.Request request = server.request(method);
+        // The result of a unary in-process call is a return value, which belongs to the host application.
+        return Stream.of(Transport.values())
+                .filter(transport ->
+                        transport != Transport.IN_PROCESS || !method.getType().serverSendsOneMessage())
+                .filter(transport -> transport.supports(request))
+                .toList();
     }
 
     /** Replaces the server after a failure, so that later cases do not fail for the same reason. */
