@@ -59,6 +59,7 @@ class LayeringTest {
 
     private static final JavaClasses ALL = new ClassFileImporter()
             .withImportOption(ImportOption.Predefined.DO_NOT_INCLUDE_TESTS)
+            .withImportOption(location -> !location.contains("-tests.jar"))
             .importPackages(MODULES.stream().map(ROOT::concat).toList());
 
     @Test
