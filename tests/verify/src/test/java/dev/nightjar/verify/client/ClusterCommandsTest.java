@@ -109,6 +109,18 @@ class ClusterCommandsTest {
         }
     }
 
+    /** Retries, because etcd derives the ID from the URLs and the current second, and refuses one that was removed. */
+    private String addLearner(ClusterTool tool) {
+        String[] output = {""};
+        Await.until("a new learner", TIMEOUT, () -> {
+            Commands.Result added =
+                    tool.tryRun(endpoints, "member", "add", "x", "--peer-urls=http://x:1,http://y:1", "--learner");
+            output[0] = added.output() + added.errors();
+            return !added.errors().contains("member not found");
+        });
+        return output[0];
+    }
+
     @Test
     void member_add_promote_update_and_remove() {
         for (String member : endpoints.split(",", -1)) { // each member checks its own peer connections
@@ -122,7 +134,7 @@ class ClusterCommandsTest {
             });
         }
         for (ClusterTool tool : ClusterTool.values()) {
-            String added = run(tool, "member", "add", "x", "--peer-urls=http://x:1,http://y:1", "--learner");
+            String added = addLearner(tool);
             Matcher id = MEMBER_ADDED.matcher(added);
             assertThat(id.find()).isTrue();
             String list = run(tool, "member", "list");

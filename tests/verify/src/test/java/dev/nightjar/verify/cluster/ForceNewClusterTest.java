@@ -25,11 +25,13 @@ import org.junit.jupiter.api.Timeout;
 @OnEveryServer(ClusterSize.ONE)
 @Timeout(300)
 final class ForceNewClusterTest {
+    private final ServerKind kind;
     private final Path directory;
     private final ServerUnderTest original;
     private final ServerUnderTest forced;
 
     ForceNewClusterTest(ServerKind kind) throws IOException {
+        this.kind = kind;
         directory = FreshServer.newDirectory();
         original = kind.newServer(directory.resolve("before"), List.of());
         forced = kind.newServer(directory.resolve("after"), List.of("--force-new-cluster"));
@@ -54,7 +56,7 @@ final class ForceNewClusterTest {
                             .addPeerURLs("http://127.0.0.1:1")
                             .build());
         }
-        original.kill();
+        shutDown(original);
 
         for (int start = 0; start < 2; start++) {
             forced.start();
@@ -69,7 +71,16 @@ final class ForceNewClusterTest {
                 assertThat(api.revision()).isEqualTo(revision + start);
                 assertThat(api.put("key", "next")).isEqualTo(revision + start + 1);
             }
-            forced.kill();
+            shutDown(forced);
+        }
+    }
+
+    /** etcd drops the entries after its last synced commit index, which after a kill may include acknowledged writes. */
+    private void shutDown(ServerUnderTest server) {
+        if (kind.isEtcd()) {
+            int _ = server.terminate();
+        } else {
+            server.kill();
         }
     }
 }

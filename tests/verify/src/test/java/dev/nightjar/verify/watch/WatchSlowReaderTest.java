@@ -154,9 +154,8 @@ class WatchSlowReaderTest {
         fresh.kind().watchChecks().assertNoViolations(List.of(log), history);
         assertThat(log.watches().getFirst().events())
                 .filteredOn(event -> event.getType() == Event.EventType.DELETE)
-                // etcd omits a previous value that is compacted when the event is sent, and an etcd follower may cancel
-                // the watch instead.
-                .hasSizeBetween(kind == ServerKind.ETCD_CLUSTER ? 0 : 1, 1)
+                // etcd omits a previous value that is compacted when the event is sent, or cancels the watch instead.
+                .hasSizeBetween(kind.isEtcd() ? 0 : 1, 1)
                 .allMatch(event -> kind.isEtcd() || event.getPrevKv().getValue().size() == 20_000);
     }
 
