@@ -316,49 +316,14 @@ final class MemberFilesTest {
         assertThat(put(data, null)).isEqualTo(1);
     }
 
-    /** Creates the layout of 0.1.0, of which an interrupted upgrade has moved some entries. */
-    private void createOldLayout(int movedEntries) throws Exception {
-        assertThat(put(data, null)).isEqualTo(1);
-        delete(data.resolve("member/snap/db"));
-        List<String> names = List.of("snap", "store", "wal", "peers", "owner", "format", "LOCK");
-        for (String name : names.subList(movedEntries, names.size())) {
-            Files.move(data.resolve("member", name), data.resolve(name));
-        }
-        if (movedEntries == 0) {
-            delete(data.resolve("member"));
-        }
-    }
-
-    @ParameterizedTest
-    @ValueSource(ints = {0, 1, 2, 3, 4, 5})
-    void old_layout_is_upgraded_after_a_crash_at_any_step(int movedEntries) throws Exception {
-        createOldLayout(movedEntries);
-
-        assertThat(put(data, null)).isEqualTo(2);
-
-        assertThat(data.toFile().list()).containsExactly("member");
-        assertThat(data.resolve("member/snap/db")).isDirectory();
-    }
-
     @Test
-    void upgrade_keeps_relative_links_and_a_log_that_the_flag_names() throws Exception {
-        createOldLayout(0);
-        Files.move(data.resolve("snap"), directory.resolve("snapshots"));
-        Files.createSymbolicLink(data.resolve("snap"), Path.of("../snapshots"));
-
-        assertThat(put(data, data.resolve("wal"))).isEqualTo(2);
-        assertThat(put(data, data.resolve("wal"))).isEqualTo(3);
-    }
-
-    @ParameterizedTest
-    @ValueSource(strings = {"member/snap/db", "member/format"})
-    void old_layout_next_to_a_restored_member_is_rejected(String restoredFile) throws Exception {
-        createOldLayout(0);
-        Files.createDirectories(data.resolve("member/snap"));
-        Files.writeString(data.resolve(restoredFile), "content");
+    void layout_of_version_0_1_0_is_rejected_unchanged() throws Exception {
+        assertThat(put(copy, null)).isEqualTo(1);
+        delete(copy.resolve("member/snap/db"));
+        Files.move(copy.resolve("member"), data);
         Map<Path, Integer> before = fingerprint(data);
 
-        assertRejected(data, null, "mv member member.unused", "mv peers owner format wal store snap unused");
+        assertRejected(data, null, "holds data of Nightjar 0.1.0", "Start version 0.2.0");
 
         assertThat(fingerprint(data)).isEqualTo(before);
     }

@@ -16,7 +16,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 
-/** A server that runs release 0.1.0 until it is switched to this build. Not thread-safe. */
+/** A server that runs release 0.2.0 until it is switched to this build. Not thread-safe. */
 final class UpgradableServer extends NightjarProcess {
     private static final Path ROOT = ToolCache.module().resolve("../..");
     private static final Path COMMIT_FILE = ROOT.resolve("build-support/previous-release");
@@ -44,11 +44,12 @@ final class UpgradableServer extends NightjarProcess {
         Path release = ToolCache.get("previous-release", List.of(COMMIT_FILE), UpgradableServer::build);
         return List.of(
                 javaTool("java"),
-                "@" + release.resolve("dist/tree/lib/common.options"),
-                "@" + release.resolve("dist/tree/lib/server.options"),
+                "@" + release.resolve("packaging/tree/lib/common.options"),
+                "@" + release.resolve("packaging/tree/lib/server.options"),
                 QUICK_JIT,
                 "-cp",
-                release.resolve("launcher/target/dist/nightjar-launcher.jar").toString(),
+                release.resolve("server/launcher/target/dist/nightjar-launcher.jar")
+                        .toString(),
                 "dev.nightjar.launcher.Main");
     }
 
@@ -61,8 +62,9 @@ final class UpgradableServer extends NightjarProcess {
         List<String> command = new ArrayList<>(List.of(
                 target.resolve("mvnw").toString(),
                 "--batch-mode",
-                "--projects=launcher",
+                "--projects=server/launcher",
                 "--also-make",
+                "--threads=2",
                 "-Pdist",
                 "-Dmaven.test.skip=true",
                 "-Dspotless.skip=true",

@@ -43,7 +43,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Upgrades from the real release 0.1.0. One class, so that only one test JVM waits for that release to be built. */
+/** Upgrades from the real release 0.2.0. One class, so that only one test JVM waits for that release to be built. */
 @Tag("upgrade")
 @Timeout(900)
 final class UpgradeTest {
@@ -60,7 +60,7 @@ final class UpgradeTest {
 
     @ParameterizedTest(name = "killed: {0}, --wal-dir: {1}")
     @CsvSource({"false, false", "true, false", "true, true"})
-    void data_directory_opens_and_is_then_refused_by_the_old_release(boolean killed, boolean walDir) {
+    void data_directory_opens_and_can_go_back_to_the_old_release(boolean killed, boolean walDir) {
         List<String> flags = new ArrayList<>(List.of("--snapshot-count=50", "--bcrypt-cost=4"));
         if (walDir) {
             flags.add("--wal-dir=" + directory.resolve("log"));
@@ -85,11 +85,6 @@ final class UpgradeTest {
             var _ = server.terminate();
 
             server.setUpgraded(false);
-            server.launch();
-            assertThat(server.awaitExit(ServerUnderTest.START_TIMEOUT)).isEqualTo(1);
-            assertThat(server.output().lines()).noneMatch(line -> line.contains(ServerUnderTest.READY));
-
-            server.setUpgraded(true);
             server.start();
             assertThat(readState(server, lease)).isEqualTo(after);
         }
@@ -151,6 +146,7 @@ final class UpgradeTest {
             upgrade(cluster, 1);
             restartFromSnapshot(cluster, 0); // both possible senders are new
             assertServes(cluster, traffic, 0);
+            assertServes(cluster, traffic, 1);
 
             upgrade(cluster, 0);
             assertServes(cluster, traffic, 1);
@@ -197,6 +193,7 @@ final class UpgradeTest {
             var _ = grantWithKey(cluster.api((leader + 1) % 3), 2);
         });
         traffic.awaitProgress();
+        assertReadsAreCurrent(cluster);
         for (int member = 0; member < cluster.size(); member++) {
             ApiClient api = cluster.api(member);
             ServerUnderTest server = cluster.server(member);
@@ -209,6 +206,22 @@ final class UpgradeTest {
                     TIMEOUT,
                     () -> Await.until(
                             "the expiry", TIMEOUT, () -> range(api, "ttl/2/", 0).isEmpty()));
+        }
+    }
+
+    /** Also checks that no member has been sent a request that its version does not know. */
+    private static void assertReadsAreCurrent(Cluster cluster) {
+        for (int i = 0; i < 30; i++) {
+            ApiClient writer = cluster.api(i % 3);
+            ApiClient reader = cluster.api(i / 3 % 3);
+            Await.untilSuccess("a write and a read", TIMEOUT, () -> {
+                long revision = writer.put("current", "");
+                assertThat(range(reader, "current", 0).getFirst().getModRevision())
+                        .isEqualTo(revision);
+            });
+        }
+        for (int member = 0; member < cluster.size(); member++) {
+            assertThat(cluster.server(member).output().lines()).noneMatch(line -> line.contains("malformed request"));
         }
     }
 

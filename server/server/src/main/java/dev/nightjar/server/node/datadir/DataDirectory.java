@@ -98,7 +98,7 @@ public final class DataDirectory implements AutoCloseable {
     }
 
     /**
-     * Opens and locks a data directory, creating it or upgrading its layout if needed.
+     * Opens and locks a data directory, creating it if needed.
      *
      * @param logDirectory {@code --wal-dir}, or null for the default
      * @param initialIdentity the identity to record if the directory is new
@@ -110,7 +110,6 @@ public final class DataDirectory implements AutoCloseable {
         try {
             if (Identity.existsIn(dataDir)) {
                 EtcdData.requireNotMixed(dataDir);
-                LayoutUpgrade.runIfNeeded(dataDir, logDirectory);
             } else {
                 requireNoData(dataDir, logDirectory);
                 create(dataDir);
@@ -133,9 +132,9 @@ public final class DataDirectory implements AutoCloseable {
         FileSystem.real().createDirectoriesDurably(dataDir.resolve(MEMBER));
     }
 
-    /** Returns the directory with the {@code format} file, which is the data directory itself before an upgrade. */
+    /** Returns the directory with the {@code format} file. It is the data directory only in layouts that are refused. */
     static Path findRoot(Path dataDir) {
-        return LayoutUpgrade.isNeeded(dataDir) ? dataDir : dataDir.resolve(MEMBER);
+        return Files.isRegularFile(dataDir.resolve(FORMAT_FILE)) ? dataDir : dataDir.resolve(MEMBER);
     }
 
     static Path findWal(Path root, @Nullable Path logDirectory) {
@@ -230,7 +229,7 @@ public final class DataDirectory implements AutoCloseable {
      */
     static List<String> memberFiles(Path dataDir) throws IOException {
         Path root = dataDir.resolve(MEMBER);
-        List<String> found = new ArrayList<>(LayoutUpgrade.oldStateFiles(dataDir));
+        List<String> found = new ArrayList<>();
         for (Map.Entry<DirectoryKind, Path> directory :
                 directories(root, root.resolve(WAL)).entrySet()) {
             for (String name : directory.getKey().ownNames(directory.getValue())) {

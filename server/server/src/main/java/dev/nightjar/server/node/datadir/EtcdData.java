@@ -97,15 +97,21 @@ final class EtcdData {
         }
     }
 
-    /** Rejects a member next to etcd's data, as only the operator knows which of the two is current. */
+    /**
+     * Rejects a member next to etcd's data, as only the operator knows which of the two is current, and a member that is
+     * not in the subdirectory {@code member}.
+     */
     static void requireNotMixed(Path dataDir) throws IOException, UnusableFilesException {
         Path root = dataDir.resolve(DataDirectory.MEMBER);
+        if (!DataDirectory.findRoot(dataDir).equals(root)) {
+            throw Files.isDirectory(database(dataDir))
+                    ? memberDirectoryAsDataDir(dataDir)
+                    : new UnusableFilesException("the data directory " + dataDir + " holds data of Nightjar 0.1.0."
+                            + " Start version 0.2.0 on it first, or restore a backup into a new directory");
+        }
         List<Path> files = find(root);
         if (files.isEmpty()) {
             return;
-        }
-        if (LayoutUpgrade.isNeeded(dataDir)) {
-            throw twoMembers(dataDir);
         }
         if (Files.exists(root.resolve(EtcdImport.MARKER))) {
             throw new UnusableFilesException(
@@ -117,20 +123,7 @@ final class EtcdData {
                 + DataDirectory.abbreviate(files.stream().map(Path::toString).toList()));
     }
 
-    static UnusableFilesException twoMembers(Path dataDir) {
-        String enter = "cd " + quote(dataDir.toAbsolutePath().toString());
-        List<String> old = new ArrayList<>(LayoutUpgrade.oldStateFiles(dataDir));
-        DataDirectory.SUBDIRECTORIES.stream()
-                .filter(name -> Files.exists(dataDir.resolve(name)))
-                .forEach(old::add);
-        return new UnusableFilesException("the data directory " + dataDir
-                + " holds data of Nightjar 0.1.0, and other data in"
-                + " its subdirectory member. To keep the data of 0.1.0, run `" + enter + " && mv member member.unused`."
-                + " To use the other data, such as a restored backup, run `" + enter + " && mkdir unused && mv "
-                + String.join(" ", old) + " unused`");
-    }
-
-    static UnusableFilesException memberDirectoryAsDataDir(Path dataDir) {
+    private static UnusableFilesException memberDirectoryAsDataDir(Path dataDir) {
         return new UnusableFilesException(dataDir + " is not a data directory, but the subdirectory member of one."
                 + " Give it the name member, and set --data-dir to its parent");
     }

@@ -265,7 +265,7 @@ public final class PeerIdentities implements AutoCloseable {
      *
      * @param joined whether the sender has ever had a leader
      * @param hasLeader whether it has one now
-     * @param voter whether it is a voter; version 0.1.0 does not say, which reads as false
+     * @param voter whether it is a voter
      * @param runs by member ID, the sender's current run and the last recorded run of each other member
      * @param terms the starts of the most recent terms that the sender has applied
      */
