@@ -7,6 +7,7 @@ package dev.nightjar.consensus;
 import dev.nightjar.consensus.Membership.MembershipFailure;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
 
 /**
  * Queries and changes the Raft configuration. Thread-safe.
@@ -44,19 +45,24 @@ public interface Membership {
     boolean isAdvancing(MemberId member);
 
     /**
-     * Adds a running member as a voter, unless it already is one. Completes when it has caught up and counts towards
-     * the quorum; fails with {@link MembershipFailure#NOT_CAUGHT_UP} if it is unreachable.
+     * Returns whether a follower keeps up: it has acknowledged what was in this leader's log an election timeout and the
+     * measured latency ago.
      */
-    CompletableFuture<Void> addVoter(MemberId member);
+    boolean isCaughtUp(MemberId member);
 
     /** Adds a learner, which need not be running yet. Does nothing if the member is already a voter or learner. */
     CompletableFuture<Void> addLearner(MemberId member);
 
     /**
-     * Promotes a learner to a voter in two steps. If leadership is lost between them, the member is left out of the
-     * configuration, and {@link #addVoter} on the next leader completes the promotion.
+     * Promotes a learner in two steps, unless it is a voter already. If leadership is lost between them, the member is
+     * left out of the configuration, and the next leader must add it as a learner again.
+     *
+     * <p>Fails with {@link MembershipFailure#NOT_CAUGHT_UP}, and leaves the member a learner, if it is not responsive and
+     * {@linkplain #isCaughtUp caught up}, or if it then accepts no entries for five election timeouts.
+     *
+     * @param cancelled polled until the member counts towards the quorum; true fails the promotion in the same way
      */
-    CompletableFuture<Void> promote(MemberId learner);
+    CompletableFuture<Void> promote(MemberId learner, BooleanSupplier cancelled);
 
     /** Removes a voter or learner, if present. A leader that removes itself steps down. */
     CompletableFuture<Void> remove(MemberId member);

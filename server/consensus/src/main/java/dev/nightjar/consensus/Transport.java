@@ -4,10 +4,12 @@
  */
 package dev.nightjar.consensus;
 
+import dev.nightjar.common.SerialExecutor;
 import dev.nightjar.consensus.Proposal.ProposalFailure;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
 
 /**
  * Carries Raft messages between members. Messages are opaque and have their own checksum; the transport handles
@@ -51,6 +53,21 @@ public interface Transport extends AutoCloseable {
      */
     CompletableFuture<ByteBuffer> send(MemberId target, Channel channel, ByteBuffer request, Duration timeout);
 
+    /** Sends a request on {@link Channel#LOG} without a response. It is lost if there is no connection. */
+    default void sendOneWay(MemberId target, ByteBuffer request) {
+        var _ = send(target, Channel.LOG, request, STALL_TIMEOUT);
+    }
+
+    /** Returns false if a member is known to run version 0.2.0, which lacks the requests of the read barrier. */
+    default boolean supportsReadBarrier(MemberId member) {
+        return true;
+    }
+
+    /** Returns an executor that runs short tasks one at a time, preferably on the thread that receives messages. */
+    default Executor eventLoop() {
+        return new SerialExecutor(Runnable::run);
+    }
+
     /** Stops delivery. {@link Receiver#receive} is not running and is not called again once this method returns. */
     @Override
     void close();
@@ -59,7 +76,7 @@ public interface Transport extends AutoCloseable {
     enum Channel {
         /** Entries and commit notifications. Requests to one member must be delivered in order, but may be lost. */
         LOG,
-        /** Votes, heartbeats and ReadIndex requests: small, latency-sensitive and unordered. */
+        /** Votes, heartbeats and read barriers: small, latency-sensitive and unordered. */
         CONTROL,
         /** Snapshot transfers; unordered. */
         FILES

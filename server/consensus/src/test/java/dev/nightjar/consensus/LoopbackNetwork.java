@@ -4,7 +4,10 @@
  */
 package dev.nightjar.consensus;
 
+import com.alipay.sofa.jraft.rpc.RpcRequests.TimeoutNowRequest;
 import com.google.protobuf.Message;
+import dev.nightjar.consensus.jraft.rpc.BarrierRpc;
+import dev.nightjar.consensus.jraft.rpc.PeerIds;
 import dev.nightjar.consensus.jraft.rpc.PeerMessages;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -34,6 +37,7 @@ final class LoopbackNetwork implements AutoCloseable {
     private final Map<Link, Duration> delays = new ConcurrentHashMap<>();
     private final ScheduledExecutorService clock = Executors.newSingleThreadScheduledExecutor(
             Thread.ofPlatform().daemon().name("loopback-delay").factory());
+    private final Map<MemberId, Long> barrierRequests = new ConcurrentHashMap<>();
     private final AtomicLong fileRequests = new AtomicLong();
 
     private final AtomicLong fileBytes = new AtomicLong();
@@ -41,6 +45,8 @@ final class LoopbackNetwork implements AutoCloseable {
     private volatile Duration lossDetection = Duration.ofMillis(400);
 
     private volatile BiPredicate<MemberId, Message> filter = (_, _) -> true;
+
+    private volatile BiPredicate<MemberId, Message> responseFilter = (_, _) -> true;
 
     private final Map<MemberId, Duration> logDelays = new ConcurrentHashMap<>();
 
@@ -71,6 +77,11 @@ final class LoopbackNetwork implements AutoCloseable {
         filter = newFilter;
     }
 
+    /** Like {@link #filter}, when a request has been handled. Drops the response to one that the filter rejects. */
+    void filterResponses(BiPredicate<MemberId, Message> newFilter) {
+        responseFilter = newFilter;
+    }
+
     /** Sets how long a dropped request appears to be in flight. */
     void detectLossAfter(Duration delay) {
         lossDetection = delay;
@@ -81,7 +92,15 @@ final class LoopbackNetwork implements AutoCloseable {
         droppedChannels.add(channel);
     }
 
-    private boolean passesFilter(MemberId target, ByteBuffer request) {
+    /** Returns how many requests of the read barrier a member has sent. The filter does not see them. */
+    long barrierRequests(MemberId from) {
+        return barrierRequests.getOrDefault(from, 0L);
+    }
+
+    private static boolean passes(BiPredicate<MemberId, Message> filter, MemberId target, ByteBuffer request) {
+        if (BarrierRpc.isMessage(request)) {
+            return true;
+        }
         try {
             return filter.test(target, PeerMessages.decode(request.duplicate()));
         } catch (IOException e) {
@@ -90,12 +109,18 @@ final class LoopbackNetwork implements AutoCloseable {
     }
 
     /** Removes all cuts, delays and filters. */
-    synchronized void heal() {
+    void heal() {
+        heal((_, _) -> true);
+    }
+
+    /** Removes all cuts and delays, and replaces the filter. */
+    synchronized void heal(BiPredicate<MemberId, Message> newFilter) {
+        filter = newFilter;
+        responseFilter = (_, _) -> true;
         cut.clear();
         delays.clear();
         droppedChannels.clear();
         logDelays.clear();
-        filter = (_, _) -> true;
     }
 
     /** Delays all messages in one direction. */
@@ -128,6 +153,20 @@ final class LoopbackNetwork implements AutoCloseable {
         for (MemberId listener : listeners) {
             Objects.requireNonNull(ports.get(listener)).receiver.onPeerExit(exited);
         }
+    }
+
+    /** Makes a follower of {@code term} start an election, which no other member competes in. */
+    void campaign(MemberId member, long term) {
+        String peer = PeerIds.peerOf(member).toString();
+        TimeoutNowRequest request = TimeoutNowRequest.newBuilder()
+                .setGroupId("")
+                .setServerId(peer)
+                .setPeerId(peer)
+                .setTerm(term)
+                .build();
+        var _ = Objects.requireNonNull(ports.get(member))
+                .receiver
+                .receive(member, Transport.Channel.CONTROL, PeerMessages.encode(request));
     }
 
     /** Returns an action that reopens a member's port after it has stopped, as during a server's shutdown. */
@@ -211,7 +250,10 @@ final class LoopbackNetwork implements AutoCloseable {
                 }
                 var _ = response.thenAccept(bytes -> fileBytes.addAndGet(bytes.remaining()));
             }
-            if (droppedChannels.contains(channel) || !passesFilter(target, request)) {
+            if (BarrierRpc.isMessage(request)) {
+                barrierRequests.merge(self, 1L, Long::sum);
+            }
+            if (droppedChannels.contains(channel) || !passes(filter, target, request)) {
                 drop(response);
                 return response;
             }
@@ -225,7 +267,9 @@ final class LoopbackNetwork implements AutoCloseable {
                 port.onClose.add(lose);
                 var _ = response.whenComplete((_, _) -> port.onClose.remove(lose));
                 var _ = port.receiver.receive(self, channel, request).whenComplete((bytes, failure) -> {
-                    if (failure == null) {
+                    if (failure == null && !passes(responseFilter, target, request)) {
+                        drop(response);
+                    } else if (failure == null) {
                         deliver(target, self, response, () -> response.complete(bytes));
                     } else {
                         response.completeExceptionally(failure);

@@ -25,6 +25,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 @Tag("full")
 class MembershipTest {
@@ -95,8 +97,8 @@ class MembershipTest {
                 cluster.changes.awaitThat(
                         () -> cluster.consensus(joiner).status().isLearner());
                 cluster.consensus(joiner).readBarrier(Duration.ofMinutes(1)).get(60, TimeUnit.SECONDS);
-                await(membership.promote(joiner));
-                await(membership.promote(joiner));
+                await(cluster.addVoter(ONE, joiner));
+                await(cluster.addVoter(ONE, joiner));
             }
             assertThat(membership.members().voters()).containsExactlyInAnyOrder(ONE, TWO, THREE);
             assertThat(membership.members().learners()).isEmpty();
@@ -115,7 +117,7 @@ class MembershipTest {
             cluster.awaitLeader();
             write(cluster, ONE, "a", 1);
             cluster.startJoiner(TWO);
-            await(cluster.consensus(ONE).membership().addVoter(TWO));
+            await(cluster.addVoter(ONE, TWO));
             cluster.consensus(ONE).readBarrier(Duration.ofMinutes(1)).get(60, TimeUnit.SECONDS);
             cluster.network.isolate(TWO);
             assertThat(cluster.consensus(ONE)
@@ -139,9 +141,9 @@ class MembershipTest {
         try (TestCluster cluster = new TestCluster(directory, 1)) {
             cluster.awaitLeader();
             Membership membership = cluster.consensus(ONE).membership();
-            assertThat(failureOf(membership.addVoter(TWO))).isEqualTo(MembershipFailure.NOT_CAUGHT_UP);
+            assertThat(failureOf(membership.promote(TWO, () -> false))).isEqualTo(MembershipFailure.NOT_CAUGHT_UP);
             await(membership.addLearner(THREE));
-            assertThat(failureOf(membership.promote(THREE))).isEqualTo(MembershipFailure.NOT_CAUGHT_UP);
+            assertThat(failureOf(membership.promote(THREE, () -> false))).isEqualTo(MembershipFailure.NOT_CAUGHT_UP);
             assertThat(membership.members()).isEqualTo(new Members(List.of(ONE), List.of(THREE)));
             await(membership.remove(THREE));
             await(membership.remove(THREE));
@@ -169,8 +171,7 @@ class MembershipTest {
                 }
                 return !joint.get();
             });
-            assertThat(failureOf(cluster.consensus(firstMember).membership().addVoter(TWO)))
-                    .isEqualTo(MembershipFailure.LEADERSHIP_LOST);
+            assertThat(failureOf(cluster.addVoter(firstMember, TWO))).isEqualTo(MembershipFailure.LEADERSHIP_LOST);
             // Votes still pass, so the member is elected again, and loses its quorum before it commits anything.
             cluster.changes.awaitThat(() -> ledTerms.size() >= 3);
             cluster.network.heal();
@@ -212,15 +213,79 @@ class MembershipTest {
             assertThat(failureOf(cluster.consensus(follower).membership().remove(leader)))
                     .isEqualTo(MembershipFailure.NOT_LEADER);
             Membership membership = cluster.consensus(leader).membership();
-            boolean overlapped = false;
-            for (long learner = 10; !overlapped; learner++) {
-                CompletableFuture<Void> slow = membership.addVoter(new MemberId(9));
-                MembershipFailure second = outcomeOf(membership.addLearner(new MemberId(learner)));
-                MembershipFailure first = failureOf(slow);
-                assertThat(first).isIn(MembershipFailure.NOT_CAUGHT_UP, MembershipFailure.BUSY);
-                // The changes start on different threads, so retry until the second one overlaps the first.
-                overlapped = first == MembershipFailure.NOT_CAUGHT_UP && second == MembershipFailure.BUSY;
+            cluster.network.dropChannel(Transport.Channel.LOG);
+            CompletableFuture<Void> first = membership.addLearner(new MemberId(9));
+            cluster.changes.awaitThat(() -> !membership.members().learners().isEmpty());
+            assertThat(failureOf(membership.addLearner(new MemberId(10)))).isEqualTo(MembershipFailure.BUSY);
+            cluster.network.heal();
+            await(first);
+        }
+    }
+
+    @Test
+    void learner_that_responds_but_falls_behind_is_not_promoted() throws Exception {
+        try (TestCluster cluster = TestCluster.withFastElections(directory, 1)) {
+            Membership membership = cluster.consensus(cluster.awaitLeader()).membership();
+            cluster.startJoiner(TWO);
+            await(membership.addLearner(TWO));
+            cluster.changes.awaitThat(() -> membership.isCaughtUp(TWO));
+            cluster.network.delayEntries(TWO, Duration.ofMinutes(10));
+            write(cluster, ONE, "a", 1);
+            cluster.changes.awaitThat(() -> !membership.isCaughtUp(TWO));
+
+            assertThat(failureOf(membership.promote(TWO, () -> false))).isEqualTo(MembershipFailure.NOT_CAUGHT_UP);
+
+            assertThat(membership.members()).isEqualTo(new Members(List.of(ONE), List.of(TWO)));
+        }
+    }
+
+    /** Heartbeats succeed, so JRaft alone would wait forever. With cancellation, the deadline is never reached. */
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    @Timeout(60)
+    void promotion_that_stalls_ends_at_its_deadline_or_when_it_is_cancelled(boolean cancel) throws Exception {
+        try (TestCluster cluster = cancel
+                ? TestCluster.withoutElectionTimeout(directory, 1)
+                : TestCluster.withFastElections(directory, 1)) {
+            Membership membership = cluster.consensus(cluster.awaitLeader()).membership();
+            cluster.startJoiner(TWO);
+            await(membership.addLearner(TWO));
+            write(cluster, ONE, "a", 1);
+            cluster.awaitAgreement(1);
+            AtomicBoolean probed = new AtomicBoolean();
+            cluster.network.filterResponses((_, request) -> {
+                boolean probe = request instanceof AppendEntriesRequest append
+                        && append.getEntriesCount() == 0
+                        && append.hasData();
+                probed.compareAndSet(false, probe);
+                return !probe;
+            });
+
+            assertThat(failureOf(cluster.addVoter(ONE, TWO, () -> cancel && probed.get())))
+                    .isEqualTo(MembershipFailure.NOT_CAUGHT_UP);
+
+            assertThat(membership.members()).isEqualTo(new Members(List.of(ONE), List.of(TWO)));
+            cluster.network.heal();
+            await(cluster.addVoter(ONE, TWO));
+            write(cluster, ONE, "b", 1);
+        }
+    }
+
+    @Test
+    void sole_voter_does_not_serve_a_read_that_misses_what_a_learner_has_applied() throws Exception {
+        try (TestCluster cluster = TestCluster.withoutElectionTimeout(directory, 1)) {
+            Consensus leader = cluster.consensus(cluster.awaitLeader());
+            cluster.startJoiner(TWO);
+            await(leader.membership().addLearner(TWO));
+            CompletableFuture<Long> barrier;
+            synchronized (cluster.machine(ONE)) {
+                var _ = cluster.propose(ONE, "a");
+                cluster.machine(TWO).awaitCommands(1);
+                barrier = leader.readBarrier(Duration.ofMinutes(1));
+                assertThat(leader.readBarrier(Duration.ofMillis(200))).failsWithin(Duration.ofMinutes(1));
             }
+            assertThat(barrier).succeedsWithin(Duration.ofMinutes(1));
+            assertThat(cluster.network.barrierRequests(ONE)).isZero();
         }
     }
 
@@ -235,13 +300,6 @@ class MembershipTest {
             assertThat(cluster.consensus(leader).membership().members().voters())
                     .hasSize(2)
                     .doesNotContain(old);
-            cluster.stop(old);
-            assertThat(failureOf(cluster.consensus(leader)
-                            .membership()
-                            .remove(old)
-                            .thenCompose(
-                                    _ -> cluster.consensus(leader).membership().addVoter(old))))
-                    .isEqualTo(MembershipFailure.NOT_CAUGHT_UP);
         }
     }
 }

@@ -24,6 +24,7 @@ public class RecordingStateMachine implements StateMachine {
     private long appliedIndex;
     private int snapshotsLoaded;
     private @Nullable Throwable failure;
+    private boolean failing;
     private final Runnable listener;
 
     public RecordingStateMachine() {
@@ -91,8 +92,16 @@ public class RecordingStateMachine implements StateMachine {
                     throw new IllegalStateException("proposal ended twice");
                 }
             }
+            if (failing) {
+                throw new IllegalStateException("thrown on purpose");
+            }
             signalChange();
         }
+    }
+
+    /** Makes the next batch fail after its last entry, as a failed write of the store does. */
+    public synchronized void failNextBatch() {
+        failing = true;
     }
 
     @Override

@@ -16,6 +16,7 @@ import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.BooleanSupplier;
 import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
@@ -233,6 +234,24 @@ final class TestCluster implements AutoCloseable {
     /** Proposes a command on a member. */
     CompletableFuture<Long> propose(MemberId member, String command) {
         return RecordingStateMachine.propose(consensus(member), command).applied();
+    }
+
+    /** Makes a follower the leader. Its log must be up to date. */
+    void elect(MemberId member) {
+        network.campaign(member, consensus(member).status().term());
+        changes.awaitThat(() -> consensus(member).status().isLeader());
+    }
+
+    /** Adds a running member as a learner, waits until it has caught up, and starts its promotion. */
+    CompletableFuture<Void> addVoter(MemberId leader, MemberId member) {
+        return addVoter(leader, member, () -> false);
+    }
+
+    CompletableFuture<Void> addVoter(MemberId leader, MemberId member, BooleanSupplier cancelled) {
+        Membership membership = consensus(leader).membership();
+        membership.addLearner(member).join();
+        changes.awaitThat(() -> membership.isResponsive(member) && membership.isCaughtUp(member));
+        return membership.promote(member, cancelled);
     }
 
     /** Returns the first initial voter other than the given one. */

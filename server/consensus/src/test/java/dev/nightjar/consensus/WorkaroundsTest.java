@@ -12,12 +12,17 @@ import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteRequest;
 import dev.nightjar.consensus.Proposal.ProposalFailure;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Runs workarounds against real JRaft nodes, where an upgrade of JRaft could otherwise disable them silently. */
 @Tag("full")
@@ -90,12 +95,51 @@ class WorkaroundsTest {
     }
 
     @Test
-    void followers_learn_of_a_commit_without_a_heartbeat() throws Exception {
+    void followers_learn_of_a_commit_without_a_heartbeat_and_before_the_leader_has_applied_it() throws Exception {
         try (TestCluster cluster = TestCluster.withoutElectionTimeout(directory, 2)) {
             MemberId leader = cluster.awaitLeader();
             cluster.network.dropChannel(Transport.Channel.CONTROL);
-            cluster.propose(leader, "last").get();
+            synchronized (cluster.machine(leader)) {
+                var _ = cluster.propose(leader, "last");
+                cluster.machine(cluster.otherThan(leader)).awaitCommands(1);
+            }
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {30, 300})
+    void probes_do_not_grow_with_the_divergence_of_the_logs(int entries) throws Exception {
+        try (TestCluster cluster = TestCluster.withoutElectionTimeout(directory, 3)) {
+            MemberId first = cluster.awaitLeader();
+            cluster.propose(first, "common").get();
             cluster.awaitAgreement(1);
+            List<MemberId> others = cluster.members().stream()
+                    .filter(member -> !member.equals(first))
+                    .toList();
+            cluster.network.isolate(first);
+            for (int i = 0; i < entries; i++) {
+                var _ = cluster.propose(first, "uncommitted");
+            }
+            MemberId second = others.getFirst();
+            cluster.elect(second);
+            for (int i = 0; i < entries; i++) {
+                cluster.propose(second, "committed").get();
+            }
+            cluster.consensus(second).transferLeadership(others.getLast()).get();
+            Set<Long> probedIndexes = ConcurrentHashMap.newKeySet();
+
+            cluster.network.heal((target, request) -> {
+                if (target.equals(first)
+                        && request instanceof AppendEntriesRequest append
+                        && append.getEntriesCount() == 0
+                        && append.hasData()) {
+                    probedIndexes.add(append.getPrevLogIndex());
+                }
+                return true;
+            });
+            cluster.awaitAgreement(1 + entries);
+
+            assertThat(probedIndexes).hasSizeBetween(1, 4);
         }
     }
 
@@ -127,9 +171,7 @@ class WorkaroundsTest {
             cluster.startJoiner(JOINER);
             cluster.propose(leader, "second").get();
             cluster.awaitAgreement(2);
-            cluster.changes.awaitThat(
-                    () -> cluster.consensus(leader).membership().isResponsive(JOINER));
-            cluster.consensus(leader).membership().promote(JOINER).get();
+            cluster.addVoter(leader, JOINER).get();
 
             CompletableFuture<Void> campaigned = new CompletableFuture<>();
             cluster.network.filter((target, request) -> {
@@ -150,7 +192,7 @@ class WorkaroundsTest {
             cluster.network.filter((_, request) -> !(request instanceof AppendEntriesRequest append)
                     || append.getEntriesList().stream()
                             .noneMatch(entry -> entry.getPeersCount() == 2 && entry.getOldPeersCount() == 0));
-            var _ = cluster.consensus(leader).membership().addVoter(JOINER);
+            var _ = cluster.addVoter(leader, JOINER);
 
             Membership joiner = cluster.consensus(JOINER).membership();
             cluster.changes.awaitThat(() -> joiner.members().voters().contains(JOINER));
@@ -162,12 +204,11 @@ class WorkaroundsTest {
     @Test
     void up_to_date_learner_is_promoted_on_an_idle_cluster() throws Exception {
         try (TestCluster cluster = TestCluster.withoutElectionTimeout(directory, 1)) {
-            Membership membership = cluster.consensus(cluster.awaitLeader()).membership();
+            MemberId leader = cluster.awaitLeader();
             cluster.startJoiner(JOINER);
             for (int i = 0; i < 100; i++) {
-                membership.addLearner(JOINER).get();
-                membership.promote(JOINER).get();
-                membership.remove(JOINER).get();
+                cluster.addVoter(leader, JOINER).get();
+                cluster.consensus(leader).membership().remove(JOINER).get();
             }
         }
     }
@@ -179,10 +220,8 @@ class WorkaroundsTest {
             Membership membership = cluster.consensus(leader).membership();
             cluster.startJoiner(JOINER);
             cluster.network.delay(JOINER, leader, Duration.ofSeconds(1));
-            membership.addLearner(JOINER).get();
-            cluster.changes.awaitThat(() -> membership.lastLogIndex(JOINER) > 0);
 
-            membership.promote(JOINER).get();
+            cluster.addVoter(leader, JOINER).get();
 
             assertThat(membership.members().voters()).contains(JOINER);
         }

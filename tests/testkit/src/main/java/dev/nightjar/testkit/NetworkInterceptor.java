@@ -12,6 +12,7 @@ import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
@@ -81,6 +82,27 @@ final class NetworkInterceptor {
                 failAfterTimeout.run();
             }
             return response;
+        }
+
+        @Override
+        public void sendOneWay(MemberId target, PeerChannel channel, ByteBuffer request) {
+            boolean _ =
+                    transmit(index, firewall.indexOf(target), channel, () -> real.sendOneWay(target, channel, request));
+        }
+
+        @Override
+        public int minorVersion(MemberId member) {
+            return real.minorVersion(member);
+        }
+
+        @Override
+        public Executor eventLoop() {
+            return real.eventLoop();
+        }
+
+        @Override
+        public boolean isReachable(MemberId member) {
+            return firewall.isOpen(index, firewall.indexOf(member)) && real.isReachable(member);
         }
 
         private boolean transmit(int from, int to, PeerChannel channel, Runnable delivery) {

@@ -5,6 +5,7 @@
 package dev.nightjar.consensus.jraft;
 
 import com.alipay.sofa.jraft.Closure;
+import com.alipay.sofa.jraft.FSMCaller;
 import com.alipay.sofa.jraft.Status;
 import com.alipay.sofa.jraft.core.NodeImpl;
 import com.alipay.sofa.jraft.core.State;
@@ -32,6 +33,7 @@ import dev.nightjar.consensus.StateMachine;
 import dev.nightjar.consensus.Transport;
 import dev.nightjar.consensus.jraft.JraftStateMachine.Role;
 import dev.nightjar.consensus.jraft.LogLoader.LoadedLog;
+import dev.nightjar.consensus.jraft.rpc.BarrierRpc;
 import dev.nightjar.consensus.jraft.rpc.PeerIds;
 import dev.nightjar.consensus.jraft.rpc.RequestReceiver;
 import dev.nightjar.consensus.jraft.rpc.RequestSender;
@@ -45,6 +47,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
@@ -71,6 +74,7 @@ public final class JraftConsensus implements Consensus {
     private final ConsensusConfig config;
     private final Transport transport;
     private final RaftLog log;
+    private final VoteStorage vote;
     private final ThreadTracker threads;
 
     /** Runs short tasks that may block on JRaft's locks. Never rejects a task. */
@@ -84,7 +88,7 @@ public final class JraftConsensus implements Consensus {
     private final ProposalWindow window;
     private final ProposalWindow urgentWindow;
     private final JraftMembership membership;
-    private final ReadIndexBatcher readBarriers;
+    private final ReadBarriers readBarriers;
     private final LeadershipTransfer transfer;
     private final EarlyElection earlyElection;
     private final Eligibility eligibility;
@@ -141,7 +145,7 @@ public final class JraftConsensus implements Consensus {
             consensus =
                     new JraftConsensus(config, stateMachine, transport, vote, loaded, appliedInLog, loader.threads());
             loader.transferOwnership();
-            consensus.startNode(vote);
+            consensus.startNode();
             started = true;
             return consensus;
         } finally {
@@ -165,6 +169,7 @@ public final class JraftConsensus implements Consensus {
         this.config = config;
         this.transport = transport;
         this.log = loaded.log();
+        this.vote = vote;
         this.threads = threads;
         executor = new TaskRunner(threads, "nightjar-raft");
         Limits limits = config.limits();
@@ -175,11 +180,12 @@ public final class JraftConsensus implements Consensus {
 
         var durableIndex = new DurableIndex(log::lastIndex, log::lastTerm);
         stateMachine = new JraftStateMachine(
-                delegate, config.self(), vote.getTerm(), durableIndex, new StateMachineListener(vote));
+                delegate, config.self(), vote.getTerm(), durableIndex, new StateMachineListener());
         node = new JraftNode(
                 "nightjar-" + LAST_GROUP_ID.incrementAndGet(),
                 PeerIds.peerOf(config.self()),
                 stateMachine::lastSnapshot,
+                () -> delegate.lastApplied().index(),
                 vote);
 
         var guard = new AppliedStateGuard(delegate::lastApplied, vote::getTerm, this::onConflict);
@@ -188,7 +194,7 @@ public final class JraftConsensus implements Consensus {
                 transport,
                 eligibility::canSend,
                 executor::isClosed,
-                this::sendHeartbeats,
+                this::notifyFollowers,
                 () -> membership().members().learners(),
                 () -> stateMachine.lastSnapshot().getIndex());
         receiver = new RequestReceiver(
@@ -201,12 +207,21 @@ public final class JraftConsensus implements Consensus {
                 sender::onSnapshotRead);
 
         membership = new JraftMembership(node, log, executor, this::leader, sender.progress(), this::isStopped);
-        readBarriers = new ReadIndexBatcher(node, stateMachine, membership, executor, this::isStopped, election);
+        readBarriers = new ReadBarriers(
+                config,
+                this::readState,
+                this::nodeAppliedIndex,
+                this::isStopped,
+                new BarrierRpc(config.self(), transport, eligibility::canSend),
+                transport.eventLoop(),
+                executor);
         transfer = new LeadershipTransfer(node, membership, sender.latency(), executor, config);
         earlyElection = new EarlyElection(node, stateMachine, membership, receiver, log, executor, config);
 
-        node.setSnapshotListener(membership::scheduleRefresh);
-        node.setReadIndexListener(sender::onCommit);
+        node.setSnapshotListener(() -> {
+            membership.scheduleRefresh();
+            readBarriers.release();
+        });
         vote.setFailureListener(stateMachine::recordFailure);
         var logStorage = new LogStorageAdapter(
                 log, loaded.configurations(), stateMachine::recordFailure, membership, durableIndex, appliedInLog);
@@ -217,7 +232,7 @@ public final class JraftConsensus implements Consensus {
         activities = List.of(logStorage.activity(), vote.activity(), stateMachine.activity());
     }
 
-    private void startNode(VoteStorage vote) throws IOException {
+    private void startNode() throws IOException {
         JraftTasks.register(node.getGroupId(), executor);
         transport.start(receiver);
         boolean running;
@@ -233,22 +248,26 @@ public final class JraftConsensus implements Consensus {
             Throwable cause = stateMachine.failure();
             throw new IOException("failed to start JRaft" + (cause == null ? "" : ": " + cause.getMessage()), cause);
         }
+        Objects.requireNonNull(node.fsmCaller()).addLastAppliedLogIndexListener(_ -> {
+            notifyFollowers(); // of internal entries, which the state machine does not see
+            readBarriers.release();
+        });
         membership.refresh();
         if (membership.isLearner()) {
             node.startElectionTimer();
         }
-        receiver.open(node, earlyElection::onPeerExit);
+        receiver.open(node, readBarriers, earlyElection::onPeerExit);
         earlyElection.start();
-        retransmitHeartbeats();
+        tick();
     }
 
-    private void retransmitHeartbeats() {
-        State state = node.getNodeState();
-        if (state == State.STATE_LEADER || state == State.STATE_TRANSFERRING) {
+    private void tick() {
+        sender.progress().sample(log.lastIndex());
+        if (node.isLeading()) {
             sender.retransmitHeartbeats();
         }
         if (!closed) {
-            executor.executeAfter(config.timing().election().toMillis() / 4, this::retransmitHeartbeats);
+            executor.executeAfter(config.timing().election().toMillis() / 4, this::tick);
         }
     }
 
@@ -288,7 +307,45 @@ public final class JraftConsensus implements Consensus {
 
     @Override
     public CompletableFuture<Long> readBarrier(Duration timeout) {
-        return isStopped() ? stoppedFuture() : executor.orTimeout(readBarriers.next(), timeout);
+        if (isStopped()) {
+            return stoppedFuture();
+        }
+        return needsNoBarrier()
+                ? CompletableFuture.completedFuture(stateMachine.appliedIndex())
+                : executor.orTimeout(readBarriers.next(), timeout);
+    }
+
+    /**
+     * A sole voter cannot be deposed, and acknowledges a write only after applying it. So it need not wait for its commit
+     * index, unless it has sent that to a learner or a former voter, which may be faster.
+     */
+    private boolean needsNoBarrier() {
+        ReadIndex.State state = readState();
+        return state.committedInTerm()
+                && state.oldVoters().isEmpty()
+                && state.voters().size() == 1
+                && state.voters().contains(config.self())
+                && nodeAppliedIndex() >= sender.sentCommitIndex()
+                && !isStopped();
+    }
+
+    /** Takes no lock. The term is read last, so that the other values cannot be from a later one. */
+    private ReadIndex.State readState() {
+        long leaderTerm = stateMachine.leaderTerm();
+        Role role = stateMachine.role();
+        boolean leading = node.isLeading();
+        JraftNode.Voters voters = node.voters();
+        long commitIndex = node.commitIndex();
+        long term = vote.getTerm();
+        // The role may be outdated, and a leader of version 0.2.0 would take a request for a confirmation of its term.
+        MemberId followed = role.term() == term && !role.isLeader() ? role.leader() : null;
+        return new ReadIndex.State(
+                term,
+                leading ? config.self() : followed,
+                leading && leaderTerm == term,
+                commitIndex,
+                voters.current(),
+                voters.old());
     }
 
     @Override
@@ -393,14 +450,18 @@ public final class JraftConsensus implements Consensus {
         return stateMachine.role().leader();
     }
 
-    /** Returns JRaft's applied index, or 0 if the node has stopped, in which case it rejects all entries anyway. */
+    /** Returns JRaft's applied index, which includes internal entries, or 0 if it has not been initialized. */
     private long nodeAppliedIndex() {
-        return node.getNodeState().isActive() ? node.getLastAppliedLogIndex() : 0;
+        FSMCaller caller = node.fsmCaller();
+        return caller == null ? 0 : caller.getLastAppliedIndex();
     }
 
-    /** Sends a round of heartbeats. JRaft offers this only as part of a ReadIndex request. */
-    private void sendHeartbeats() {
-        var _ = readBarriers.next();
+    /** Sends the commit index to the followers, if this member leads and the index has advanced. */
+    private void notifyFollowers() {
+        if (node.isLeading()) {
+            long index = node.commitIndex();
+            sender.onCommit(vote.getTerm(), index); // the term is read last, so that the index is not from a later one
+        }
     }
 
     private void onConflict(Throwable cause) {
@@ -426,6 +487,7 @@ public final class JraftConsensus implements Consensus {
     public void close() {
         Runnable[] steps = {
             receiver::close,
+            readBarriers::release,
             earlyElection::close,
             this::shutDownNode,
             transport::close, // only now, because a leader sends TimeoutNow to its most up-to-date follower
@@ -481,12 +543,6 @@ public final class JraftConsensus implements Consensus {
 
     /** Passes the apply thread's events on to the other components. */
     private final class StateMachineListener implements JraftStateMachine.Listener {
-        private final VoteStorage vote;
-
-        StateMachineListener(VoteStorage vote) {
-            this.vote = vote;
-        }
-
         @Override
         public void onQuorumLost() {
             executor.execute(() -> node.ensureElectionAfterStepDown(vote.getTerm()));
@@ -497,9 +553,7 @@ public final class JraftConsensus implements Consensus {
             membership.scheduleRefresh();
             transfer.onRoleChange(role);
             earlyElection.restoreTimeout();
-            if (role.leader() != null) {
-                readBarriers.onLeaderChange();
-            }
+            readBarriers.onRoleChange();
         }
 
         @Override
@@ -508,8 +562,8 @@ public final class JraftConsensus implements Consensus {
         }
 
         @Override
-        public void onCommit(long term, long index) {
-            sender.onCommit(term, index);
+        public void onCommit() {
+            notifyFollowers();
         }
 
         @Override

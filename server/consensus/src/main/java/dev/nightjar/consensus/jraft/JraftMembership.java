@@ -12,6 +12,7 @@ import com.alipay.sofa.jraft.entity.PeerId;
 import com.alipay.sofa.jraft.entity.Task;
 import com.alipay.sofa.jraft.error.RaftError;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.nightjar.common.Supervisor;
 import dev.nightjar.common.TaskRunner;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.Membership;
@@ -21,9 +22,7 @@ import dev.nightjar.consensus.Membership.MembershipFailure;
 import dev.nightjar.consensus.jraft.rpc.FollowerProgress;
 import dev.nightjar.consensus.jraft.rpc.PeerIds;
 import dev.nightjar.consensus.jraft.storage.LogStorageAdapter;
-import dev.nightjar.consensus.log.LogRecord;
 import dev.nightjar.consensus.log.RaftLog;
-import java.io.IOException;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
@@ -31,6 +30,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BiConsumer;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
@@ -51,18 +51,16 @@ import org.slf4j.LoggerFactory;
  *       Promotion therefore removes the learner first.
  *   <li>JRaft checks whether a new voter has caught up only when it responds to an append, and may start checking after
  *       the last response. On an idle cluster it would wait forever, so an empty entry is appended.
- *   <li>JRaft gives up on a new voter, and discards what is in flight, if a response takes an election timeout.
- *       A learner therefore catches up before it is removed, and then gets more time.
+ *   <li>JRaft gives up on a new voter if a response takes an election timeout, but waits forever, and refuses all other
+ *       changes, for one that responds and falls behind. So only a learner that has caught up is promoted, and JRaft waits
+ *       only for its first acknowledgement, until a deadline of ours.
  * </ul>
  */
 final class JraftMembership implements Membership, LogStorageAdapter.ConfigurationListener {
     private static final Logger LOG = LoggerFactory.getLogger(JraftMembership.class);
 
-    /** The extra time for a learner that has caught up: a few slow round trips and a sync. */
-    private static final int CATCH_UP_ELECTION_TIMEOUTS = 4;
-
-    private static final int MAX_CATCH_UP_ENTRIES = 1000;
-    private static final long MAX_CATCH_UP_BYTES = 1 << 20;
+    /** The time for a new voter's first acknowledgement: a few slow round trips and a sync. */
+    private static final int CATCH_UP_ELECTION_TIMEOUTS = 5;
 
     private final JraftNode node;
     private final RaftLog log;
@@ -80,10 +78,8 @@ final class JraftMembership implements Membership, LogStorageAdapter.Configurati
 
     private final AtomicBoolean refreshScheduled = new AtomicBoolean();
 
-    @GuardedBy("this")
-    private int pendingChanges;
+    private final AtomicInteger pendingChanges = new AtomicInteger();
 
-    private volatile boolean soleMember;
     private volatile boolean learner;
     private volatile boolean voter;
     private volatile Members members = new Members(List.of(), List.of());
@@ -115,14 +111,6 @@ final class JraftMembership implements Membership, LogStorageAdapter.Configurati
 
     boolean isLearner() {
         return learner;
-    }
-
-    /**
-     * Returns whether the configuration has no other voter or learner. Becomes false before a change is passed to
-     * JRaft, and true only while no change is pending.
-     */
-    boolean isSoleMember() {
-        return soleMember;
     }
 
     @Override
@@ -160,6 +148,11 @@ final class JraftMembership implements Membership, LogStorageAdapter.Configurati
     @Override
     public boolean isAdvancing(MemberId member) {
         return progress.isAdvancing(member);
+    }
+
+    @Override
+    public boolean isCaughtUp(MemberId member) {
+        return progress.isCaughtUp(member);
     }
 
     @Override
@@ -208,9 +201,6 @@ final class JraftMembership implements Membership, LogStorageAdapter.Configurati
             members = new Members(
                     configuration.listPeers().stream().map(PeerIds::memberOf).toList(),
                     configuration.listLearners().stream().map(PeerIds::memberOf).toList());
-            soleMember = pendingChanges == 0
-                    && configuration.listPeers().equals(List.of(self))
-                    && configuration.getLearners().isEmpty();
         }
     }
 
@@ -222,46 +212,28 @@ final class JraftMembership implements Membership, LogStorageAdapter.Configurati
         }
     }
 
-    @Override
-    public CompletableFuture<Void> addVoter(MemberId member) {
-        return addVoter(member, 0);
-    }
-
-    private CompletableFuture<Void> addVoter(MemberId member, int extraElectionTimeouts) {
+    private CompletableFuture<Void> addVoter(MemberId member, BooleanSupplier cancelled) {
         PeerId peer = PeerIds.peerOf(member);
-        return submit((configuration, done) -> {
-            if (configuration.contains(peer)) {
-                confirm(configuration, done);
-            } else {
-                node.getOptions().setCatchupMargin(catchUpMargin());
-                long extraMillis =
-                        (long) extraElectionTimeouts * node.getOptions().getElectionTimeoutMs();
-                JraftOptions.withExtraTime(Duration.ofMillis(extraMillis), () -> node.addPeer(peer, done));
-                appendEmptyEntry();
-            }
+        Duration election = Duration.ofMillis(node.getOptions().getElectionTimeoutMs());
+        CompletableFuture<Void> added = submit((_, done) -> {
+            JraftOptions.withExtraTime(
+                    election.multipliedBy(CATCH_UP_ELECTION_TIMEOUTS - 1), () -> node.addPeer(peer, done));
+            appendEmptyEntry();
         });
-    }
-
-    /**
-     * Returns how many entries a new voter may still lack when it joins the quorum; at least 1. Writes may stall until
-     * it has them, so the margin is also limited in bytes.
-     */
-    private int catchUpMargin() {
-        long bytes = 0;
-        int entries = 0;
-        try {
-            while (entries < MAX_CATCH_UP_ENTRIES && bytes <= MAX_CATCH_UP_BYTES) {
-                LogRecord entry = log.read(log.lastIndex() - entries);
-                if (entry == null) {
-                    break;
-                }
-                bytes += entry.payload().remaining();
-                entries++;
+        CompletableFuture<Void> deadline =
+                executor.orTimeout(added.copy(), election.multipliedBy(CATCH_UP_ELECTION_TIMEOUTS));
+        Supervisor.observe(Polling.until(executor, () -> {
+            if (added.isDone()
+                    || stopped.getAsBoolean()
+                    || node.voters().current().contains(member)) {
+                return true;
             }
-        } catch (IOException e) {
-            return 1; // replication will hit the same error and report it
-        }
-        return Math.max(1, bytes > MAX_CATCH_UP_BYTES ? entries - 1 : entries);
+            if (deadline.isDone() || cancelled.getAsBoolean()) {
+                node.abortCatchUp(peer);
+            }
+            return false;
+        }));
+        return added;
     }
 
     private void appendEmptyEntry() {
@@ -285,26 +257,31 @@ final class JraftMembership implements Membership, LogStorageAdapter.Configurati
     }
 
     @Override
-    public CompletableFuture<Void> promote(MemberId member) {
+    public CompletableFuture<Void> promote(MemberId member, BooleanSupplier cancelled) {
         PeerId peer = PeerIds.peerOf(member);
-        CompletableFuture<Void> caughtUp =
-                members.learners().contains(member) ? awaitCaughtUp(member) : CompletableFuture.completedFuture(null);
-        CompletableFuture<Void> removed = caughtUp.thenCompose(_ -> submit((configuration, done) -> {
-            if (configuration.getLearners().contains(peer)) {
+        if (node.voters().current().contains(member)) {
+            return submit(this::confirm);
+        }
+        CompletableFuture<Void> removed = submit((configuration, done) -> {
+            if (configuration.getLearners().contains(peer)
+                    && isResponsive(member)
+                    && isCaughtUp(member)
+                    && !cancelled.getAsBoolean()) {
                 node.removeLearners(List.of(peer), done);
             } else {
-                done.run(Status.OK());
+                done.run(new Status(RaftError.ECATCHUP, "member %s is not a learner that keeps up", member));
             }
-        }));
-        return removed.thenCompose(_ -> addVoter(member, CATCH_UP_ELECTION_TIMEOUTS)
-                .exceptionallyCompose(failure -> restoreLearner(member, failure)));
+        });
+        return removed.thenCompose(
+                _ -> addVoter(member, cancelled).exceptionallyCompose(failure -> restoreLearner(member, failure)));
     }
 
     /**
-     * Completes when a member has the entries that are in the log now. Fails with a {@link MembershipException} if it
-     * stops responding or advancing, or this member is not the leader.
+     * Completes when a member has the entries that are in the log now, and no change is pending, during which JRaft would
+     * refuse a leadership transfer. Fails with a {@link MembershipException} if the member stops responding or advancing,
+     * or this member is not the leader.
      */
-    CompletableFuture<Void> awaitCaughtUp(MemberId member) {
+    CompletableFuture<Void> awaitReadyToLead(MemberId member) {
         long index = log.lastIndex();
         BooleanSupplier stalled = progress.stallDetector(member);
         return Polling.until(executor, () -> {
@@ -316,7 +293,7 @@ final class JraftMembership implements Membership, LogStorageAdapter.Configurati
                 throw new MembershipException(
                         MembershipFailure.NOT_CAUGHT_UP, "member " + member + " is not catching up");
             }
-            return progress.lastLogIndex(member) >= index;
+            return progress.lastLogIndex(member) >= index && pendingChanges.get() == 0;
         });
     }
 
@@ -352,10 +329,7 @@ final class JraftMembership implements Membership, LogStorageAdapter.Configurati
         if (stopped.getAsBoolean()) {
             return CompletableFuture.failedFuture(changeFailed(MembershipFailure.STOPPED, "this member has stopped"));
         }
-        synchronized (this) {
-            pendingChanges++;
-            soleMember = false;
-        }
+        pendingChanges.incrementAndGet();
         CompletableFuture<Void> result = new CompletableFuture<>();
         executor.execute(() -> run(change, status -> complete(result, status)));
         return result;
@@ -375,10 +349,8 @@ final class JraftMembership implements Membership, LogStorageAdapter.Configurati
     }
 
     private void complete(CompletableFuture<Void> result, Status status) {
-        synchronized (this) {
-            pendingChanges--;
-            refresh();
-        }
+        refresh();
+        pendingChanges.decrementAndGet();
         if (status.isOk()) {
             result.complete(null);
         } else {

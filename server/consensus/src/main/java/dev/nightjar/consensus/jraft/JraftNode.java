@@ -4,33 +4,34 @@
  */
 package dev.nightjar.consensus.jraft;
 
+import com.alipay.sofa.jraft.FSMCaller;
+import com.alipay.sofa.jraft.ReplicatorGroup;
 import com.alipay.sofa.jraft.conf.Configuration;
 import com.alipay.sofa.jraft.conf.ConfigurationEntry;
+import com.alipay.sofa.jraft.core.BallotBox;
 import com.alipay.sofa.jraft.core.NodeImpl;
 import com.alipay.sofa.jraft.core.State;
 import com.alipay.sofa.jraft.entity.LogId;
 import com.alipay.sofa.jraft.entity.PeerId;
 import com.alipay.sofa.jraft.entity.RaftOutter.EntryMeta;
-import com.alipay.sofa.jraft.option.ReadOnlyOption;
 import com.alipay.sofa.jraft.rpc.RpcRequestClosure;
 import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesRequest;
+import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesResponse;
 import com.alipay.sofa.jraft.rpc.RpcRequests.InstallSnapshotRequest;
-import com.alipay.sofa.jraft.rpc.RpcRequests.ReadIndexRequest;
-import com.alipay.sofa.jraft.rpc.RpcRequests.ReadIndexResponse;
 import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteResponse;
-import com.alipay.sofa.jraft.rpc.RpcResponseClosureAdapter;
 import com.alipay.sofa.jraft.util.RepeatedTimer;
 import com.google.protobuf.Message;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.jraft.rpc.PeerIds;
-import dev.nightjar.consensus.jraft.rpc.RequestReceiver;
 import dev.nightjar.consensus.jraft.storage.VoteStorage;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.util.List;
-import java.util.function.BiConsumer;
+import java.util.Set;
+import java.util.function.LongSupplier;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -47,35 +48,52 @@ import org.jspecify.annotations.Nullable;
  *   <li>A follower rejects entries that precede its own snapshot. This happens after its responses were lost for a
  *       while. A snapshot covers only committed entries, which are identical on all members, so they are accepted here.
  *       JRaft still checks the sender's term.
+ *   <li>A leader steps back through a follower's conflicting entries with one round trip for each. See {@link
+ *       #withConflictHint}.
  * </ul>
  *
  * <p>Thread-safe.
  */
-final class JraftNode extends NodeImpl implements RequestReceiver.Service {
-    // JRaft has no API for the old half of a joint configuration, or for starting the election timer.
+final class JraftNode extends NodeImpl {
+    // JRaft has no API for the old half of a joint configuration, for its log positions without the node lock, for
+    // starting the election timer, or for aborting a configuration change.
     private static final VarHandle CONFIGURATION;
+    private static final VarHandle BALLOT_BOX;
+    private static final VarHandle FSM_CALLER;
     private static final VarHandle ELECTION_TIMER;
+    private static final VarHandle REPLICATORS;
 
     static {
         try {
             MethodHandles.Lookup lookup = MethodHandles.privateLookupIn(NodeImpl.class, MethodHandles.lookup());
             CONFIGURATION = lookup.findVarHandle(NodeImpl.class, "conf", ConfigurationEntry.class);
+            BALLOT_BOX = lookup.findVarHandle(NodeImpl.class, "ballotBox", BallotBox.class);
+            FSM_CALLER = lookup.findVarHandle(NodeImpl.class, "fsmCaller", FSMCaller.class);
             ELECTION_TIMER = lookup.findVarHandle(NodeImpl.class, "electionTimer", RepeatedTimer.class);
+            REPLICATORS = lookup.findVarHandle(NodeImpl.class, "replicatorGroup", ReplicatorGroup.class);
         } catch (ReflectiveOperationException e) {
             throw new ExceptionInInitializerError(e);
         }
     }
 
+    /** The voters of a configuration entry, which JRaft replaces instead of modifying. */
+    record Voters(ConfigurationEntry entry, Set<MemberId> current, Set<MemberId> old) {}
+
     private final Supplier<LogId> lastSnapshot;
+    private final LongSupplier storedIndex;
     private final VoteStorage vote;
 
     private volatile Runnable snapshotListener = () -> {};
-    private volatile BiConsumer<Long, Long> readIndexListener = (_, _) -> {};
+    private volatile @Nullable Voters voters;
 
-    /** @param lastSnapshot returns the ID of the last entry in the latest local snapshot */
-    JraftNode(String groupId, PeerId self, Supplier<LogId> lastSnapshot, VoteStorage vote) {
+    /**
+     * @param lastSnapshot returns the ID of the last entry in the latest local snapshot
+     * @param storedIndex returns the state machine's last applied index, which after a restart is ahead of JRaft's
+     */
+    JraftNode(String groupId, PeerId self, Supplier<LogId> lastSnapshot, LongSupplier storedIndex, VoteStorage vote) {
         super(groupId, self);
         this.lastSnapshot = lastSnapshot;
+        this.storedIndex = storedIndex;
         this.vote = vote;
     }
 
@@ -84,15 +102,64 @@ final class JraftNode extends NodeImpl implements RequestReceiver.Service {
         snapshotListener = listener;
     }
 
-    /** Sets the listener for the term and the commit index that this leader has returned to a follower's read. */
-    void setReadIndexListener(BiConsumer<Long, Long> listener) {
-        readIndexListener = listener;
-    }
-
     @Override
     public void updateConfigurationAfterInstallingSnapshot() {
         super.updateConfigurationAfterInstallingSnapshot();
         snapshotListener.run();
+    }
+
+    /** Returns the commit index of an initialized node, without the node lock. */
+    long commitIndex() {
+        return ((BallotBox) BALLOT_BOX.get(this)).getLastCommittedIndex();
+    }
+
+    /** Returns the component that applies entries, whose index needs no lock; null before the node is initialized. */
+    @Nullable
+    FSMCaller fsmCaller() {
+        return (FSMCaller) FSM_CALLER.get(this);
+    }
+
+    /** Returns whether this node leads, even during a leadership transfer. Needs no lock. */
+    boolean isLeading() {
+        State state = getNodeState();
+        return state == State.STATE_LEADER || state == State.STATE_TRANSFERRING;
+    }
+
+    /**
+     * Returns the voters of the latest configuration, without the node lock. An entry that is being appended right now may
+     * be missed. That is safe for reads, because a quorum of the previous configuration intersects each of its quorums.
+     */
+    @SuppressWarnings("ReferenceEquality")
+    Voters voters() {
+        ConfigurationEntry latest = (ConfigurationEntry) CONFIGURATION.getVolatile(this);
+        Voters cached = voters;
+        if (cached == null || cached.entry != latest) {
+            cached = new Voters(latest, membersOf(latest.getConf()), membersOf(latest.getOldConf()));
+            voters = cached;
+        }
+        return cached;
+    }
+
+    private static Set<MemberId> membersOf(Configuration configuration) {
+        return configuration.listPeers().stream().map(PeerIds::memberOf).collect(Collectors.toUnmodifiableSet());
+    }
+
+    /**
+     * Fails the addition of a voter if JRaft is still waiting for it to accept entries, by stopping its replicator. The
+     * change may just have gone ahead, so a new replicator is started, which JRaft stops if the change fails.
+     */
+    void abortCatchUp(PeerId peer) {
+        writeLock.lock();
+        try {
+            ConfigurationEntry latest = (ConfigurationEntry) CONFIGURATION.get(this);
+            ReplicatorGroup replicators = (ReplicatorGroup) REPLICATORS.get(this);
+            if (!latest.contains(peer) && !latest.containsLearner(peer) && replicators.contains(peer)) {
+                replicators.stopReplicator(peer);
+                replicators.addReplicator(peer);
+            }
+        } finally {
+            writeLock.unlock();
+        }
     }
 
     /** Starts a learner's election timer. Until the learner is promoted, the timer only detects a lost leader. */
@@ -102,14 +169,9 @@ final class JraftNode extends NodeImpl implements RequestReceiver.Service {
 
     /** Returns whether this node is a voter in the latest configuration, and in both halves of a joint one. */
     boolean isVoter() {
-        readLock.lock();
-        try {
-            ConfigurationEntry latest = (ConfigurationEntry) CONFIGURATION.get(this);
-            return latest.getConf().contains(getServerId())
-                    && (latest.isStable() || latest.getOldConf().contains(getServerId()));
-        } finally {
-            readLock.unlock();
-        }
+        Voters latest = voters();
+        MemberId self = PeerIds.memberOf(getServerId());
+        return latest.current.contains(self) && (latest.old.isEmpty() || latest.old.contains(self));
     }
 
     /**
@@ -130,13 +192,13 @@ final class JraftNode extends NodeImpl implements RequestReceiver.Service {
                     .setGranted(configuration.isEmpty() && getLeaderId() == null)
                     .build();
         }
-        List<PeerId> voters = configuration.listPeers();
-        if (voters.stream().anyMatch(voter -> voter.toString().equals(request.getServerId()))) {
+        List<PeerId> peers = configuration.listPeers();
+        if (peers.stream().anyMatch(voter -> voter.toString().equals(request.getServerId()))) {
             return super.handlePreVoteRequest(request);
         }
         // JRaft uses the candidate's ID only for the membership check, so any voter's ID can stand in.
         return super.handlePreVoteRequest(
-                request.toBuilder().setServerId(voters.getFirst().toString()).build());
+                request.toBuilder().setServerId(peers.getFirst().toString()).build());
     }
 
     /**
@@ -175,39 +237,6 @@ final class JraftNode extends NodeImpl implements RequestReceiver.Service {
         }
     }
 
-    /**
-     * Skips the round of heartbeats if the sender and this leader are a quorum, as they are among three voters.
-     *
-     * <p>The round shows that no later leader had been elected when the read began. So does the request: a follower
-     * sends it after the read has begun, and only to the leader of its own term. Neither of the two had therefore voted
-     * in a later term, and any majority includes one of them. JRaft's name for a response without a round is a lease
-     * read, but no clock is relied on.
-     */
-    @Override
-    public void handleReadIndexRequest(
-            MemberId sender, ReadIndexRequest request, RpcResponseClosureAdapter<ReadIndexResponse> done) {
-        readLock.lock();
-        try {
-            ConfigurationEntry latest = (ConfigurationEntry) CONFIGURATION.get(this);
-            boolean confirmed = isLeader(false)
-                    && latest.isStable()
-                    && latest.getConf().size() <= 3
-                    && latest.getConf().contains(getServerId())
-                    && latest.getConf().contains(PeerIds.peerOf(sender));
-            ReadOnlyOption option = confirmed ? ReadOnlyOption.ReadOnlyLeaseBased : ReadOnlyOption.ReadOnlySafe;
-            handleReadIndexRequest(
-                    request.toBuilder()
-                            .setReadOnlyOptions(ReadOnlyOption.convertMsgType(option))
-                            .build(),
-                    done);
-            if (confirmed && done.getResponse() != null) { // the heartbeats would have carried the commit index
-                readIndexListener.accept(vote.getTerm(), done.getResponse().getIndex());
-            }
-        } finally {
-            readLock.unlock();
-        }
-    }
-
     /** Ignores a response that arrives after this node has heard from a leader. JRaft would depose that leader. */
     @Override
     public void handlePreVoteResponse(PeerId peer, long term, RequestVoteResponse response) {
@@ -219,7 +248,26 @@ final class JraftNode extends NodeImpl implements RequestReceiver.Service {
     @Override
     public @Nullable Message handleAppendEntriesRequest(AppendEntriesRequest request, RpcRequestClosure done) {
         persistTerm(request.getTerm());
-        return super.handleAppendEntriesRequest(trimToSnapshot(request, lastSnapshot.get()), done);
+        Message response = super.handleAppendEntriesRequest(trimToSnapshot(request, lastSnapshot.get()), done);
+        return response instanceof AppendEntriesResponse result && !result.getSuccess() && result.hasLastLogIndex()
+                ? withConflictHint(request, result)
+                : response;
+    }
+
+    /**
+     * Lowers the index in the rejection of a conflicting entry to the last one that is known to be committed, and thus to
+     * match. The leader continues from there, and at worst repeats entries that this node has not seen committed.
+     */
+    private AppendEntriesResponse withConflictHint(AppendEntriesRequest request, AppendEntriesResponse rejection) {
+        if (rejection.getLastLogIndex() < request.getPrevLogIndex()) {
+            return rejection; // the log is only too short
+        }
+        long committed = Math.max(
+                commitIndex(),
+                Math.max(storedIndex.getAsLong(), lastSnapshot.get().getIndex()));
+        return rejection.toBuilder()
+                .setLastLogIndex(Math.min(committed, rejection.getLastLogIndex()))
+                .build();
     }
 
     private void persistTerm(long term) {

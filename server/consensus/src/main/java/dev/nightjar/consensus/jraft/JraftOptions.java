@@ -11,7 +11,6 @@ import com.alipay.sofa.jraft.entity.codec.v2.LogEntryV2CodecFactory;
 import com.alipay.sofa.jraft.option.ApplyTaskMode;
 import com.alipay.sofa.jraft.option.NodeOptions;
 import com.alipay.sofa.jraft.option.RaftOptions;
-import com.alipay.sofa.jraft.option.ReadOnlyOption;
 import com.alipay.sofa.jraft.storage.LogStorage;
 import com.alipay.sofa.jraft.storage.RaftMetaStorage;
 import com.alipay.sofa.jraft.storage.SnapshotStorage;
@@ -61,6 +60,7 @@ final class JraftOptions extends NodeOptions implements PeerRpcFactory.Options {
         setSnapshotUri(config.snapshotDirectory().toString());
         setSnapshotIntervalSecs(0); // the server triggers snapshots
         setDisableCli(true);
+        setCatchupMargin(Integer.MAX_VALUE); // a new voter has caught up as a learner; see JraftMembership
         setApplyTaskMode(ApplyTaskMode.NonBlocking);
         setSharedTimerPool(true);
         setSharedElectionTimer(true);
@@ -79,7 +79,6 @@ final class JraftOptions extends NodeOptions implements PeerRpcFactory.Options {
         raft.setMaxBodySize(MAX_APPEND_BYTES);
         raft.setMaxLogsInMemoryBytes(MAX_LOG_MEMORY_BYTES);
         raft.setDisruptorBufferSize(RING_BUFFER_SIZE);
-        raft.setReadOnlyOptions(ReadOnlyOption.ReadOnlySafe); // lease reads would depend on clocks; see JraftNode
         raft.setMaxElectionDelayMs(electionMillis); // randomizes the timeout between 1x and 2x
         raft.setElectionHeartbeatFactor(
                 Math.max(1, electionMillis / (int) config.timing().heartbeat().toMillis()));

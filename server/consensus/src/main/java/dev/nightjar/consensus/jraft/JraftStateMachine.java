@@ -47,6 +47,7 @@ final class JraftStateMachine implements com.alipay.sofa.jraft.StateMachine {
     private final Activity applying = new Activity("apply");
     private final AtomicReference<@Nullable Throwable> failure = new AtomicReference<>();
     private volatile Role role;
+    private volatile long leaderTerm = -1;
     private volatile long appliedIndex;
     private volatile long committedIndex;
     private volatile LogId lastSnapshot = new LogId();
@@ -70,8 +71,8 @@ final class JraftStateMachine implements com.alipay.sofa.jraft.StateMachine {
         /** Called when a configuration change is committed. */
         void onConfigurationChange();
 
-        /** Called on the leader after it has applied a batch that ends at {@code index}. */
-        void onCommit(long term, long index);
+        /** Called before a batch of committed entries is applied. */
+        void onCommit();
 
         /** Called for a failure that JRaft does not know about, and that must stop the node. */
         void onFatalError(Throwable cause);
@@ -95,6 +96,11 @@ final class JraftStateMachine implements com.alipay.sofa.jraft.StateMachine {
 
     Role role() {
         return role;
+    }
+
+    /** Returns the last term in which this member, as its leader, has committed and applied an entry; or -1. */
+    long leaderTerm() {
+        return leaderTerm;
     }
 
     long appliedIndex() {
@@ -128,12 +134,10 @@ final class JraftStateMachine implements com.alipay.sofa.jraft.StateMachine {
         Batch batch = new Batch(iterator);
         applying.begin();
         try {
+            listener.onCommit();
             delegate.apply(batch);
             if (!batch.exhausted) {
                 throw new IllegalStateException("the state machine did not consume all entries");
-            }
-            if (role.isLeader()) {
-                listener.onCommit(role.term(), committedIndex);
             }
         } catch (RuntimeException | Error e) {
             recordFailure(e);
@@ -200,6 +204,7 @@ final class JraftStateMachine implements com.alipay.sofa.jraft.StateMachine {
 
     @Override
     public void onLeaderStart(long term) {
+        leaderTerm = term;
         changeRole(new Role(term, self, true));
     }
 

@@ -17,6 +17,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -26,6 +27,9 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The election timers count from the end of the member's last vote write, and a candidate also allows for the latency
  * of the votes. Otherwise slow disks or links would make every election time out.
+ *
+ * <p>A timeout that is late because the process was paused is postponed by up to its delay. The peers' messages have not been read
+ * meanwhile, and the peers may have been paused too, as when their virtual machines move to another host.
  */
 @SPI(name = "nightjar", priority = 100)
 public final class JraftTimerFactory implements RaftTimerFactory {
@@ -100,6 +104,12 @@ public final class JraftTimerFactory implements RaftTimerFactory {
     }
 
     private static final class ScheduledTimeout implements Timeout, Runnable {
+        /** A timeout counts as late after this fraction of its delay. */
+        private static final int LATE_DIVISOR = 20;
+
+        /** On an overloaded machine, every timeout is late. */
+        private static final int MAX_POSTPONEMENTS = 4;
+
         private final MemberTimer timer;
         private final TimerTask task;
         private final long delayNanos;
@@ -107,7 +117,9 @@ public final class JraftTimerFactory implements RaftTimerFactory {
         /** Completed when the timeout expires, or cancelled. */
         private final CompletableFuture<Boolean> expiry = new CompletableFuture<>();
 
+        private final AtomicInteger postponements = new AtomicInteger();
         private volatile @Nullable Future<?> future;
+        private volatile long dueNanos;
 
         ScheduledTimeout(MemberTimer timer, TimerTask task, long delayNanos) {
             this.timer = timer;
@@ -116,12 +128,19 @@ public final class JraftTimerFactory implements RaftTimerFactory {
         }
 
         void schedule(long nanos) {
+            dueNanos = System.nanoTime() + nanos;
             future = timer.scheduler.schedule(this, nanos, TimeUnit.NANOSECONDS);
         }
 
         @Override
         public void run() {
             long remainingNanos = delayNanos - timer.elapsedNanos.getAsLong();
+            long lateNanos = System.nanoTime() - dueNanos;
+            if (remainingNanos <= 0
+                    && lateNanos > delayNanos / LATE_DIVISOR
+                    && postponements.incrementAndGet() <= MAX_POSTPONEMENTS) {
+                remainingNanos = Math.min(lateNanos, delayNanos);
+            }
             if (remainingNanos > 0 && !isCancelled()) {
                 schedule(remainingNanos);
                 return;

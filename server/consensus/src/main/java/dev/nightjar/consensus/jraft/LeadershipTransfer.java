@@ -81,7 +81,7 @@ final class LeadershipTransfer {
                     new ConsensusException(ProposalFailure.OVERLOADED, "another transfer is in progress"));
         }
         long startNanos = nanoClock.getAsLong();
-        Attempt attempt = new Attempt(target, membership.awaitCaughtUp(target), new CompletableFuture<>());
+        Attempt attempt = new Attempt(target, membership.awaitReadyToLead(target), new CompletableFuture<>());
         current = attempt;
         Supervisor.observe(attempt.caughtUp
                 .thenRunAsync(() -> begin(attempt, nanoClock.getAsLong() - startNanos), executor)

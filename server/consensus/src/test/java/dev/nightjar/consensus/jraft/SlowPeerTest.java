@@ -228,6 +228,12 @@ class SlowPeerTest {
             }
         }
 
+        /** The script has only JRaft's messages, so reads are confirmed with heartbeats. */
+        @Override
+        public boolean supportsReadBarrier(MemberId member) {
+            return false;
+        }
+
         private static Message agreement(Message request) {
             return switch (request) {
                 case RequestVoteRequest vote ->

@@ -93,7 +93,7 @@ final class ChannelService implements RawHandler {
             CompletableFuture<Void> verified = verify(handshake, call, peer, PeerProtocol.readHello(headers));
             call.markAuthenticated("");
             addressBook.recordAdvertisedUrls(peer, PeerProtocol.readUrls(headers));
-            var stream = new InboundStream(call, peer, links.apply(peer), PeerProtocol.offersDuplex(headers));
+            var stream = new InboundStream(call, peer, links.apply(peer));
             InboundStream previous = streams.put(peer, stream);
             if (previous != null) {
                 previous.disconnect("replaced by a newer stream");
@@ -200,12 +200,11 @@ final class ChannelService implements RawHandler {
     private final class InboundStream extends PeerStream implements RawCall.Listener {
         private final RawCall call;
         private final PeerLink link;
-        private final boolean duplexOffered;
 
         /** Null for a Unix socket. */
         private final @Nullable InetAddress remoteAddress;
 
-        InboundStream(RawCall call, MemberId peer, PeerLink link, boolean duplexOffered) {
+        InboundStream(RawCall call, MemberId peer, PeerLink link) {
             super(
                     peer,
                     false,
@@ -216,7 +215,6 @@ final class ChannelService implements RawHandler {
                     maxPendingBytes);
             this.call = call;
             this.link = link;
-            this.duplexOffered = duplexOffered;
             this.remoteAddress = call.remoteAddress() instanceof InetSocketAddress inet ? inet.getAddress() : null;
         }
 
@@ -224,9 +222,7 @@ final class ChannelService implements RawHandler {
             if (!isClosed()) {
                 call.expandWindow((int) Math.min(SendQueue.MAX_WINDOW_BYTES, maxPendingBytes / 2));
                 call.send(PeerProtocol.handshakeResponse(PeerProtocol.OK, System.currentTimeMillis(), hello));
-                if (duplexOffered) {
-                    call.send(PeerProtocol.signal(PeerProtocol.KEEPALIVE));
-                }
+                signal(PeerProtocol.KEEPALIVE);
                 link.onAccepted(this);
             }
         }

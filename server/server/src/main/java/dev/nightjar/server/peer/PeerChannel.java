@@ -12,7 +12,7 @@ package dev.nightjar.server.peer;
 public enum PeerChannel {
     /** Raft log entries and commit notifications. */
     LOG,
-    /** Votes, heartbeats and ReadIndex requests, which are small and latency-sensitive. */
+    /** Votes, heartbeats and read barriers, which are small and latency-sensitive. */
     CONTROL,
     /** Raft snapshot transfers. */
     FILES,

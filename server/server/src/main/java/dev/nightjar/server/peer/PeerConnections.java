@@ -195,6 +195,34 @@ public final class PeerConnections implements PeerNetwork {
     }
 
     @Override
+    public void sendOneWay(MemberId target, PeerChannel channel, ByteBuffer request) {
+        RemotePeer peer = peers.get(target);
+        if (peer != null) {
+            peer.link(channel).sendOneWay(request);
+        }
+    }
+
+    @Override
+    public int minorVersion(MemberId member) {
+        RemotePeer peer = peers.get(member);
+        return peer == null
+                ? PeerProtocol.MINOR_VERSION
+                : peer.link(PeerChannel.CONTROL).minorVersion();
+    }
+
+    @Override
+    public Executor eventLoop() {
+        return eventLoop;
+    }
+
+    @Override
+    public boolean isReachable(MemberId member) {
+        return !closed
+                && (connectedSinceNanos(member) != 0
+                        || service(PeerChannel.CONTROL).hasStream(member));
+    }
+
+    @Override
     public void serve(PeerChannel channel, PeerHandler handler) {
         service(channel).setHandler(handler);
     }

@@ -31,8 +31,8 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * This member's requests to one peer on one channel, and the connections that can carry them. {@link #send} and {@link
- * #openSinceNanos} are thread-safe; everything else is confined to the peer event loop.
+ * This member's requests to one peer on one channel, and the connections that can carry them. {@link #send}, {@link
+ * #sendOneWay}, {@link #minorVersion} and {@link #openSinceNanos} are thread-safe; everything else is confined to the peer event loop.
  *
  * <p>Requests normally use a connection that this member dials. Reconnects use exponential backoff, during which requests
  * fail immediately. If dialing does not succeed although the peer is connected, the link <em>falls back</em>: it asks the
@@ -111,6 +111,7 @@ final class PeerLink implements PeerStream.Listener {
     private long backoffEndNanos = System.nanoTime();
     private PeerException lastFailure = new PeerException(Reason.UNREACHABLE, "not connected yet", null);
     private boolean closedPermanently;
+    private volatile int minorVersion = PeerProtocol.MINOR_VERSION;
 
     /** For how many ticks dialing has had no response from a connected peer, or -1 if the link is not trying. */
     private int dialingTicks = -1;
@@ -142,7 +143,23 @@ final class PeerLink implements PeerStream.Listener {
         return status.activeSinceNanos();
     }
 
+    int minorVersion() {
+        return minorVersion;
+    }
+
     // ---- Requests
+
+    void sendOneWay(ByteBuffer body) {
+        try {
+            eventLoop.execute(() -> {
+                if (current != null && current.unsentBytes() <= MAX_BYTES) {
+                    current.sendRequest(PeerProtocol.ONE_WAY_ID, body);
+                }
+            });
+        } catch (RejectedExecutionException e) {
+            traffic.onSendFailure(); // the network is closed
+        }
+    }
 
     CompletableFuture<ByteBuffer> send(ByteBuffer body, Duration timeout) {
         if (body.remaining() > Transport.MAX_MESSAGE_BYTES) {
@@ -287,7 +304,7 @@ final class PeerLink implements PeerStream.Listener {
         }
         PeerStream previous = current;
         current = stream(true);
-        if (current == null && isFallingBack() && accepted != null && accepted.isDuplex()) {
+        if (current == null && isFallingBack() && accepted != null && accepted.isReady()) {
             current = accepted;
         }
         if (current != null && previous == null) {
@@ -345,7 +362,8 @@ final class PeerLink implements PeerStream.Listener {
     }
 
     @Override
-    public void onDuplex() {
+    public void onReady(int peerMinorVersion) {
+        minorVersion = peerMinorVersion;
         selectStream();
     }
 

@@ -4,10 +4,13 @@
  */
 package dev.nightjar.server.peer;
 
+import dev.nightjar.common.SerialExecutor;
 import dev.nightjar.consensus.MemberId;
+import dev.nightjar.consensus.Transport;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 
 /** Request-response messaging between cluster members. Thread-safe; only {@link #close} blocks. */
@@ -23,6 +26,21 @@ public interface PeerNetwork extends AutoCloseable {
      */
     CompletableFuture<ByteBuffer> send(MemberId target, PeerChannel channel, ByteBuffer request, Duration timeout);
 
+    /** Sends a small request without a response. It is lost unless the channel is connected. */
+    default void sendOneWay(MemberId target, PeerChannel channel, ByteBuffer request) {
+        var _ = send(target, channel, request, Transport.STALL_TIMEOUT);
+    }
+
+    /** Returns the minor protocol version that a member has last announced, or this member's if it has not connected. */
+    default int minorVersion(MemberId member) {
+        return PeerProtocol.MINOR_VERSION;
+    }
+
+    /** Returns an executor that runs short tasks one at a time, preferably on the thread that calls the handlers. */
+    default Executor eventLoop() {
+        return new SerialExecutor(Runnable::run);
+    }
+
     /** Sets the handler for a channel. Until then, its requests are rejected. */
     void serve(PeerChannel channel, PeerHandler handler);
 
@@ -31,6 +49,11 @@ public interface PeerNetwork extends AutoCloseable {
      * none.
      */
     long connectedSinceNanos(MemberId member);
+
+    /** Returns whether either side has a connection to the other, so that a request that has failed may soon succeed. */
+    default boolean isReachable(MemberId member) {
+        return connectedSinceNanos(member) != 0;
+    }
 
     /**
      * Sets the listener that is called when a peer's process has exited: it was connected, and its port now refuses

@@ -31,16 +31,24 @@ import java.util.Map;
  * <p>The first response has ID 0 and accepts or rejects the stream. Its body is the receiver's wall clock in
  * milliseconds (8 bytes) followed by its {@link Handshake#hello}.
  *
- * <p>Both ends can send requests on a <em>duplex</em> stream: the dialer's have positive IDs, and the acceptor's negative
- * ones. A message with ID 0 is a signal, whose type is in the next byte. The dialer offers duplex mode in a
- * header, the acceptor agrees with its first signal, and the dialer's first signal says that it is ready for requests.
- * Version 0.1.0 does neither.
+ * <p>Both ends can send requests: the dialer's have positive IDs, and the acceptor's negative ones. A message with ID 0 is
+ * a signal, whose type is in the next byte. Each end starts with a {@link #KEEPALIVE}; the dialer's says that it is ready
+ * for requests.
  */
 final class PeerProtocol {
     static final byte OK = 0;
     static final byte REJECTED = 1;
 
-    /** The signal that only shows that the connection works. */
+    /**
+     * Incremented when requests are added that only some peers understand. 0 is version 0.2.0, and 1 adds those of the
+     * read barrier.
+     */
+    static final int MINOR_VERSION = 1;
+
+    /** The ID of a request that needs no response. Version 0.2.0 sends one anyway, which is ignored. */
+    static final long ONE_WAY_ID = Long.MAX_VALUE;
+
+    /** The signal that shows that the connection works. It carries the {@link #MINOR_VERSION}, unless that is 0. */
     static final int KEEPALIVE = 0;
 
     /** The signal that asks for an {@link #ACK}. */
@@ -71,6 +79,8 @@ final class PeerProtocol {
     private static final String TO_HEADER = "nightjar-to";
     private static final String URLS_HEADER = "nightjar-peer-urls";
     private static final String HELLO_HEADER = "nightjar-hello";
+
+    /** Version 0.1.0 does not send this header, and 0.2.0 sends no signals without it. */
     private static final String DUPLEX_HEADER = "nightjar-duplex";
 
     static final int GRPC_PREFIX_BYTES = 5;
@@ -136,6 +146,9 @@ final class PeerProtocol {
         if (!header(headers, VERSION_HEADER).equals(VERSION)) {
             throw new RejectedException("unsupported peer protocol version, expected " + VERSION);
         }
+        if (!headers.contains(DUPLEX_HEADER)) {
+            throw new RejectedException("version 0.1.0 is not supported; upgrade all members to 0.2.0 first");
+        }
         if (headers.contains("grpc-encoding")) { // 160 kB could inflate to the maximum message size
             throw new RejectedException("compression is not supported between members");
         }
@@ -171,16 +184,13 @@ final class PeerProtocol {
         }
     }
 
-    static boolean offersDuplex(Http2Headers headers) {
-        return headers.contains(DUPLEX_HEADER);
-    }
-
     private static String header(Http2Headers headers, String name) {
         return headers.get(name, "").toString();
     }
 
     static ByteBuf signal(int signal) {
-        return response(0, (byte) signal, ByteBuffer.allocate(0));
+        return response(
+                0, (byte) signal, ByteBuffer.wrap(signal == KEEPALIVE ? new byte[] {MINOR_VERSION} : new byte[0]));
     }
 
     static boolean isKeepalive(ByteBuf message) {

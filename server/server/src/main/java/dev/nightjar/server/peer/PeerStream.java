@@ -36,8 +36,8 @@ abstract class PeerStream {
     interface Listener {
         void onResponse(PeerStream stream, long id, boolean accepted, ByteBuf body);
 
-        /** Called when the stream has entered duplex mode. */
-        void onDuplex();
+        /** Called on the peer's first signal, after which it accepts requests. */
+        void onReady(int minorVersion);
 
         /** Called when a chunk of a large message has arrived at either end. */
         void onProgress();
@@ -111,8 +111,8 @@ abstract class PeerStream {
     /** Closes the connection. The peer may connect again. */
     abstract void disconnect(String reason);
 
-    /** Returns whether the peer has sent a signal, and therefore supports duplex mode. */
-    final boolean isDuplex() {
+    /** Returns whether the peer has sent a signal, and therefore accepts requests. */
+    final boolean isReady() {
         return signalReceived;
     }
 
@@ -140,16 +140,12 @@ abstract class PeerStream {
 
     private void send(ByteBuf message) {
         traffic.onSent(message.readableBytes());
-        if (isDuplex()) {
-            sendQueue.add(message);
-        } else {
-            write(message);
-        }
+        sendQueue.add(message);
     }
 
     /** Sends a signal ahead of the queued messages. */
     final void signal(int signal) {
-        if (isDuplex() && queuedBytes() < MAX_SIGNAL_BACKLOG_BYTES) {
+        if (queuedBytes() < MAX_SIGNAL_BACKLOG_BYTES) {
             write(PeerProtocol.signal(signal));
         }
     }
@@ -194,7 +190,7 @@ abstract class PeerStream {
     private void onSignal(int signal, ByteBuf body) {
         if (!signalReceived) {
             signalReceived = true;
-            listener.onDuplex();
+            listener.onReady(signal == PeerProtocol.KEEPALIVE && body.isReadable() ? body.readUnsignedByte() : 0);
         }
         switch (signal) {
             case PeerProtocol.CHUNK, PeerProtocol.LAST_CHUNK -> onChunk(body, signal == PeerProtocol.LAST_CHUNK);
@@ -249,11 +245,13 @@ abstract class PeerStream {
         if (closed) {
             return;
         }
-        ByteBuf frame = response == null
-                ? PeerProtocol.rejection(id, describe(failure))
-                : PeerProtocol.response(id, PeerProtocol.OK, response);
-        unsentResponseBytes += frame.readableBytes();
-        send(frame);
+        if (id != PeerProtocol.ONE_WAY_ID && id != -PeerProtocol.ONE_WAY_ID) {
+            ByteBuf frame = response == null
+                    ? PeerProtocol.rejection(id, describe(failure))
+                    : PeerProtocol.response(id, PeerProtocol.OK, response);
+            unsentResponseBytes += frame.readableBytes();
+            send(frame);
+        }
         updateBackpressure();
     }
 

@@ -9,6 +9,7 @@ import dev.nightjar.consensus.Transport;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
 import java.util.concurrent.locks.ReadWriteLock;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
 import org.jspecify.annotations.Nullable;
@@ -69,6 +70,21 @@ public final class RaftTransport implements Transport {
     @Override
     public CompletableFuture<ByteBuffer> send(MemberId target, Channel channel, ByteBuffer request, Duration timeout) {
         return network.send(target, toPeerChannel(channel), request, timeout);
+    }
+
+    @Override
+    public void sendOneWay(MemberId target, ByteBuffer request) {
+        network.sendOneWay(target, PeerChannel.LOG, request);
+    }
+
+    @Override
+    public boolean supportsReadBarrier(MemberId member) {
+        return network.minorVersion(member) >= 1;
+    }
+
+    @Override
+    public Executor eventLoop() {
+        return network.eventLoop();
     }
 
     @Override

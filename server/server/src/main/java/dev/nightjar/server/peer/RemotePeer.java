@@ -47,7 +47,7 @@ final class RemotePeer {
     void tick() {
         ticks++;
         detectOneWayFailure(tickStreams(true), tickStreams(false));
-        PeerStream control = duplexControl(duplexControl(true) != null);
+        PeerStream control = readyControl(readyControl(true) != null);
         links.forEach((channel, link) -> {
             link.tick(control != null);
             if (control != null && link.needsPeerToDial()) {
@@ -70,7 +70,7 @@ final class RemotePeer {
     }
 
     private void detectOneWayFailure(boolean dialedActive, boolean acceptedActive) {
-        boolean comparable = duplexControl(true) != null && duplexControl(false) != null;
+        boolean comparable = readyControl(true) != null && readyControl(false) != null;
         dialedSilentTicks = !comparable || dialedActive ? 0 : dialedSilentTicks + (acceptedActive ? 1 : 0);
         acceptedSilentTicks = !comparable || acceptedActive ? 0 : acceptedSilentTicks + (dialedActive ? 1 : 0);
         if (dialedSilentTicks >= TICKS_TO_FALL_BACK) {
@@ -90,9 +90,9 @@ final class RemotePeer {
         }
     }
 
-    private @Nullable PeerStream duplexControl(boolean ownDial) {
+    private @Nullable PeerStream readyControl(boolean ownDial) {
         PeerStream stream = link(PeerChannel.CONTROL).stream(ownDial);
-        return stream != null && stream.isDuplex() ? stream : null;
+        return stream != null && stream.isReady() ? stream : null;
     }
 
     void close() {

@@ -4,7 +4,6 @@
  */
 package dev.nightjar.consensus.jraft.rpc;
 
-import com.alipay.sofa.jraft.entity.EnumOutter.EntryType;
 import com.alipay.sofa.jraft.entity.RaftOutter.EntryMeta;
 import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesRequest;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
@@ -25,20 +24,15 @@ import java.util.function.BiConsumer;
  */
 final class CommitNotifier {
     private final BiConsumer<MemberId, AppendEntriesRequest> sender;
-    private final Runnable heartbeatRound;
     private final Map<MemberId, Follower> followers = new ConcurrentHashMap<>();
     private final AtomicReference<Committed> committed = new AtomicReference<>(new Committed(0, 0));
 
     /** The commit index of the leader of {@code term}. */
     private record Committed(long term, long index) {}
 
-    /**
-     * @param sender sends a notification to a follower; delivery is best-effort
-     * @param heartbeatRound sends heartbeats to announce committed internal entries, which bypass {@link #onCommit}
-     */
-    CommitNotifier(BiConsumer<MemberId, AppendEntriesRequest> sender, Runnable heartbeatRound) {
+    /** @param sender sends a notification to a follower; delivery is best-effort */
+    CommitNotifier(BiConsumer<MemberId, AppendEntriesRequest> sender) {
         this.sender = sender;
-        this.heartbeatRound = heartbeatRound;
     }
 
     /** Called after entries have been sent to a follower. */
@@ -49,9 +43,6 @@ final class CommitNotifier {
     /** Called after JRaft has processed the response to a request with entries, or its failure. */
     void onResponse(MemberId follower, AppendEntriesRequest entries, boolean accepted) {
         followers.computeIfAbsent(follower, Follower::new).onResponse(entries, accepted);
-        if (accepted && lastOf(entries).getType() != EntryType.ENTRY_TYPE_DATA) {
-            heartbeatRound.run();
-        }
     }
 
     /** Called when the leader of {@code term} has committed the entries up to {@code index}. */

@@ -4,8 +4,10 @@
  */
 package dev.nightjar.consensus.jraft.rpc;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.nightjar.consensus.MemberId;
 import java.time.Duration;
+import java.util.ArrayDeque;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BooleanSupplier;
@@ -16,12 +18,25 @@ public final class FollowerProgress {
     /** Long enough for a follower to verify and load a large snapshot, during which it reports nothing. */
     private static final int STALL_ELECTION_TIMEOUTS = 60;
 
+    /** Reaches back further than the longest lag that {@link #isCaughtUp} accepts. */
+    private static final int MAX_SAMPLES = 64;
+
+    private record Sample(long nanos, long lastIndex) {}
+
     private final LongSupplier nanoClock;
+    private final PeerLatency latency;
+    private final long electionNanos;
     private final long stallNanos;
     private final Map<MemberId, Long> lastLogIndexes = new ConcurrentHashMap<>();
     private final Map<MemberId, Long> lastAdvanceNanos = new ConcurrentHashMap<>();
 
-    FollowerProgress(LongSupplier nanoClock, Duration electionTimeout) {
+    /** The end of this member's log at earlier times, newest first. */
+    @GuardedBy("this")
+    private final ArrayDeque<Sample> samples = new ArrayDeque<>();
+
+    FollowerProgress(LongSupplier nanoClock, PeerLatency latency, Duration electionTimeout) {
+        this.latency = latency;
+        this.electionNanos = electionTimeout.toNanos();
         this.nanoClock = nanoClock;
         this.stallNanos = STALL_ELECTION_TIMEOUTS * electionTimeout.toNanos();
     }
@@ -35,6 +50,27 @@ public final class FollowerProgress {
     public boolean isAdvancing(MemberId follower) {
         Long advancedNanos = lastAdvanceNanos.get(follower);
         return advancedNanos != null && isRecent(advancedNanos);
+    }
+
+    /** Records the end of this member's log. Called four times in an election timeout. */
+    public synchronized void sample(long lastIndex) {
+        samples.addFirst(new Sample(nanoClock.getAsLong(), lastIndex));
+        if (samples.size() > MAX_SAMPLES) {
+            samples.removeLast();
+        }
+    }
+
+    /** See {@link dev.nightjar.consensus.Membership#isCaughtUp}. */
+    public synchronized boolean isCaughtUp(MemberId follower) {
+        long dueNanos = nanoClock.getAsLong() - electionNanos - latency.heartbeatAllowanceNanos();
+        long required = 0;
+        for (Sample sample : samples) {
+            required = sample.lastIndex;
+            if (dueNanos - sample.nanos >= 0) {
+                break;
+            }
+        }
+        return lastLogIndex(follower) >= Math.max(1, required);
     }
 
     /** Returns whether a snapshot transfer that started at the given time has stopped advancing. */

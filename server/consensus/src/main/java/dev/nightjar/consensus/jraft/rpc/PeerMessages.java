@@ -54,14 +54,14 @@ public final class PeerMessages {
     /** The limit on known fields at all depths. JRaft sends up to 1,024 entries of about five fields in a message. */
     static final int MAX_FIELDS = 65_536;
 
-    private static final int HEADER_BYTES = 5;
+    static final int HEADER_BYTES = 5;
 
     /** A message up to this size is cheap to parse, regardless of its content. */
     private static final int MAX_UNCHECKED_BYTES = 512;
 
     private PeerMessages() {}
 
-    /** The message types. The numbers are part of the wire format and must not be reused. */
+    /** The message types. The numbers are part of the wire format; {@link BarrierRpc} has the next two. */
     private enum Type {
         ERROR_RESPONSE(0, ErrorResponse.getDefaultInstance(), Channel.CONTROL),
         APPEND_ENTRIES(1, AppendEntriesRequest.getDefaultInstance(), Channel.LOG),
@@ -294,7 +294,7 @@ public final class PeerMessages {
         return input;
     }
 
-    private static int checksum(ByteBuffer message) {
+    static int checksum(ByteBuffer message) {
         CRC32C crc = new CRC32C();
         crc.update(message.slice(4, message.remaining() - 4));
         return (int) crc.getValue();

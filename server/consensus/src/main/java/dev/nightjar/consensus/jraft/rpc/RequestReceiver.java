@@ -4,7 +4,6 @@
  */
 package dev.nightjar.consensus.jraft.rpc;
 
-import com.alipay.sofa.jraft.Status;
 import com.alipay.sofa.jraft.error.RaftError;
 import com.alipay.sofa.jraft.rpc.Connection;
 import com.alipay.sofa.jraft.rpc.RaftServerService;
@@ -15,10 +14,8 @@ import com.alipay.sofa.jraft.rpc.RpcRequests.ErrorResponse;
 import com.alipay.sofa.jraft.rpc.RpcRequests.GetFileRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.InstallSnapshotRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.ReadIndexRequest;
-import com.alipay.sofa.jraft.rpc.RpcRequests.ReadIndexResponse;
 import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.TimeoutNowRequest;
-import com.alipay.sofa.jraft.rpc.RpcResponseClosureAdapter;
 import com.alipay.sofa.jraft.storage.FileService;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.InvalidProtocolBufferException;
@@ -51,7 +48,7 @@ import org.slf4j.LoggerFactory;
  * Decodes and validates requests from peers and passes them to JRaft, replacing JRaft's RPC server. Thread-safe.
  *
  * <p>A peer's requests on the log channel are handled in order, as are heartbeats, and all others concurrently. All
- * run on the executor, because JRaft may wait for a lock or the disk.
+ * run on the executor, because JRaft may wait for a lock or the disk. Only those of the read barrier are served at once.
  */
 public final class RequestReceiver implements Transport.Receiver {
     private static final Logger LOG = LoggerFactory.getLogger(RequestReceiver.class);
@@ -70,13 +67,6 @@ public final class RequestReceiver implements Transport.Receiver {
 
     /** Separate, so that snapshot transfers to many learners cannot crowd out votes and read barriers. */
     private static final int MAX_FILE_REQUESTS = 64;
-
-    /** JRaft's request handlers. */
-    public interface Service extends RaftServerService {
-        /** Handles a ReadIndex request that {@code sender} has made or forwarded. */
-        void handleReadIndexRequest(
-                MemberId sender, ReadIndexRequest request, RpcResponseClosureAdapter<ReadIndexResponse> done);
-    }
 
     private final Executor executor;
     private final Predicate<Message> eligibility;
@@ -102,8 +92,9 @@ public final class RequestReceiver implements Transport.Receiver {
     @GuardedBy("snapshotThrottle")
     private long chunkStartNanos;
 
+    private record Service(RaftServerService raft, BarrierRpc.Handler barriers, Consumer<MemberId> exitListener) {}
+
     private volatile @Nullable Service service;
-    private volatile Consumer<MemberId> exitListener = _ -> {};
 
     /**
      * @param appliedIndex returns JRaft's applied index, which includes internal entries
@@ -137,9 +128,8 @@ public final class RequestReceiver implements Transport.Receiver {
     }
 
     /** Starts accepting requests. Earlier ones are rejected. */
-    public void open(Service newService, Consumer<MemberId> newExitListener) {
-        exitListener = newExitListener;
-        service = newService;
+    public void open(RaftServerService raft, BarrierRpc.Handler barriers, Consumer<MemberId> exitListener) {
+        service = new Service(raft, barriers, exitListener);
     }
 
     /** Rejects all further requests. */
@@ -149,8 +139,9 @@ public final class RequestReceiver implements Transport.Receiver {
 
     @Override
     public void onPeerExit(MemberId member) {
-        if (service != null) {
-            exitListener.accept(member);
+        Service current = service;
+        if (current != null) {
+            current.exitListener.accept(member);
         }
     }
 
@@ -161,6 +152,9 @@ public final class RequestReceiver implements Transport.Receiver {
         if (current == null) {
             context.reject(RaftError.EHOSTDOWN, "not running");
             return context.response;
+        }
+        if (BarrierRpc.isMessage(request)) {
+            return BarrierRpc.serve(current.barriers, from, request);
         }
         try {
             switch (channel) {
@@ -214,38 +208,39 @@ public final class RequestReceiver implements Transport.Receiver {
     }
 
     /** Returns the response, or null if it is sent asynchronously. */
-    private @Nullable Message dispatch(Service service, MemberId from, Message message, ResponseContext context) {
+    private @Nullable Message dispatch(Service current, MemberId from, Message message, ResponseContext context) {
         if (!eligibility.test(message)) {
             return errorResponse(RaftError.EBUSY, "this member is not eligible to lead");
         }
         if (!appliedStateGuard.test(message)) {
             return errorResponse(RaftError.EHOSTDOWN, "the request conflicts with the applied state");
         }
+        RaftServerService raft = current.raft;
         RpcRequestClosure done = new RpcRequestClosure(context);
         return switch (message) {
             case AppendEntriesRequest request -> {
                 checkSender(from, request.getServerId());
-                yield append(service, request, done);
+                yield append(raft, request, done);
             }
             case RequestVoteRequest request -> {
                 checkSender(from, request.getServerId());
                 yield request.getPreVote()
-                        ? service.handlePreVoteRequest(request)
-                        : service.handleRequestVoteRequest(request);
+                        ? raft.handlePreVoteRequest(request)
+                        : raft.handleRequestVoteRequest(request);
             }
             case TimeoutNowRequest request -> {
                 checkSender(from, request.getServerId());
-                yield service.handleTimeoutNowRequest(request, done);
+                yield raft.handleTimeoutNowRequest(request, done);
             }
-            case ReadIndexRequest request -> {
-                // The sender is not checked: a former leader forwards the request under the ID of its origin.
-                service.handleReadIndexRequest(from, request, new ReadIndexResponder(done));
+            case ReadIndexRequest _ -> {
+                Supervisor.observe(
+                        BarrierRpc.serveLegacy(current.barriers, from).thenAccept(context::sendResponse));
                 yield null;
             }
             case InstallSnapshotRequest request -> {
                 checkSender(from, request.getServerId());
                 PeerMessages.observeSnapshotResponse(context.response, observer.onSnapshotReceive(from));
-                yield service.handleInstallSnapshot(request, done);
+                yield raft.handleInstallSnapshot(request, done);
             }
             case GetFileRequest request -> {
                 snapshotReadListener.accept(from);
@@ -256,11 +251,11 @@ public final class RequestReceiver implements Transport.Receiver {
         };
     }
 
-    private @Nullable Message append(Service service, AppendEntriesRequest request, RpcRequestClosure done) {
+    private @Nullable Message append(RaftServerService raft, AppendEntriesRequest request, RpcRequestClosure done) {
         if (!backlog.admit(request)) {
             return errorResponse(RaftError.EBUSY, "the apply backlog is full");
         }
-        Message response = service.handleAppendEntriesRequest(request, done);
+        Message response = raft.handleAppendEntriesRequest(request, done);
         if (response == null) { // accepted; JRaft responds once the entries are durable
             backlog.add(request);
         }
@@ -301,24 +296,6 @@ public final class RequestReceiver implements Transport.Receiver {
     private static void checkSender(MemberId from, String peer) {
         if (!PeerIds.peerOf(from).toString().equals(peer)) {
             throw new IllegalArgumentException("member " + from + " claims to be " + peer);
-        }
-    }
-
-    /** Forwards JRaft's ReadIndex result to the requester. */
-    private static final class ReadIndexResponder extends RpcResponseClosureAdapter<ReadIndexResponse> {
-        private final RpcRequestClosure done;
-
-        ReadIndexResponder(RpcRequestClosure done) {
-            this.done = done;
-        }
-
-        @Override
-        public void run(Status status) {
-            if (getResponse() != null) {
-                done.sendResponse(getResponse());
-            } else {
-                done.run(status);
-            }
         }
     }
 

@@ -19,7 +19,6 @@ import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.LogObserver;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.Transport;
-import dev.nightjar.consensus.Transport.Channel;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.List;
@@ -30,6 +29,7 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
@@ -61,6 +61,7 @@ public final class RequestSender {
 
     private final Predicate<Message> filter;
     private final BooleanSupplier closed;
+    private final Runnable onAcknowledged;
     private final LogObserver observer;
     private final LongSupplier nanoClock;
     private final SendWindow sendWindow;
@@ -77,12 +78,13 @@ public final class RequestSender {
     private final Map<MemberId, Call> heartbeatsInFlight = new ConcurrentHashMap<>();
 
     private final Map<MemberId, Transfer> snapshotsInFlight = new ConcurrentHashMap<>();
+    private final AtomicLong sentCommitIndex = new AtomicLong();
     private volatile Transport transport;
 
     /**
      * @param filter selects the requests that may be sent; others fail as if the peer were unreachable
      * @param closed returns whether the member's threads have stopped, after which responses are dropped
-     * @param heartbeatRound sends a heartbeat to every follower
+     * @param onAcknowledged runs after JRaft has counted a follower's acknowledgement, which may have committed entries
      * @param learners returns the learners of the current configuration
      * @param snapshotIndex returns the index of the latest snapshot
      */
@@ -91,12 +93,13 @@ public final class RequestSender {
             Transport transport,
             Predicate<Message> filter,
             BooleanSupplier closed,
-            Runnable heartbeatRound,
+            Runnable onAcknowledged,
             Supplier<List<MemberId>> learners,
             LongSupplier snapshotIndex) {
         this.transport = transport;
         this.filter = filter;
         this.closed = closed;
+        this.onAcknowledged = onAcknowledged;
         this.learners = learners;
         this.snapshotIndex = snapshotIndex;
         usableBytes = () -> config.environment().fileSystem().usableBytes(config.snapshotDirectory());
@@ -104,15 +107,14 @@ public final class RequestSender {
         nanoClock = config.environment().nanoClock();
         Duration electionTimeout = config.timing().election();
         sendWindow = new SendWindow(config.limits().backlogBytes(), electionTimeout, learners);
-        progress = new FollowerProgress(nanoClock, electionTimeout);
         latency = new PeerLatency(nanoClock, electionTimeout);
+        progress = new FollowerProgress(nanoClock, latency, electionTimeout);
         heartbeatNanos = config.timing().heartbeat().toNanos();
         heartbeats = new HeartbeatMonitor(heartbeatNanos, nanoClock, observer);
-        commitNotifier = new CommitNotifier(
-                (follower, notification) -> {
-                    var _ = PeerMessages.send(transport, follower, Channel.LOG, notification, Transport.STALL_TIMEOUT);
-                },
-                heartbeatRound);
+        commitNotifier = new CommitNotifier((follower, notification) -> {
+            recordCommitIndex(notification);
+            transport.sendOneWay(follower, PeerMessages.encode(notification));
+        });
     }
 
     /** Returns the options through which this sender limits JRaft's replicators. The node must use this instance. */
@@ -147,7 +149,18 @@ public final class RequestSender {
         }
     }
 
-    /** Notifies the followers that the commands up to {@code index} are committed. */
+    /** Returns the highest commit index that this member has sent, and that another member may thus have applied. */
+    public long sentCommitIndex() {
+        return sentCommitIndex.get();
+    }
+
+    private void recordCommitIndex(Message request) {
+        if (request instanceof AppendEntriesRequest append) {
+            sentCommitIndex.accumulateAndGet(append.getCommittedIndex(), Math::max);
+        }
+    }
+
+    /** Notifies the followers that the entries up to {@code index} are committed. */
     public void onCommit(long term, long index) {
         commitNotifier.onCommit(term, index);
     }
@@ -177,6 +190,7 @@ public final class RequestSender {
         if (!filter.test(request)) {
             return CompletableFuture.failedFuture(new RemotingException("this member is not eligible to lead"));
         }
+        recordCommitIndex(request);
         long sentNanos = nanoClock.getAsLong();
         var response = PeerMessages.send(transport, target, PeerMessages.channelOf(request), request, timeout);
         if (PeerMessages.isHeartbeat(request)) {
@@ -268,6 +282,7 @@ public final class RequestSender {
                 sendWindow.onResponse(
                         target, append.getData().size(), accepted, latencyNanos, () -> runCallback(response, failure));
                 commitNotifier.onResponse(target, append, accepted);
+                onAcknowledged.run();
                 return;
             }
             if (request instanceof AppendEntriesRequest) {

@@ -12,7 +12,6 @@ import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesRequest;
 import dev.nightjar.consensus.MemberId;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 
@@ -20,12 +19,10 @@ final class CommitNotifierTest {
     private static final long TERM = 3;
 
     private final List<String> notifications = new ArrayList<>();
-    private final AtomicInteger heartbeats = new AtomicInteger();
     private final CommitNotifier notifier = new CommitNotifier(
             (follower, message) -> notifications.add(follower + " has " + message.getPrevLogIndex() + " of term "
                     + message.getPrevLogTerm() + ", " + message.getCommittedIndex() + " committed, entries: "
-                    + message.getEntriesCount() + ", data: " + message.hasData()),
-            heartbeats::incrementAndGet);
+                    + message.getEntriesCount() + ", data: " + message.hasData()));
     private final MemberId one = new MemberId(1);
     private final MemberId other = new MemberId(2);
 
@@ -38,7 +35,6 @@ final class CommitNotifierTest {
         assertThat(notifications).containsExactly(one + " has 12 of term 3, 12 committed, entries: 0, data: false");
         notifier.onCommit(TERM, 12);
         assertThat(notifications).as("no duplicate notification").hasSize(1);
-        assertThat(heartbeats).hasValue(0);
     }
 
     @Test
@@ -81,15 +77,6 @@ final class CommitNotifierTest {
         notifier.onResponse(one, entries(11, 12), true);
         notifier.onCommit(TERM + 1, 12);
         assertThat(notifications).isEmpty();
-    }
-
-    @Test
-    void internal_entries_trigger_a_heartbeat_round() {
-        notifier.onSent(one, entries(11, 12));
-        AppendEntriesRequest.Builder configurationEntry = entries(11, 11).toBuilder();
-        configurationEntry.getEntriesBuilder(0).setType(EntryType.ENTRY_TYPE_CONFIGURATION);
-        notifier.onResponse(one, configurationEntry.build(), true);
-        assertThat(heartbeats).hasValue(1);
     }
 
     private static AppendEntriesRequest entries(long first, long last) {

@@ -10,8 +10,8 @@ import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
-import com.alipay.sofa.jraft.Status;
 import com.alipay.sofa.jraft.error.RaftError;
+import com.alipay.sofa.jraft.rpc.RaftServerService;
 import com.alipay.sofa.jraft.rpc.RpcRequestClosure;
 import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesResponse;
@@ -23,7 +23,6 @@ import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteResponse;
 import com.alipay.sofa.jraft.rpc.RpcRequests.TimeoutNowRequest;
 import com.alipay.sofa.jraft.rpc.RpcResponseClosure;
-import com.alipay.sofa.jraft.rpc.RpcResponseClosureAdapter;
 import com.google.protobuf.Message;
 import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.MemberId;
@@ -54,7 +53,7 @@ class RequestReceiverTest {
 
     @BeforeEach
     void open() {
-        receiver.open(service, _ -> {});
+        receiver.open(service, service, _ -> {});
     }
 
     private static ByteBuffer append(long index, MemberId sender) {
@@ -149,13 +148,16 @@ class RequestReceiverTest {
     }
 
     @Test
-    void read_index_request_may_be_forwarded_by_a_former_leader() throws Exception {
+    void read_index_request_of_the_previous_release_is_served_without_jraft() throws Exception {
         ReadIndexRequest request = ReadIndexRequest.newBuilder()
                 .setGroupId("group")
                 .setServerId(PeerIds.peerOf(new MemberId(3)).toString())
                 .build();
         assertThat(awaitResponse(receiver.receive(SENDER, Channel.CONTROL, PeerMessages.encode(request))))
-                .isInstanceOf(ReadIndexResponse.class);
+                .isEqualTo(ReadIndexResponse.newBuilder()
+                        .setSuccess(true)
+                        .setIndex(7)
+                        .build());
     }
 
     @Test
@@ -195,7 +197,7 @@ class RequestReceiverTest {
     }
 
     /** A service that blocks every request until it is released. */
-    private static final class BlockingService implements RequestReceiver.Service {
+    private static final class BlockingService implements RaftServerService, BarrierRpc.Handler {
         private final CountDownLatch release = new CountDownLatch(1);
         private final List<Long> appended = new ArrayList<>();
 
@@ -241,16 +243,18 @@ class RequestReceiverTest {
         }
 
         @Override
-        public void handleReadIndexRequest(
-                MemberId sender, ReadIndexRequest request, RpcResponseClosureAdapter<ReadIndexResponse> done) {
-            handleReadIndexRequest(request, done);
+        public void handleReadIndexRequest(ReadIndexRequest request, RpcResponseClosure<ReadIndexResponse> done) {
+            throw new UnsupportedOperationException();
         }
 
         @Override
-        public void handleReadIndexRequest(ReadIndexRequest request, RpcResponseClosure<ReadIndexResponse> done) {
-            done.setResponse(
-                    ReadIndexResponse.newBuilder().setSuccess(true).setIndex(1).build());
-            done.run(Status.OK());
+        public long term() {
+            return 3;
+        }
+
+        @Override
+        public CompletableFuture<Long> readIndex(MemberId requester, long requesterTerm) {
+            return CompletableFuture.completedFuture(7L);
         }
     }
 }

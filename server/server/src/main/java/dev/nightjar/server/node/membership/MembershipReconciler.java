@@ -31,10 +31,12 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ThreadFactory;
@@ -57,6 +59,9 @@ import org.slf4j.LoggerFactory;
  *
  * <p>No progress is stored. The leader compares both lists and repairs any difference that it or a predecessor left: it
  * adds back a member whose removal was not recorded, and records a promotion that was not.
+ *
+ * <p>No change waits for a member to catch up, because that may never happen. A request to remove a member cancels its
+ * promotion.
  */
 public final class MembershipReconciler {
     private static final Logger LOG = LoggerFactory.getLogger(MembershipReconciler.class);
@@ -85,6 +90,10 @@ public final class MembershipReconciler {
     private final long maxReplicas;
     private final Executor worker;
     private final AtomicBoolean repairing = new AtomicBoolean();
+
+    /** The members whose removal is queued or running, once for each request. */
+    private final Queue<MemberId> leaving = new ConcurrentLinkedQueue<>();
+
     private volatile long nextRepairNanos = System.nanoTime();
 
     /** Prevents repeated logging of the same failure. Confined to the worker. */
@@ -140,11 +149,17 @@ public final class MembershipReconciler {
      */
     CompletableFuture<Result> change(VoterChange change, Duration timeout) {
         long deadlineNanos = System.nanoTime() + timeout.toNanos();
+        CompletableFuture<Result> result = new CompletableFuture<>();
+        if (change.action() == VoterChange.Action.REMOVE) {
+            leaving.add(change.member());
+            var _ = result.whenComplete((_, _) -> leaving.remove(change.member()));
+        }
         try {
-            return CompletableFuture.supplyAsync(
+            return result.completeAsync(
                     () -> System.nanoTime() - deadlineNanos > 0 ? RETRY : run(change, timeout), worker);
         } catch (RejectedExecutionException e) {
-            return CompletableFuture.completedFuture(new Result.Failed(ApiError.TOO_MANY_REQUESTS));
+            result.complete(new Result.Failed(ApiError.TOO_MANY_REQUESTS));
+            return result;
         }
     }
 
@@ -235,11 +250,15 @@ public final class MembershipReconciler {
     /** Waits briefly, because the acknowledgements of a learner that has just started may still be in flight. */
     private boolean awaitInSync(Member learner) {
         MemberId member = new MemberId(learner.getID());
-        if (learner.getName().isEmpty() || !await(() -> isConnected(member))) {
+        if (learner.getName().isEmpty() || !awaitUnlessLeaving(member, () -> isConnected(member))) {
             return false;
         }
         membership.addLearner(member).join(); // it is neither voter nor learner if a leader died while promoting it
-        return await(() -> isAlive(member) && isInSync(member));
+        return awaitUnlessLeaving(member, () -> isAlive(member) && isInSync(member));
+    }
+
+    private boolean awaitUnlessLeaving(MemberId member, BooleanSupplier condition) {
+        return await(() -> leaving.contains(member) || condition.getAsBoolean()) && !leaving.contains(member);
     }
 
     /**
@@ -281,7 +300,7 @@ public final class MembershipReconciler {
         return result.join();
     }
 
-    /** A leader never removes itself, because JRaft would let it confirm reads with a quorum that it is not part of. */
+    /** A leader never removes itself, because it could not record the removal afterwards. */
     private void transferLeadership() {
         MemberId successor = membership.members().voters().stream()
                 .filter(voter -> !voter.equals(self) && isAlive(voter) && !failedSuccessors.contains(voter))
@@ -331,7 +350,7 @@ public final class MembershipReconciler {
                 if (registered.getIsLearner()) {
                     pendingSteps.add(new Step(Kind.PROMOTE, member));
                 }
-            } else if (isConnected(member)) {
+            } else if (isConnected(member) && !leaving.contains(member)) {
                 if (!configuration.learners().contains(member)) {
                     pendingSteps.add(new Step(Kind.ADD_LEARNER, member));
                 } else if (!registered.getIsLearner() && isInSync(member)) {
@@ -371,7 +390,7 @@ public final class MembershipReconciler {
     private void apply(Step step) {
         CompletableFuture<Void> committed = switch (step.kind()) {
             case ADD_LEARNER -> membership.addLearner(step.member());
-            case PROMOTE -> membership.promote(step.member());
+            case PROMOTE -> membership.promote(step.member(), () -> leaving.contains(step.member()));
             case REMOVE -> membership.remove(step.member());
         };
         committed.join();
@@ -382,9 +401,10 @@ public final class MembershipReconciler {
                 .log("applied a configuration change through raft");
     }
 
-    /** Returns whether this member is the leader and the learner has nearly all of its log. */
+    /** Returns whether this member is the leader and the learner has nearly all of its log and keeps up. */
     private boolean isInSync(MemberId learner) {
         return consensus.status().isLeader()
+                && membership.isCaughtUp(learner)
                 && membership.lastLogIndex(learner)
                         >= READY_FRACTION * consensus.status().committedIndex();
     }
