@@ -250,7 +250,7 @@ public final class Node implements WritePath, RaftStatus, ClusterAdmin, MemberAd
                         && registries.auth().view().revision() <= 1
                         && lessor.all().isEmpty(),
                 events::onError);
-        queries = new PeerQueries(network);
+        queries = new PeerQueries(network, tasks);
         watchdog = new Watchdog(self, consensus, queries, files.reserve()::isFull, election);
 
         // Reads and writes.

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.peer;
 
+import dev.nightjar.common.TaskRunner;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.server.peer.PeerNetwork.PeerHandler;
 import java.nio.ByteBuffer;
@@ -11,16 +12,21 @@ import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
 
 /**
  * Multiplexes infrequent peer requests over one channel. The first byte of a request identifies its {@link Topic}.
  * Thread-safe.
  */
 public final class PeerQueries {
+    /** Outlasts the first reconnect backoff of a peer link, during which requests fail immediately. */
+    public static final long RETRY_MILLIS = 50;
+
     private final PeerNetwork network;
+    private final TaskRunner tasks;
     private final Map<Integer, PeerHandler> handlers = new ConcurrentHashMap<>();
 
-    /** The type of a query. The numbers are part of the wire protocol. */
+    /** The type of a query. The numbers are part of the wire protocol, and 13 was used by version 0.1.0. */
     public enum Topic {
         /** Computes the hash of the key-value history. */
         HASH(2),
@@ -42,8 +48,6 @@ public final class PeerQueries {
         STATUS(11),
         /** A learner's request to become a read replica. */
         REPLICA_CONVERSION(12),
-        /** Sent only by version 0.1.0, which does not add the first read replica if a member rejects it. */
-        REPLICA_SUPPORT(13),
         /** Whether writes are pending and none is being committed. */
         COMMIT_STALL(20);
 
@@ -54,7 +58,8 @@ public final class PeerQueries {
         }
     }
 
-    public PeerQueries(PeerNetwork network) {
+    public PeerQueries(PeerNetwork network, TaskRunner tasks) {
+        this.tasks = tasks;
         this.network = network;
         network.serve(PeerChannel.QUERIES, this::dispatch);
     }
@@ -64,8 +69,25 @@ public final class PeerQueries {
         handlers.put(topic.number, handler);
     }
 
-    /** Sends a query; see {@link PeerNetwork#send}. */
+    /**
+     * Sends a query that is safe to repeat. If its connection fails while the member is otherwise reachable, it is sent
+     * again until the timeout has passed.
+     */
     public CompletableFuture<ByteBuffer> send(MemberId member, Topic topic, ByteBuffer query, Duration timeout) {
+        long deadlineNanos = System.nanoTime() + timeout.toNanos();
+        return sendOnce(member, topic, query.duplicate(), timeout).exceptionallyCompose(failure -> {
+            long remainingNanos = deadlineNanos - System.nanoTime() - TimeUnit.MILLISECONDS.toNanos(RETRY_MILLIS);
+            boolean refused = PeerException.reasonOf(failure) == PeerException.Reason.REFUSED;
+            if (refused || remainingNanos <= 0 || tasks.isClosed() || !network.isReachable(member)) {
+                return CompletableFuture.failedFuture(failure);
+            }
+            return CompletableFuture.runAsync(() -> {}, task -> tasks.executeAfter(RETRY_MILLIS, task))
+                    .thenCompose(_ -> send(member, topic, query, Duration.ofNanos(remainingNanos)));
+        });
+    }
+
+    /** Sends a query at most once; see {@link PeerNetwork#send}. */
+    public CompletableFuture<ByteBuffer> sendOnce(MemberId member, Topic topic, ByteBuffer query, Duration timeout) {
         ByteBuffer request = ByteBuffer.allocate(1 + query.remaining())
                 .put((byte) topic.number)
                 .put(query)

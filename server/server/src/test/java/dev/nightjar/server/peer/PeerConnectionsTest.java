@@ -6,6 +6,8 @@ package dev.nightjar.server.peer;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.common.TaskRunner;
+import dev.nightjar.common.ThreadTracker;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.server.LogCapture;
 import dev.nightjar.server.Polling;
@@ -37,6 +39,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -513,6 +516,54 @@ class PeerConnectionsTest {
             }
         } catch (IOException e) {
             // One side has closed its connection.
+        }
+    }
+
+    @Test
+    void query_is_repeated_while_the_member_is_reachable_and_fails_at_once_when_it_is_not() throws Exception {
+        Peer two = peers.start(2);
+        Peer one = peers.start(1);
+        try (TaskRunner tasks = new TaskRunner(new ThreadTracker(), "test")) {
+            PeerQueries queries = new PeerQueries(one.network(), tasks);
+            new PeerQueries(two.network(), tasks).serve(PeerQueries.Topic.STATUS, PeerConnectionsTest::echo);
+            awaitConnection(one, TWO, true);
+            awaitConnection(two, ONE, true);
+
+            two.port().shutdown(Duration.ZERO).join();
+            assertThat(queries.send(TWO, PeerQueries.Topic.STATUS, number(1), LONG)
+                            .get(60, TimeUnit.SECONDS))
+                    .isEqualTo(number(1));
+
+            two.close();
+            assertThat(failureOf(queries.send(TWO, PeerQueries.Topic.STATUS, number(2), LONG))
+                            .reason())
+                    .isNotEqualTo(PeerException.Reason.REFUSED);
+        }
+    }
+
+    @Test
+    void one_way_request_keeps_its_order_and_gets_no_response() throws Exception {
+        AtomicInteger responses = new AtomicInteger();
+        try (TestPeers counted = new TestPeers(LONG, peer -> new PeerObserver.Traffic() {
+            @Override
+            public void onReceived(int bytes) {
+                responses.addAndGet(peer.equals(TWO) && bytes > 1000 ? 1 : 0);
+            }
+        })) {
+            Peer two = counted.start(2);
+            Peer one = counted.start(1);
+            List<Integer> received = new CopyOnWriteArrayList<>();
+            two.network().serve(PeerChannel.LOG, (_, request) -> {
+                received.add(request.getInt());
+                return CompletableFuture.completedFuture(ByteBuffer.allocate(1000));
+            });
+            var _ = sendWithRetry(one, TWO, number(1));
+
+            one.network().sendOneWay(TWO, PeerChannel.LOG, number(2));
+            send(one, TWO, number(3)).get(60, TimeUnit.SECONDS);
+
+            assertThat(received).containsExactly(1, 2, 3);
+            assertThat(responses).hasValue(2);
         }
     }
 

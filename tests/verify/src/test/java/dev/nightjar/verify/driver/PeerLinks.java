@@ -76,6 +76,9 @@ public final class PeerLinks implements AutoCloseable {
     /** The members whose peer port is blocked. Cleared under this object's monitor. */
     private final Set<Integer> blockedPorts = ConcurrentHashMap.newKeySet();
 
+    /** The members whose peer port resets every connection that carries data. */
+    private final Set<Integer> resettingPorts = ConcurrentHashMap.newKeySet();
+
     private final Map<Direction, Bottleneck> bottlenecks = new ConcurrentHashMap<>();
 
     private record Direction(int from, int to) {}
@@ -153,11 +156,17 @@ public final class PeerLinks implements AutoCloseable {
         blockedPorts.add(member);
     }
 
+    /** Like {@link #blockPeerPort}, for a firewall that rejects packets with a TCP reset instead of dropping them. */
+    public void resetPeerPort(int member) {
+        resettingPorts.add(member);
+    }
+
     /** Removes all faults. */
     public synchronized void heal() {
         delays.clear();
         bottlenecks.clear();
         blockedPorts.clear();
+        resettingPorts.clear();
         cut = Set.of();
         notifyAll();
     }
@@ -202,7 +211,7 @@ public final class PeerLinks implements AutoCloseable {
             int from = members.isEmpty() ? peekSender(requests) : senderOf(client);
             Flow forward = new Flow(new Direction(from, to), to);
             Flow backward = new Flow(new Direction(to, from), to);
-            if (isCut(forward) || isCut(backward)) {
+            if (isCut(forward) || isCut(backward) || resettingPorts.contains(to)) {
                 awaitUncut(forward);
                 awaitUncut(backward);
                 reset(client);
@@ -273,6 +282,9 @@ public final class PeerLinks implements AutoCloseable {
                 Executors.newSingleThreadExecutor(Thread.ofVirtual().factory())) {
             try {
                 for (int count = in.read(buffer); count >= 0; count = in.read(buffer)) {
+                    if (resettingPorts.contains(flow.acceptor)) {
+                        throw new IOException("rejected by the firewall");
+                    }
                     Bottleneck bottleneck = bottlenecks.get(flow.direction);
                     int chunkBytes = bottleneck == null ? count : bottleneck.chunkBytes();
                     for (int offset = 0; offset < count; offset += chunkBytes) {

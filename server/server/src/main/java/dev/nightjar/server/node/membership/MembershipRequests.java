@@ -83,8 +83,6 @@ public final class MembershipRequests {
         queries.serve(PeerQueries.Topic.VOTER_CHANGE, changes);
         queries.serve(PeerQueries.Topic.REPLICA_CONVERSION, changes);
         queries.serve(
-                PeerQueries.Topic.REPLICA_SUPPORT, (_, _) -> CompletableFuture.completedFuture(encodeBoolean(true)));
-        queries.serve(
                 PeerQueries.Topic.READ_BARRIER,
                 (_, _) -> consensus.readBarrier(timeout).handle((_, failure) -> encodeBoolean(failure == null)));
     }
@@ -154,7 +152,7 @@ public final class MembershipRequests {
         }
         CompletableFuture<Result> response = status.isLeader()
                 ? reconciler.change(change, timeout)
-                : queries.send(leader, change.topic(), change.encode(), timeout)
+                : queries.sendOnce(leader, change.topic(), change.encode(), timeout)
                         .handle((bytes, failure) ->
                                 bytes == null ? failureResult(failure) : VoterChange.decodeResult(bytes));
         while (!response.isDone() && !closed && !deadline.isExpired() && !hasLeaderChanged(leader)) {

@@ -4,7 +4,6 @@
  */
 package dev.nightjar.server.node.proposal;
 
-import dev.nightjar.common.Supervisor;
 import dev.nightjar.common.TaskRunner;
 import dev.nightjar.consensus.Consensus;
 import dev.nightjar.consensus.ConsensusStatus;
@@ -16,7 +15,6 @@ import dev.nightjar.core.apply.LeaseCommand.LeaseRenewals;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.lease.Lease;
 import dev.nightjar.core.lease.Lessor;
-import dev.nightjar.server.peer.PeerException;
 import dev.nightjar.server.peer.PeerQueries;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -25,10 +23,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -39,10 +35,12 @@ import org.slf4j.LoggerFactory;
  * <ol>
  *   <li>The leader is asked to append them and responds when it has applied them. This bypasses the write queues and
  *       does not depend on this member's disk or apply thread.
- *   <li>If that fails or times out, they are proposed like any write and complete when this member has applied them.
- *       This does not depend on the leader's disk or apply thread, and survives an election. A late response of the
- *       first route still counts if it arrives first.
+ *   <li>If that fails or is slow, they are also proposed like any write and complete when this member has applied them.
+ *       This does not depend on the leader's disk or apply thread, and survives an election.
  * </ol>
+ *
+ * <p>Renewing twice is harmless, so the first success counts. A proposal whose connection fails stays in doubt until the
+ * request timeout, and the first route is repeated until then.
  *
  * <p>The peer request is a list of lease IDs and the response a list of their TTLs, 8 bytes each.
  */
@@ -51,9 +49,6 @@ public final class RenewalRouter {
 
     /** Small enough that applying one batch does not noticeably delay other writes. */
     static final int MAX_BATCH_LEASES = 1000;
-
-    /** Outlasts the first reconnect backoff of a peer link, during which requests fail immediately. */
-    private static final long RESEND_DELAY_MILLIS = 50;
 
     private final Lessor lessor;
     private final Consensus consensus;
@@ -82,7 +77,7 @@ public final class RenewalRouter {
     /**
      * Creates the router and starts to serve the requests of other members.
      *
-     * @param timeout how long the first route may take until the second is tried too
+     * @param timeout how long a batch may take until it counts as slow
      */
     public RenewalRouter(
             Lessor lessor,
@@ -102,70 +97,27 @@ public final class RenewalRouter {
 
     /** Creates the renewer for one event loop. All streams on that event loop should share it. */
     public LeaseRenewer newRenewer(Executor eventLoop) {
-        LeaseRenewer direct = new Batcher((leases, callback) -> sendToLeader(leases, eventLoop, callback), eventLoop);
-        LeaseRenewer fallback =
-                new Batcher((leases, callback) -> proposer.submit(toWrite(leases, eventLoop, callback)), eventLoop);
-        return hedge(direct, fallback);
+        return new Renewer(
+                this::sendToLeader, leases -> submit(leases, eventLoop, proposer::submit), eventLoop, tasks, timeout);
     }
 
-    /** Tries {@code fallback} when {@code direct} fails, which may still succeed afterwards. The first result counts. */
-    static LeaseRenewer hedge(LeaseRenewer direct, LeaseRenewer fallback) {
-        return (leaseId, callback) -> {
-            AtomicBoolean completed = new AtomicBoolean();
-            LeaseRenewer.Callback first = (ttlSeconds, error) -> {
-                if (!completed.getAndSet(true)) {
-                    callback.onComplete(ttlSeconds, error);
-                }
-            };
-            direct.renew(leaseId, (ttlSeconds, error) -> {
-                if (error == null) {
-                    first.onComplete(ttlSeconds, null);
-                } else {
-                    fallback.renew(leaseId, first);
-                }
-            });
-        };
+    private static CompletableFuture<Result> submit(long[] leases, Executor executor, Consumer<PendingWrite> target) {
+        CompletableFuture<Result> result = new CompletableFuture<>();
+        byte[] command = new LeaseRenewals(leases, Lessor.NO_TIME).encode();
+        target.accept(PendingWrite.of(CommandType.LEASE_RENEW, command, executor, result::complete));
+        return result;
     }
 
-    private static PendingWrite toWrite(long[] leases, Executor eventLoop, Consumer<Result> callback) {
-        return PendingWrite.of(
-                CommandType.LEASE_RENEW, new LeaseRenewals(leases, Lessor.NO_TIME).encode(), eventLoop, callback);
-    }
-
-    private void sendToLeader(long[] leases, Executor eventLoop, Consumer<Result> callback) {
+    private CompletableFuture<Result> sendToLeader(long[] leases) {
         ConsensusStatus status = consensus.status();
         MemberId leader = status.leader();
-        CompletableFuture<long[]> ttls = leader == null || status.isLeader()
-                ? append(leases)
-                : resendIfLost(
-                                () -> queries.send(
-                                        leader, PeerQueries.Topic.RENEWALS, encode(leases), Transport.STALL_TIMEOUT),
-                                resend -> tasks.executeAfter(RESEND_DELAY_MILLIS, resend))
-                        .thenApply(RenewalRouter::decode);
-        CompletableFuture<Void> renewed = ttls.thenAccept(ttlSeconds -> {
-            if (ttlSeconds.length != leases.length) {
-                throw new IllegalStateException(
-                        "received " + ttlSeconds.length + " TTLs for " + leases.length + " leases");
-            }
-            eventLoop.execute(() -> callback.accept(new Result.Renewed(ttlSeconds)));
-        });
-        Supervisor.observe(tasks.orTimeout(renewed.copy(), timeout).whenComplete((_, failure) -> {
-            if (failure != null) {
-                eventLoop.execute(() -> callback.accept(new Result.Failed(ApiError.NO_LEADER)));
-            }
-        }));
-    }
-
-    /**
-     * Sends a request once more if its connection fails. The second route may have been lost at the same time, and
-     * would report that only after the request timeout. Renewing twice is harmless.
-     */
-    static CompletableFuture<ByteBuffer> resendIfLost(
-            Supplier<CompletableFuture<ByteBuffer>> request, Executor delayed) {
-        return request.get()
-                .exceptionallyCompose(failure -> PeerException.reasonOf(failure) == PeerException.Reason.LOST
-                        ? CompletableFuture.runAsync(() -> {}, delayed).thenCompose(_ -> request.get())
-                        : CompletableFuture.failedFuture(failure));
+        if (leader == null || status.isLeader()) {
+            return append(leases);
+        }
+        return queries.sendOnce(leader, PeerQueries.Topic.RENEWALS, encode(leases), Transport.STALL_TIMEOUT)
+                .handle((response, _) -> response != null && response.remaining() == leases.length * Long.BYTES
+                        ? new Result.Renewed(decode(response))
+                        : new Result.Failed(ApiError.NO_LEADER));
     }
 
     private CompletableFuture<ByteBuffer> onPeerRequest(MemberId from, ByteBuffer request) {
@@ -181,20 +133,17 @@ public final class RenewalRouter {
                 var _ = lessor.extend(lease); // keeps the lease alive even if the append fails
             }
         }
-        return append(leases).thenApply(RenewalRouter::encode);
+        return append(leases).thenApply(result -> {
+            if (result instanceof Result.Renewed(long[] ttlSeconds)) {
+                return encode(ttlSeconds);
+            }
+            throw new IllegalStateException("renewals were not appended: " + result);
+        });
     }
 
-    /** Completes with the TTLs once the renewals are applied here; fails if this member is not the leader. */
-    private CompletableFuture<long[]> append(long[] leases) {
-        CompletableFuture<long[]> ttls = new CompletableFuture<>();
-        proposer.submitAsLeader(lessor.leaderTerm(), List.of(toWrite(leases, Runnable::run, result -> {
-            if (result instanceof Result.Renewed(long[] ttlSeconds)) {
-                ttls.complete(ttlSeconds);
-            } else {
-                ttls.completeExceptionally(new IllegalStateException("renewals were not appended: " + result));
-            }
-        })));
-        return ttls;
+    /** Completes once the renewals are applied here; the result is a failure if this member is not the leader. */
+    private CompletableFuture<Result> append(long[] leases) {
+        return submit(leases, Runnable::run, write -> proposer.submitAsLeader(lessor.leaderTerm(), List.of(write)));
     }
 
     private static ByteBuffer encode(long[] numbers) {
@@ -209,55 +158,134 @@ public final class RenewalRouter {
         return numbers;
     }
 
-    /** Keeps one batch in flight; renewals that arrive meanwhile form the next. Confined to its event loop. */
-    static final class Batcher implements LeaseRenewer {
-        private final BiConsumer<long[], Consumer<Result>> sender;
+    /** Sends a batch of lease IDs, and completes with {@link Result.Renewed} or {@link Result.Failed}. */
+    @FunctionalInterface
+    interface Sender {
+        CompletableFuture<Result> send(long[] leases);
+    }
+
+    private static final class Renewal {
+        final long leaseId;
+        final LeaseRenewer.Callback callback;
+        boolean proposed;
+        boolean done;
+
+        Renewal(long leaseId, LeaseRenewer.Callback callback) {
+            this.leaseId = leaseId;
+            this.callback = callback;
+        }
+
+        void complete(long ttlSeconds, @Nullable ApiError error) {
+            if (done) {
+                return;
+            }
+            done = true;
+            try {
+                callback.onComplete(ttlSeconds, error);
+            } catch (RuntimeException e) {
+                LOG.atError().setCause(e).log("failed to respond to a lease renewal");
+            }
+        }
+    }
+
+    /** The two routes of one event loop, to which it is confined. */
+    static final class Renewer implements LeaseRenewer {
+        private final Route direct;
+        private final Route fallback;
         private final Executor eventLoop;
-        private final ArrayDeque<Renewal> waiting = new ArrayDeque<>();
-        private boolean sending;
+        private final TaskRunner tasks;
+        private final Duration timeout;
 
-        private record Renewal(long leaseId, Callback callback) {}
-
-        /** @param sender calls back on the event loop with {@link Result.Renewed}, {@link Result.Failed} or both */
-        Batcher(BiConsumer<long[], Consumer<Result>> sender, Executor eventLoop) {
-            this.sender = sender;
+        Renewer(Sender toLeader, Sender proposer, Executor eventLoop, TaskRunner tasks, Duration timeout) {
             this.eventLoop = eventLoop;
+            this.tasks = tasks;
+            this.timeout = timeout;
+            direct = new Route(toLeader, this::propose, (renewal, _) -> {
+                propose(renewal);
+                sendToLeader(renewal);
+            });
+            fallback = new Route(proposer, _ -> {}, (renewal, error) -> renewal.complete(0, error));
         }
 
         @Override
         public void renew(long leaseId, Callback callback) {
-            waiting.add(new Renewal(leaseId, callback));
-            if (!sending) {
-                sending = true;
-                eventLoop.execute(this::send);
+            sendToLeader(new Renewal(leaseId, callback));
+        }
+
+        private void sendToLeader(Renewal renewal) {
+            direct.add(renewal);
+        }
+
+        private void propose(Renewal renewal) {
+            if (!renewal.proposed) {
+                renewal.proposed = true;
+                fallback.add(renewal);
             }
         }
 
-        private void send() {
-            List<Renewal> batch = new ArrayList<>();
-            while (batch.size() < MAX_BATCH_LEASES && !waiting.isEmpty()) {
-                batch.add(waiting.remove());
+        /**
+         * Sends one batch at a time; renewals that arrive meanwhile form the next. That follows when the batch has
+         * succeeded or is slow, and shortly after it has failed.
+         */
+        private final class Route {
+            private final Sender sender;
+            private final Consumer<Renewal> onSlow;
+            private final BiConsumer<Renewal, ApiError> onFailure;
+            private final ArrayDeque<Renewal> waiting = new ArrayDeque<>();
+            private boolean sending;
+
+            Route(Sender sender, Consumer<Renewal> onSlow, BiConsumer<Renewal, ApiError> onFailure) {
+                this.sender = sender;
+                this.onSlow = onSlow;
+                this.onFailure = onFailure;
             }
-            AtomicBoolean inFlight = new AtomicBoolean(true);
-            sender.accept(batch.stream().mapToLong(Renewal::leaseId).toArray(), result -> {
-                if (inFlight.getAndSet(false)) {
-                    sending = !waiting.isEmpty();
-                    if (sending) {
-                        eventLoop.execute(this::send);
+
+            void add(Renewal renewal) {
+                waiting.add(renewal);
+                if (!sending) {
+                    sending = true;
+                    eventLoop.execute(this::send);
+                }
+            }
+
+            private void send() {
+                List<Renewal> batch = new ArrayList<>();
+                while (batch.size() < MAX_BATCH_LEASES && !waiting.isEmpty()) {
+                    Renewal renewal = waiting.remove();
+                    if (!renewal.done) {
+                        batch.add(renewal);
                     }
                 }
-                complete(batch, result);
-            });
-        }
+                sending = !batch.isEmpty();
+                if (!sending) {
+                    return;
+                }
+                CompletableFuture<Result> response = sender.send(
+                        batch.stream().mapToLong(renewal -> renewal.leaseId).toArray());
+                var _ = response.thenAcceptAsync(result -> complete(batch, result), eventLoop);
+                var _ = tasks.orTimeout(response.copy(), timeout)
+                        .whenCompleteAsync((result, _) -> sendNext(batch, result), eventLoop);
+            }
 
-        private static void complete(List<Renewal> batch, Result result) {
-            ApiError error = result instanceof Result.Failed failed ? failed.error() : null;
-            for (int i = 0; i < batch.size(); i++) {
-                try {
-                    long ttlSeconds = error == null ? ((Result.Renewed) result).ttlSeconds()[i] : 0;
-                    batch.get(i).callback().onComplete(ttlSeconds, error);
-                } catch (RuntimeException e) {
-                    LOG.atError().setCause(e).log("failed to respond to a lease renewal");
+            /** @param result null if the batch is slow */
+            private void sendNext(List<Renewal> batch, @Nullable Result result) {
+                if (result instanceof Result.Failed) {
+                    tasks.executeAfter(PeerQueries.RETRY_MILLIS, eventLoop, this::send);
+                    return;
+                }
+                if (result == null) {
+                    batch.forEach(onSlow);
+                }
+                send();
+            }
+
+            private void complete(List<Renewal> batch, Result result) {
+                for (int i = 0; i < batch.size(); i++) {
+                    if (result instanceof Result.Failed(ApiError error)) {
+                        onFailure.accept(batch.get(i), error);
+                    } else {
+                        batch.get(i).complete(((Result.Renewed) result).ttlSeconds()[i], null);
+                    }
                 }
             }
         }

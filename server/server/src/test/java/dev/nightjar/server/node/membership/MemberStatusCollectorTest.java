@@ -8,6 +8,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.api.v1.MemberStatus;
+import dev.nightjar.common.TaskRunner;
+import dev.nightjar.common.ThreadTracker;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.server.node.LoopbackNetwork;
 import dev.nightjar.server.peer.PeerQueries;
@@ -17,6 +19,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -27,6 +30,10 @@ class MemberStatusCollectorTest {
     private static final MemberId DEAD = new MemberId(3);
 
     private final LoopbackNetwork network = new LoopbackNetwork();
+
+    @AutoClose
+    private final TaskRunner tasks = new TaskRunner(new ThreadTracker(), "test");
+
     private final AtomicLong nanos = new AtomicLong();
     private final AtomicInteger peerQueries = new AtomicInteger();
     private final MemberStatusCollector collector = start(SELF, () -> 7);
@@ -42,7 +49,7 @@ class MemberStatusCollectorTest {
         return new MemberStatusCollector(
                 self,
                 () -> members,
-                new PeerQueries(network.connect(self)),
+                new PeerQueries(network.connect(self), tasks),
                 () -> MemberStatus.newBuilder()
                         .setAppliedIndex(appliedIndex.getAsLong())
                         .build(),

@@ -6,124 +6,157 @@ package dev.nightjar.server.node.proposal;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.common.TaskRunner;
+import dev.nightjar.common.ThreadTracker;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.Result;
-import dev.nightjar.server.peer.PeerException;
-import dev.nightjar.server.peer.PeerException.Reason;
-import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.Consumer;
+import java.util.concurrent.LinkedBlockingQueue;
 import java.util.stream.LongStream;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 
+@Timeout(60)
 class RenewalRouterTest {
-    private final ManualEventLoop loop = new ManualEventLoop();
-    private final ArrayDeque<Batch> inFlight = new ArrayDeque<>();
-    private final List<String> outcomes = new ArrayList<>();
-    private final RenewalRouter.Batcher batcher =
-            new RenewalRouter.Batcher((leases, callback) -> inFlight.add(new Batch(leases, callback)), loop);
+    @AutoClose
+    private final TaskRunner tasks = new TaskRunner(new ThreadTracker(), "test");
 
-    private record Batch(long[] leases, Consumer<Result> callback) {
-        /** Each lease has a TTL of ten times its id. */
+    private final BlockingQueue<Runnable> loop = new LinkedBlockingQueue<>();
+    private final ArrayDeque<Batch> direct = new ArrayDeque<>();
+    private final ArrayDeque<Batch> proposed = new ArrayDeque<>();
+    private final List<String> outcomes = new ArrayList<>();
+    private RenewalRouter.LeaseRenewer renewer = newRenewer(Duration.ofMinutes(10));
+
+    private final class Batch {
+        final long[] leases;
+        final CompletableFuture<Result> result = new CompletableFuture<>();
+
+        Batch(long[] leases, ArrayDeque<Batch> route) {
+            this.leases = leases;
+            route.add(this);
+        }
+
+        /** Each lease has a TTL of ten times its ID. */
         void succeed() {
-            callback.accept(
+            result.complete(
                     new Result.Renewed(LongStream.of(leases).map(id -> 10 * id).toArray()));
+            runReadyTasks();
+        }
+
+        void fail(ApiError error) {
+            result.complete(new Result.Failed(error));
+            runReadyTasks();
+        }
+    }
+
+    private RenewalRouter.LeaseRenewer newRenewer(Duration timeout) {
+        return new RenewalRouter.Renewer(
+                leases -> new Batch(leases, direct).result,
+                leases -> new Batch(leases, proposed).result,
+                loop::add,
+                tasks,
+                timeout);
+    }
+
+    private void runReadyTasks() {
+        for (Runnable task = loop.poll(); task != null; task = loop.poll()) {
+            task.run();
         }
     }
 
     private void renew(long... leases) {
         for (long lease : leases) {
-            batcher.renew(lease, (ttl, error) -> outcomes.add(lease + ": " + (error == null ? ttl : error)));
+            renewer.renew(lease, (ttl, error) -> outcomes.add(lease + ": " + (error == null ? ttl : error)));
         }
     }
 
-    /** Returns the only batch in flight, after checking its leases. */
-    private Batch sent(long... leases) {
-        loop.run();
-        assertThat(inFlight).hasSize(1);
-        assertThat(inFlight.element().leases()).containsExactly(leases);
-        return inFlight.remove();
+    /** Waits for the next batch on a route, and checks its leases. */
+    private Batch next(ArrayDeque<Batch> route, long... leases) throws InterruptedException {
+        while (route.isEmpty()) {
+            loop.take().run();
+        }
+        assertThat(route.element().leases).containsExactly(leases);
+        return route.remove();
     }
 
     @Test
-    void renewals_that_arrive_while_a_batch_is_in_flight_form_the_next() {
+    void renewals_that_arrive_while_a_batch_is_in_flight_form_the_next() throws Exception {
         renew(1, 2);
-        Batch first = sent(1, 2);
-        renew(3);
-        renew(4, 1);
-        loop.run();
-        assertThat(inFlight).isEmpty();
-        assertThat(outcomes).isEmpty();
+        Batch first = next(direct, 1, 2);
+        renew(3, 4, 1);
+        runReadyTasks();
+        assertThat(direct).isEmpty();
         first.succeed();
         assertThat(outcomes).containsExactly("1: 10", "2: 20");
-        sent(3, 4, 1).succeed();
+        next(direct, 3, 4, 1).succeed();
         assertThat(outcomes).endsWith("3: 30", "4: 40", "1: 10");
-        loop.run();
-        assertThat(inFlight).isEmpty();
         renew(5);
-        sent(5).succeed();
+        next(direct, 5).succeed();
+        assertThat(proposed).isEmpty();
     }
 
     @Test
-    void batch_is_bounded() {
+    void batch_is_bounded() throws Exception {
         int max = RenewalRouter.MAX_BATCH_LEASES;
         renew(LongStream.range(0, max + 2).toArray());
-        sent(LongStream.range(0, max).toArray()).succeed();
+        next(direct, LongStream.range(0, max).toArray()).succeed();
         assertThat(outcomes).hasSize(max);
-        sent(max, max + 1).succeed();
+        next(direct, max, max + 1).succeed();
         assertThat(outcomes).hasSize(max + 2);
     }
 
     @Test
-    void failure_affects_only_its_own_batch() {
-        renew(1);
-        Batch first = sent(1);
-        renew(2);
-        first.callback().accept(new Result.Failed(ApiError.TOO_MANY_REQUESTS));
-        sent(2).succeed();
-        assertThat(outcomes).containsExactly("1: " + ApiError.TOO_MANY_REQUESTS, "2: 20");
-    }
-
-    @Test
-    void callback_that_throws_does_not_affect_the_others() {
-        batcher.renew(1, (_, _) -> {
+    void callback_that_throws_does_not_affect_the_others() throws Exception {
+        renewer.renew(1, (_, _) -> {
             throw new IllegalStateException("thrown on purpose");
         });
         renew(2);
-        sent(1, 2).succeed();
+        next(direct, 1, 2).succeed();
         assertThat(outcomes).containsExactly("2: 20");
     }
 
     @Test
-    void late_response_completes_a_renewal_once_although_the_fallback_has_started() {
-        List<RenewalRouter.LeaseRenewer.Callback> fallbacks = new ArrayList<>();
-        RenewalRouter.hedge(batcher, (_, callback) -> fallbacks.add(callback))
-                .renew(1, (ttl, _) -> outcomes.add("1: " + ttl));
-        Batch slow = sent(1);
-        slow.callback().accept(new Result.Failed(ApiError.NO_LEADER));
-        assertThat(outcomes).isEmpty();
-        slow.succeed();
-        fallbacks.getFirst().onComplete(99, null);
+    void first_route_is_repeated_while_the_proposal_is_in_doubt() throws Exception {
+        renew(1);
+        for (int i = 0; i < 3; i++) {
+            next(direct, 1).fail(ApiError.NO_LEADER);
+        }
+        Batch inDoubt = next(proposed, 1);
+        next(direct, 1).succeed();
+        inDoubt.fail(ApiError.TIMEOUT);
         assertThat(outcomes).containsExactly("1: 10");
+        assertThat(proposed).isEmpty();
     }
 
     @Test
-    void request_is_resent_once_and_only_if_it_was_lost() {
-        assertThat(sendAfterFailures(Reason.LOST)).isCompleted();
-        assertThat(sendAfterFailures(Reason.LOST, Reason.LOST)).isCompletedExceptionally();
-        assertThat(sendAfterFailures(Reason.REFUSED)).isCompletedExceptionally();
-        assertThat(sendAfterFailures(Reason.UNREACHABLE)).isCompletedExceptionally();
+    void failure_of_the_proposal_ends_only_its_own_renewals() throws Exception {
+        renew(1);
+        next(direct, 1).fail(ApiError.NO_LEADER);
+        Batch repeated = next(direct, 1);
+        renew(2);
+        next(proposed, 1).fail(ApiError.TIMEOUT);
+        repeated.fail(ApiError.NO_LEADER);
+        next(direct, 2).succeed();
+        assertThat(outcomes).containsExactly("1: " + ApiError.TIMEOUT, "2: 20");
     }
 
-    private static CompletableFuture<ByteBuffer> sendAfterFailures(Reason... reasons) {
-        var failures = new ArrayDeque<>(List.of(reasons));
-        return RenewalRouter.resendIfLost(
-                () -> failures.isEmpty()
-                        ? CompletableFuture.completedFuture(ByteBuffer.allocate(0))
-                        : CompletableFuture.failedFuture(new PeerException(failures.remove(), "no response", null)),
-                Runnable::run);
+    @Test
+    void batch_without_a_response_holds_up_neither_route_and_may_still_succeed() throws Exception {
+        renewer = newRenewer(Duration.ofMillis(10));
+        renew(1);
+        Batch slow = next(direct, 1);
+        Batch inDoubt = next(proposed, 1);
+        renew(2);
+        var _ = next(direct, 2);
+        next(proposed, 2).succeed();
+        slow.succeed();
+        inDoubt.succeed();
+        assertThat(outcomes).containsExactly("2: 20", "1: 10");
     }
 }

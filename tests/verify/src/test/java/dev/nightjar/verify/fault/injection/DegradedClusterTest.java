@@ -20,20 +20,21 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** Three members with the default timeouts stay available when links or disks are slow, or a peer port is blocked. */
+/** Three members with the default timeouts stay available when links or disks are slow, or a peer port is blocked or sends resets. */
 @Tag("full")
 @Tag("timing")
 class DegradedClusterTest {
     /** Each case needs a few seconds; the rest is slack for a busy machine. */
     private static final Duration BOUND = Duration.ofSeconds(20);
 
-    private static final long LEASE_TTL_SECONDS = 6;
+    private static final long LEASE_TTL_SECONDS = 4;
 
     enum Role {
         LEADER,
@@ -111,7 +112,7 @@ class DegradedClusterTest {
             for (LocalMember member : local.members()) {
                 try (ApiClient api = new ApiClient(Liveness.endpoint(member))) {
                     long lease = api.grant(LEASE_TTL_SECONDS);
-                    clients.add(() -> renewBeyondTtl(member, lease));
+                    clients.add(() -> renewBeyondTtl(member, lease, new AtomicInteger()));
                 }
             }
 
@@ -122,11 +123,37 @@ class DegradedClusterTest {
         }
     }
 
-    private static void renewBeyondTtl(LocalMember member, long lease) {
+    /** A reset fails the requests in flight at once, and then each attempt to dial, until the link falls back. */
+    @Test
+    void followers_keep_short_leases_alive_and_reach_the_leader_while_its_peer_port_sends_resets() throws Exception {
+        try (ProxiedCluster cluster = new ProxiedCluster(ClusterSettings.of(3))) {
+            LocalCluster local = start(cluster);
+            Liveness.awaitService(local.members(), BOUND);
+            LocalMember leader = Role.LEADER.in(local);
+            AtomicInteger renewals = new AtomicInteger();
+            List<Runnable> clients = new ArrayList<>();
+            local.members()
+                    .forEach(member -> clients.add(() -> {
+                        try (ApiClient api = new ApiClient(Liveness.endpoint(member))) {
+                            renewBeyondTtl(member, api.grant(LEASE_TTL_SECONDS), renewals);
+                        }
+                    }));
+            clients.add(() -> {
+                Await.until("renewals on open connections", BOUND, () -> renewals.get() > 20);
+                cluster.links().resetPeerPort(leader.index());
+            });
+
+            Liveness.runConcurrently(clients);
+            Liveness.awaitService(local.members(), BOUND);
+        }
+    }
+
+    private static void renewBeyondTtl(LocalMember member, long lease, AtomicInteger renewals) {
         long endNanos = System.nanoTime() + TimeUnit.SECONDS.toNanos(LEASE_TTL_SECONDS + 1);
         try (ApiClient api = new ApiClient(Liveness.endpoint(member))) {
             Await.until("a renewal after the first TTL", BOUND, () -> {
                 Await.untilSuccess("a renewal on " + member, BOUND, () -> Liveness.renew(api, lease));
+                renewals.incrementAndGet();
                 return System.nanoTime() - endNanos > 0;
             });
         }
