@@ -35,7 +35,7 @@ public interface Membership {
      */
     boolean isResponsive(MemberId member);
 
-    /** Returns the last log index that a follower has acknowledged to this leader, or 0 if it has not responded. */
+    /** Returns the last log index that a follower has acknowledged to this leader as durable, or 0. */
     long lastLogIndex(MemberId member);
 
     /**
@@ -58,7 +58,8 @@ public interface Membership {
      * left out of the configuration, and the next leader must add it as a learner again.
      *
      * <p>Fails with {@link MembershipFailure#NOT_CAUGHT_UP}, and leaves the member a learner, if it is not responsive and
-     * {@linkplain #isCaughtUp caught up}, or if it then accepts no entries for five election timeouts.
+     * {@linkplain #isCaughtUp caught up} until it has stored a new entry, or if the second step then has no response from
+     * it for five election timeouts.
      *
      * @param cancelled polled until the member counts towards the quorum; true fails the promotion in the same way
      */

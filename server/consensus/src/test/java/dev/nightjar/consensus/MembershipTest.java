@@ -239,6 +239,23 @@ class MembershipTest {
         }
     }
 
+    /** The learner has the whole log, and its heartbeats and probes succeed. */
+    @Test
+    void learner_with_a_stalled_disk_is_not_promoted_and_can_be_removed() throws Exception {
+        try (TestCluster cluster = TestCluster.withFastElections(directory, 1)) {
+            Membership membership = cluster.consensus(cluster.awaitLeader()).membership();
+            cluster.startJoiner(TWO);
+            await(membership.addLearner(TWO));
+            write(cluster, ONE, "a", 1);
+            cluster.awaitAgreement(1);
+            synchronized (cluster.disk(TWO).logMonitor()) {
+                assertThat(failureOf(cluster.addVoter(ONE, TWO))).isEqualTo(MembershipFailure.NOT_CAUGHT_UP);
+                write(cluster, ONE, "b", 1);
+                await(membership.remove(TWO));
+            }
+        }
+    }
+
     /** Heartbeats succeed, so JRaft alone would wait forever. With cancellation, the deadline is never reached. */
     @ParameterizedTest
     @ValueSource(booleans = {false, true})

@@ -210,6 +210,7 @@ public final class JraftConsensus implements Consensus {
         readBarriers = new ReadBarriers(
                 config,
                 this::readState,
+                vote::getTerm,
                 this::nodeAppliedIndex,
                 this::isStopped,
                 new BarrierRpc(config.self(), transport, eligibility::canSend),
@@ -329,7 +330,7 @@ public final class JraftConsensus implements Consensus {
                 && !isStopped();
     }
 
-    /** Takes no lock. The term is read last, so that the other values cannot be from a later one. */
+    /** Does not take the node lock. The term is read last, so that the other values cannot be from a later one. */
     private ReadIndex.State readState() {
         long leaderTerm = stateMachine.leaderTerm();
         Role role = stateMachine.role();

@@ -53,13 +53,13 @@ import org.slf4j.LoggerFactory;
  *       the last response. On an idle cluster it would wait forever, so an empty entry is appended.
  *   <li>JRaft gives up on a new voter if a response takes an election timeout, but waits forever, and refuses all other
  *       changes, for one that responds and falls behind. So only a learner that has caught up is promoted, and JRaft waits
- *       only for its first acknowledgement, until a deadline of ours.
+ *       only for its first successful probe, until a deadline of ours.
  * </ul>
  */
 final class JraftMembership implements Membership, LogStorageAdapter.ConfigurationListener {
     private static final Logger LOG = LoggerFactory.getLogger(JraftMembership.class);
 
-    /** The time for a new voter's first acknowledgement: a few slow round trips and a sync. */
+    /** The time for a new voter's first successful probe: a few slow round trips. */
     private static final int CATCH_UP_ELECTION_TIMEOUTS = 5;
 
     private final JraftNode node;
@@ -262,18 +262,32 @@ final class JraftMembership implements Membership, LogStorageAdapter.Configurati
         if (node.voters().current().contains(member)) {
             return submit(this::confirm);
         }
-        CompletableFuture<Void> removed = submit((configuration, done) -> {
-            if (configuration.getLearners().contains(peer)
-                    && isResponsive(member)
-                    && isCaughtUp(member)
-                    && !cancelled.getAsBoolean()) {
-                node.removeLearners(List.of(peer), done);
-            } else {
-                done.run(new Status(RaftError.ECATCHUP, "member %s is not a learner that keeps up", member));
+        pendingChanges.incrementAndGet(); // also between the steps
+        return awaitNewEntry(member, cancelled)
+                .thenCompose(_ -> submit((_, done) -> node.removeLearners(List.of(peer), done)))
+                .thenCompose(_ ->
+                        addVoter(member, cancelled).exceptionallyCompose(failure -> restoreLearner(member, failure)))
+                .whenComplete((_, _) -> pendingChanges.decrementAndGet());
+    }
+
+    /** Shows that a learner's disk works, which nothing else does on an idle cluster. Ends once it is not caught up. */
+    private CompletableFuture<Void> awaitNewEntry(MemberId learner, BooleanSupplier cancelled) {
+        long index = log.lastIndex() + 1;
+        appendEmptyEntry();
+        return Polling.until(executor, () -> {
+            boolean keepsUp = isResponsive(learner) && isCaughtUp(learner);
+            requireLeader();
+            if (!keepsUp || cancelled.getAsBoolean()) {
+                throw changeFailed(MembershipFailure.NOT_CAUGHT_UP, "member " + learner + " does not keep up");
             }
+            return progress.lastLogIndex(learner) >= index;
         });
-        return removed.thenCompose(
-                _ -> addVoter(member, cancelled).exceptionallyCompose(failure -> restoreLearner(member, failure)));
+    }
+
+    private void requireLeader() {
+        if (!node.isLeader()) {
+            throw new MembershipException(MembershipFailure.NOT_LEADER, "not the leader");
+        }
     }
 
     /**
@@ -285,15 +299,19 @@ final class JraftMembership implements Membership, LogStorageAdapter.Configurati
         long index = log.lastIndex();
         BooleanSupplier stalled = progress.stallDetector(member);
         return Polling.until(executor, () -> {
+            boolean changing = pendingChanges.get() > 0;
             boolean responsive = isResponsive(member);
-            if (!node.isLeader()) {
-                throw new MembershipException(MembershipFailure.NOT_LEADER, "not the leader");
+            requireLeader();
+            if (changing) {
+                return false;
             }
-            if (!responsive || stalled.getAsBoolean()) {
+            if (!responsive
+                    || stalled.getAsBoolean()
+                    || !node.voters().current().contains(member)) {
                 throw new MembershipException(
-                        MembershipFailure.NOT_CAUGHT_UP, "member " + member + " is not catching up");
+                        MembershipFailure.NOT_CAUGHT_UP, "member " + member + " is not a voter that is catching up");
             }
-            return progress.lastLogIndex(member) >= index && pendingChanges.get() == 0;
+            return progress.lastLogIndex(member) >= index;
         });
     }
 

@@ -145,7 +145,7 @@ final class JraftNode extends NodeImpl {
     }
 
     /**
-     * Fails the addition of a voter if JRaft is still waiting for it to accept entries, by stopping its replicator. The
+     * Fails the addition of a voter if JRaft is still waiting for it to accept a probe, by stopping its replicator. The
      * change may just have gone ahead, so a new replicator is started, which JRaft stops if the change fails.
      */
     void abortCatchUp(PeerId peer) {

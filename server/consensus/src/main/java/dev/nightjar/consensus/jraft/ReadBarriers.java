@@ -47,7 +47,7 @@ final class ReadBarriers implements BarrierRpc.Handler {
     }
 
     private final MemberId self;
-    private final Supplier<ReadIndex.State> raft;
+    private final LongSupplier term;
     private final LongSupplier appliedIndex;
     private final BooleanSupplier stopped;
     private final Executor eventLoop;
@@ -79,13 +79,14 @@ final class ReadBarriers implements BarrierRpc.Handler {
     ReadBarriers(
             ConsensusConfig config,
             Supplier<ReadIndex.State> raft,
+            LongSupplier term,
             LongSupplier appliedIndex,
             BooleanSupplier stopped,
             BarrierRpc rpc,
             Executor eventLoop,
             TaskRunner tasks) {
         this.self = config.self();
-        this.raft = raft;
+        this.term = term;
         this.appliedIndex = appliedIndex;
         this.stopped = stopped;
         this.eventLoop = eventLoop;
@@ -96,14 +97,14 @@ final class ReadBarriers implements BarrierRpc.Handler {
         retryMillis = config.timing().heartbeat().toMillis();
         readIndex = new ReadIndex(self, raft, new ReadIndex.Peers() {
             @Override
-            public void requestTerm(MemberId voter, long term, long sequence) {
-                var _ = rpc.requestTerm(voter, term) // a failure is left to the next retry
+            public void requestTerm(MemberId voter, long ownTerm, long sequence) {
+                var _ = rpc.requestTerm(voter, ownTerm) // a failure is left to the next retry
                         .thenAccept(reported -> execute(() -> readIndex.onTerm(voter, sequence, reported)));
             }
 
             @Override
-            public void requestIndex(MemberId leader, long term, long sequence) {
-                Supervisor.observe(rpc.requestIndex(leader, term)
+            public void requestIndex(MemberId leader, long ownTerm, long sequence) {
+                Supervisor.observe(rpc.requestIndex(leader, ownTerm)
                         .exceptionally(_ -> ReadIndex.NO_LEADER)
                         .thenAccept(index -> execute(() -> readIndex.onIndex(leader, sequence, index))));
             }
@@ -192,7 +193,7 @@ final class ReadBarriers implements BarrierRpc.Handler {
 
     @Override
     public long term() {
-        return raft.get().term();
+        return term.getAsLong();
     }
 
     @Override

@@ -328,16 +328,16 @@ public final class RequestSender {
                     && snapshotsInFlight.containsKey(target);
         }
 
+        /** Heartbeats and probes do not count, because they succeed for entries that are only in memory. */
         private void recordLastLogIndex(Message response) {
             if (request instanceof AppendEntriesRequest append
-                    && response instanceof AppendEntriesResponse result
+                    && append.getEntriesCount() > 0
+                    && isSuccessfulAppend(response)) {
+                progress.onLastLogIndex(target, append.getPrevLogIndex() + append.getEntriesCount());
+            } else if (request instanceof InstallSnapshotRequest install
+                    && response instanceof InstallSnapshotResponse result
                     && result.getSuccess()) {
-                long index = append.getEntriesCount() > 0
-                        ? append.getPrevLogIndex() + append.getEntriesCount()
-                        : result.getLastLogIndex();
-                if (index > 0) {
-                    progress.onLastLogIndex(target, index);
-                }
+                progress.onLastLogIndex(target, install.getMeta().getLastIncludedIndex());
             }
         }
     }

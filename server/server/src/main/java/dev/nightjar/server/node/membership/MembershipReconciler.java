@@ -60,7 +60,7 @@ import org.slf4j.LoggerFactory;
  * <p>No progress is stored. The leader compares both lists and repairs any difference that it or a predecessor left: it
  * adds back a member whose removal was not recorded, and records a promotion that was not.
  *
- * <p>No change waits for a member to catch up, because that may never happen. A request to remove a member cancels its
+ * <p>No promotion waits for a member to catch up, because that may never happen. A request to remove a member cancels its
  * promotion.
  */
 public final class MembershipReconciler {

@@ -20,6 +20,7 @@ import dev.nightjar.core.cluster.MemberRegistry;
 import dev.nightjar.server.node.membership.MembershipReconciler.VoterChange;
 import dev.nightjar.server.node.membership.MembershipReconciler.VoterChange.Action;
 import dev.nightjar.server.node.proposal.Proposer;
+import dev.nightjar.server.node.proposal.ReadBarrier;
 import dev.nightjar.server.peer.PeerException;
 import dev.nightjar.server.peer.PeerNetwork;
 import dev.nightjar.server.peer.PeerQueries;
@@ -47,6 +48,7 @@ public final class MembershipRequests {
 
     private final MemberId self;
     private final Consensus consensus;
+    private final ReadBarrier readBarrier;
     private final MemberRegistry registry;
     private final PeerNetwork network;
     private final PeerQueries queries;
@@ -61,6 +63,7 @@ public final class MembershipRequests {
     public MembershipRequests(
             MemberId self,
             Consensus consensus,
+            ReadBarrier readBarrier,
             MemberRegistry registry,
             PeerNetwork network,
             PeerQueries queries,
@@ -69,6 +72,7 @@ public final class MembershipRequests {
             Proposer.Timeouts timeouts) {
         this.self = self;
         this.consensus = consensus;
+        this.readBarrier = readBarrier;
         this.registry = registry;
         this.network = network;
         this.queries = queries;
@@ -84,7 +88,7 @@ public final class MembershipRequests {
         queries.serve(PeerQueries.Topic.REPLICA_CONVERSION, changes);
         queries.serve(
                 PeerQueries.Topic.READ_BARRIER,
-                (_, _) -> consensus.readBarrier(timeout).handle((_, failure) -> encodeBoolean(failure == null)));
+                (_, _) -> passLocalBarrier().thenApply(MembershipRequests::encodeBoolean));
     }
 
     private static ByteBuffer encodeBoolean(boolean value) {
@@ -198,11 +202,17 @@ public final class MembershipRequests {
      */
     private CompletableFuture<Boolean> passBarrier(MemberId member) {
         return member.equals(self)
-                ? consensus.readBarrier(timeout).handle((_, failure) -> failure == null)
+                ? passLocalBarrier()
                 : queries.send(member, PeerQueries.Topic.READ_BARRIER, ByteBuffer.allocate(0), timeout)
                         .handle((response, failure) -> response == null
                                 ? PeerException.reasonOf(failure) == PeerException.Reason.REFUSED
                                 : response.get() == 1);
+    }
+
+    private CompletableFuture<Boolean> passLocalBarrier() {
+        CompletableFuture<Boolean> passed = new CompletableFuture<>();
+        readBarrier.await(Runnable::run, timeout, error -> passed.complete(error == null));
+        return passed;
     }
 
     private boolean awaitRetry(Deadline deadline) {

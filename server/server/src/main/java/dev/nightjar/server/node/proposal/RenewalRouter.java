@@ -50,6 +50,9 @@ public final class RenewalRouter {
     /** Small enough that applying one batch does not noticeably delay other writes. */
     static final int MAX_BATCH_LEASES = 1000;
 
+    /** How long a batch without a response holds up the next. */
+    private static final Duration MAX_BATCH_DELAY = Duration.ofMillis(100);
+
     private final Lessor lessor;
     private final Consensus consensus;
     private final Proposer proposer;
@@ -98,7 +101,12 @@ public final class RenewalRouter {
     /** Creates the renewer for one event loop. All streams on that event loop should share it. */
     public LeaseRenewer newRenewer(Executor eventLoop) {
         return new Renewer(
-                this::sendToLeader, leases -> submit(leases, eventLoop, proposer::submit), eventLoop, tasks, timeout);
+                this::sendToLeader,
+                leases -> submit(leases, eventLoop, proposer::submit),
+                eventLoop,
+                tasks,
+                timeout,
+                MAX_BATCH_DELAY);
     }
 
     private static CompletableFuture<Result> submit(long[] leases, Executor executor, Consumer<PendingWrite> target) {
@@ -195,24 +203,30 @@ public final class RenewalRouter {
         private final Executor eventLoop;
         private final TaskRunner tasks;
         private final Duration timeout;
+        private final Duration batchDelay;
 
-        Renewer(Sender toLeader, Sender proposer, Executor eventLoop, TaskRunner tasks, Duration timeout) {
+        Renewer(
+                Sender toLeader,
+                Sender proposer,
+                Executor eventLoop,
+                TaskRunner tasks,
+                Duration timeout,
+                Duration batchDelay) {
+            this.batchDelay = batchDelay;
             this.eventLoop = eventLoop;
             this.tasks = tasks;
             this.timeout = timeout;
-            direct = new Route(toLeader, this::propose, (renewal, _) -> {
-                propose(renewal);
-                sendToLeader(renewal);
-            });
+            direct = new Route(toLeader, this::propose, (renewal, _) -> proposeAndRepeat(renewal));
             fallback = new Route(proposer, _ -> {}, (renewal, error) -> renewal.complete(0, error));
         }
 
         @Override
         public void renew(long leaseId, Callback callback) {
-            sendToLeader(new Renewal(leaseId, callback));
+            direct.add(new Renewal(leaseId, callback));
         }
 
-        private void sendToLeader(Renewal renewal) {
+        private void proposeAndRepeat(Renewal renewal) {
+            propose(renewal);
             direct.add(renewal);
         }
 
@@ -225,7 +239,7 @@ public final class RenewalRouter {
 
         /**
          * Sends one batch at a time; renewals that arrive meanwhile form the next. That follows when the batch has
-         * succeeded or is slow, and shortly after it has failed.
+         * succeeded, shortly after it has failed, and at the latest after {@code batchDelay}.
          */
         private final class Route {
             private final Sender sender;
@@ -263,20 +277,18 @@ public final class RenewalRouter {
                 CompletableFuture<Result> response = sender.send(
                         batch.stream().mapToLong(renewal -> renewal.leaseId).toArray());
                 var _ = response.thenAcceptAsync(result -> complete(batch, result), eventLoop);
-                var _ = tasks.orTimeout(response.copy(), timeout)
-                        .whenCompleteAsync((result, _) -> sendNext(batch, result), eventLoop);
-            }
-
-            /** @param result null if the batch is slow */
-            private void sendNext(List<Renewal> batch, @Nullable Result result) {
-                if (result instanceof Result.Failed) {
-                    tasks.executeAfter(PeerQueries.RETRY_MILLIS, eventLoop, this::send);
-                    return;
-                }
-                if (result == null) {
-                    batch.forEach(onSlow);
-                }
-                send();
+                var _ = tasks.orTimeout(response.copy(), timeout).whenComplete((result, _) -> {
+                    if (result == null) {
+                        eventLoop.execute(() -> batch.forEach(onSlow));
+                    }
+                });
+                var _ = tasks.orTimeout(response.copy(), batchDelay).whenComplete((result, _) -> {
+                    if (result instanceof Result.Failed) {
+                        tasks.executeAfter(PeerQueries.RETRY_MILLIS, eventLoop, this::send);
+                    } else {
+                        eventLoop.execute(this::send);
+                    }
+                });
             }
 
             private void complete(List<Renewal> batch, Result result) {

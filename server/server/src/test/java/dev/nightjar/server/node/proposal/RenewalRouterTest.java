@@ -61,6 +61,7 @@ class RenewalRouterTest {
                 leases -> new Batch(leases, proposed).result,
                 loop::add,
                 tasks,
+                timeout,
                 timeout);
     }
 
