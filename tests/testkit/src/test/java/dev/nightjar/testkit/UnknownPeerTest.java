@@ -196,11 +196,18 @@ final class UnknownPeerTest {
             throws InterruptedException {
         Metadata headers = new Metadata();
         Map.of(
-                        "nightjar-protocol", "1",
-                        "nightjar-cluster", Long.toHexString(ids.getClusterId()),
-                        "nightjar-to", Long.toHexString(ids.getMemberId()),
-                        "nightjar-from", Long.toHexString(OUTSIDER),
-                        "nightjar-hello", Base64.getEncoder().encodeToString(hello))
+                        "nightjar-protocol",
+                        "1",
+                        "nightjar-duplex",
+                        "1",
+                        "nightjar-cluster",
+                        Long.toHexString(ids.getClusterId()),
+                        "nightjar-to",
+                        Long.toHexString(ids.getMemberId()),
+                        "nightjar-from",
+                        Long.toHexString(OUTSIDER),
+                        "nightjar-hello",
+                        Base64.getEncoder().encodeToString(hello))
                 .forEach((name, value) -> headers.put(Metadata.Key.of(name, Metadata.ASCII_STRING_MARSHALLER), value));
         var method = MethodDescriptor.newBuilder(BYTES, BYTES)
                 .setType(MethodDescriptor.MethodType.BIDI_STREAMING)

@@ -118,8 +118,7 @@ public final class JraftTimerFactory implements RaftTimerFactory {
         private final CompletableFuture<Boolean> expiry = new CompletableFuture<>();
 
         private final AtomicInteger postponements = new AtomicInteger();
-        private volatile @Nullable Future<?> future;
-        private volatile long dueNanos;
+        private volatile @Nullable ScheduledFuture<?> future;
 
         ScheduledTimeout(MemberTimer timer, TimerTask task, long delayNanos) {
             this.timer = timer;
@@ -128,14 +127,14 @@ public final class JraftTimerFactory implements RaftTimerFactory {
         }
 
         void schedule(long nanos) {
-            dueNanos = System.nanoTime() + nanos;
             future = timer.scheduler.schedule(this, nanos, TimeUnit.NANOSECONDS);
         }
 
         @Override
         public void run() {
             long remainingNanos = delayNanos - timer.elapsedNanos.getAsLong();
-            long lateNanos = System.nanoTime() - dueNanos;
+            ScheduledFuture<?> due = future;
+            long lateNanos = due == null ? 0 : -due.getDelay(TimeUnit.NANOSECONDS);
             if (remainingNanos <= 0
                     && lateNanos > delayNanos / LATE_DIVISOR
                     && postponements.incrementAndGet() <= MAX_POSTPONEMENTS) {

@@ -92,6 +92,8 @@ final class PeerTarget implements FuzzTarget {
     private static final int READ_INDEX = 7;
     private static final int INSTALL_SNAPSHOT = 9;
     private static final int GET_FILE = 11;
+    private static final int BARRIER_TERM = 13;
+    private static final int BARRIER_INDEX = 14;
 
     private enum Mode {
         /** The payload is the {@link Template} of a Raft message; the selector is its type. */
@@ -189,6 +191,8 @@ final class PeerTarget implements FuzzTarget {
                                 raft(InstallSnapshotRequest.newBuilder()
                                         .setMeta(snapshot.addPeers(SENDER_PEER_ID))
                                         .setUri("remote://" + SENDER_PEER_ID + "/1"))),
+                        Map.entry(BARRIER_TERM, new byte[Long.BYTES]),
+                        Map.entry(BARRIER_INDEX, new byte[Long.BYTES]),
                         Map.entry(GET_FILE, raft(GetFileRequest.newBuilder().setCount(Integer.MAX_VALUE))))
                 .forEach(seed -> seeds.add(Input.of(Mode.RAFT, seed.getKey(), seed.getValue())));
     }
@@ -315,7 +319,7 @@ final class PeerTarget implements FuzzTarget {
                 .array();
         PeerChannel channel = type == APPEND_ENTRIES
                 ? PeerChannel.LOG
-                : type < INSTALL_SNAPSHOT ? PeerChannel.CONTROL : PeerChannel.FILES;
+                : type < INSTALL_SNAPSHOT || type >= BARRIER_TERM ? PeerChannel.CONTROL : PeerChannel.FILES;
         return call(follower, channel, "", message(Bytes.concat(head, body)));
     }
 
@@ -347,6 +351,8 @@ final class PeerTarget implements FuzzTarget {
                 1,
                 "/nightjar.Peer/" + method,
                 "application/grpc",
+                "nightjar-duplex",
+                "1",
                 "nightjar-protocol",
                 "1",
                 "nightjar-cluster",

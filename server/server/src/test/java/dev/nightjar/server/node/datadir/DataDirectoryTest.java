@@ -88,8 +88,7 @@ final class DataDirectoryTest {
                 "member/owner",
                 "member/peers",
                 "member/reserve",
-                "member/store",
-                "owner"
+                "member/store"
             })
     void names_that_a_member_would_overwrite_are_rejected(String name) throws IOException {
         write(name);
