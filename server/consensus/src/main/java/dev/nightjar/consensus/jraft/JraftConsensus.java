@@ -194,7 +194,6 @@ public final class JraftConsensus implements Consensus {
                 transport,
                 eligibility::canSend,
                 executor::isClosed,
-                this::notifyFollowers,
                 () -> membership().members().learners(),
                 () -> stateMachine.lastSnapshot().getIndex());
         receiver = new RequestReceiver(
@@ -213,6 +212,7 @@ public final class JraftConsensus implements Consensus {
                 vote::getTerm,
                 this::nodeAppliedIndex,
                 this::isStopped,
+                this::notifyFollowers,
                 new BarrierRpc(config.self(), transport, eligibility::canSend),
                 transport.eventLoop(),
                 executor);
@@ -457,7 +457,10 @@ public final class JraftConsensus implements Consensus {
         return caller == null ? 0 : caller.getLastAppliedIndex();
     }
 
-    /** Sends the commit index to the followers, if this member leads and the index has advanced. */
+    /**
+     * Sends the commit index to the followers, if this member leads and the index has advanced. Called for each batch that
+     * is applied, because a message for each acknowledgement would split the followers' batches.
+     */
     private void notifyFollowers() {
         if (node.isLeading()) {
             long index = node.commitIndex();

@@ -50,6 +50,7 @@ final class ReadBarriers implements BarrierRpc.Handler {
     private final LongSupplier term;
     private final LongSupplier appliedIndex;
     private final BooleanSupplier stopped;
+    private final Runnable notifyFollowers;
     private final Executor eventLoop;
     private final TaskRunner tasks;
     private final Duration timeout;
@@ -75,6 +76,7 @@ final class ReadBarriers implements BarrierRpc.Handler {
     /**
      * @param appliedIndex includes internal entries, and after a failure perhaps entries that have had no effect
      * @param stopped becomes true before a failure shows in {@code appliedIndex}
+     * @param notifyFollowers sends the commit index, so that a follower's read does not wait for the leader's apply thread
      */
     ReadBarriers(
             ConsensusConfig config,
@@ -82,6 +84,7 @@ final class ReadBarriers implements BarrierRpc.Handler {
             LongSupplier term,
             LongSupplier appliedIndex,
             BooleanSupplier stopped,
+            Runnable notifyFollowers,
             BarrierRpc rpc,
             Executor eventLoop,
             TaskRunner tasks) {
@@ -89,6 +92,7 @@ final class ReadBarriers implements BarrierRpc.Handler {
         this.term = term;
         this.appliedIndex = appliedIndex;
         this.stopped = stopped;
+        this.notifyFollowers = notifyFollowers;
         this.eventLoop = eventLoop;
         this.tasks = tasks;
         timeout = MIN_TIMEOUT
@@ -204,6 +208,7 @@ final class ReadBarriers implements BarrierRpc.Handler {
         CompletableFuture<Long> index = new CompletableFuture<>();
         execute(() -> {
             readIndex.onRequest(requester, requesterTerm, index);
+            notifyFollowers.run();
             var _ = tasks.orTimeout(index, timeout).whenComplete((_, _) -> peerPermits.release());
         });
         return index;

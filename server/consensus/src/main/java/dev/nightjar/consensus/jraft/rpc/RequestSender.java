@@ -61,7 +61,6 @@ public final class RequestSender {
 
     private final Predicate<Message> filter;
     private final BooleanSupplier closed;
-    private final Runnable onAcknowledged;
     private final LogObserver observer;
     private final LongSupplier nanoClock;
     private final SendWindow sendWindow;
@@ -84,7 +83,6 @@ public final class RequestSender {
     /**
      * @param filter selects the requests that may be sent; others fail as if the peer were unreachable
      * @param closed returns whether the member's threads have stopped, after which responses are dropped
-     * @param onAcknowledged runs after JRaft has counted a follower's acknowledgement, which may have committed entries
      * @param learners returns the learners of the current configuration
      * @param snapshotIndex returns the index of the latest snapshot
      */
@@ -93,13 +91,11 @@ public final class RequestSender {
             Transport transport,
             Predicate<Message> filter,
             BooleanSupplier closed,
-            Runnable onAcknowledged,
             Supplier<List<MemberId>> learners,
             LongSupplier snapshotIndex) {
         this.transport = transport;
         this.filter = filter;
         this.closed = closed;
-        this.onAcknowledged = onAcknowledged;
         this.learners = learners;
         this.snapshotIndex = snapshotIndex;
         usableBytes = () -> config.environment().fileSystem().usableBytes(config.snapshotDirectory());
@@ -282,7 +278,6 @@ public final class RequestSender {
                 sendWindow.onResponse(
                         target, append.getData().size(), accepted, latencyNanos, () -> runCallback(response, failure));
                 commitNotifier.onResponse(target, append, accepted);
-                onAcknowledged.run();
                 return;
             }
             if (request instanceof AppendEntriesRequest) {

@@ -66,7 +66,6 @@ final class RequestSenderTest {
             new Network(),
             _ -> true,
             () -> false,
-            () -> {},
             () -> learners,
             () -> snapshotIndex);
 
