@@ -214,7 +214,6 @@ public final class JraftConsensus implements Consensus {
                 this::isStopped,
                 this::notifyFollowers,
                 new BarrierRpc(config.self(), transport, eligibility::canSend),
-                transport.eventLoop(),
                 executor);
         transfer = new LeadershipTransfer(node, membership, sender.latency(), executor, config);
         earlyElection = new EarlyElection(node, stateMachine, membership, receiver, log, executor, config);

@@ -267,8 +267,7 @@ public final class Node implements WritePath, RaftStatus, ClusterAdmin, MemberAd
         ThreadFactory worker = threads.named("nightjar-membership");
         long limit = settings.replicas().limit();
         reconciler = new MembershipReconciler(self, consensus, members, network, proposer, worker, election, limit);
-        membership = new MembershipRequests(
-                self, consensus, readBarrier, members, network, queries, reconciler, tasks, timeouts);
+        membership = new MembershipRequests(self, consensus, members, network, queries, reconciler, tasks, timeouts);
         lifecycle = new MemberLifecycle(identity(), consensus, members, network, proposer, ticker, stopped::complete);
         replicaRole = new ReplicaRole(self, settings.replicas().requested(), members, membership, ticker);
         memberStatuses = new MemberStatusCollector(self, members::all, queries, this::localStatus, System::nanoTime);

@@ -16,6 +16,7 @@ import dev.nightjar.consensus.Transport.Channel;
 import java.nio.ByteBuffer;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.Executor;
 import java.util.function.Predicate;
 import java.util.function.ToLongFunction;
 
@@ -49,6 +50,11 @@ public final class BarrierRpc {
         this.self = PeerIds.peerOf(self).toString();
         this.transport = transport;
         this.filter = filter;
+    }
+
+    /** See {@link Transport#eventLoop}. */
+    public Executor eventLoop() {
+        return transport.eventLoop();
     }
 
     /** Asks a voter for its term. This member must have been elected in {@code term}. */

@@ -63,7 +63,6 @@ public final class MembershipRequests {
     public MembershipRequests(
             MemberId self,
             Consensus consensus,
-            ReadBarrier readBarrier,
             MemberRegistry registry,
             PeerNetwork network,
             PeerQueries queries,
@@ -72,7 +71,7 @@ public final class MembershipRequests {
             Proposer.Timeouts timeouts) {
         this.self = self;
         this.consensus = consensus;
-        this.readBarrier = readBarrier;
+        this.readBarrier = new ReadBarrier(consensus, tasks, () -> closed, timeouts.request(), 0); // needs no permits
         this.registry = registry;
         this.network = network;
         this.queries = queries;
