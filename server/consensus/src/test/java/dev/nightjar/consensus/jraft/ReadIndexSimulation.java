@@ -397,7 +397,15 @@ final class ReadIndexSimulation {
                     term, leading ? id : followed, leading && committedInTerm, commitIndex, voters, old);
         }
 
-        /** A response goes to the instance that has sent the request, as it does over a connection. */
+        /** A response is lost if this member has restarted since its request, as it is with the connection. */
+        private void respond(Member from, ReadIndex sender, Runnable delivery) {
+            from.sendBarrier(this, () -> {
+                if (sender.equals(readIndex)) {
+                    delivery.run();
+                }
+            });
+        }
+
         private ReadIndex newReadIndex() {
             return new ReadIndex(id, this::state, new ReadIndex.Peers() {
                 @Override
@@ -407,7 +415,7 @@ final class ReadIndexSimulation {
                     long claimed = mutation == Mutation.TERM_FROM_BEFORE_THE_READ ? Long.MAX_VALUE : sequence;
                     sendBarrier(other, () -> {
                         long reported = mutation == Mutation.TERM_OF_VOTER_IGNORED ? 0 : other.term;
-                        other.sendBarrier(Member.this, () -> sender.onTerm(voter, claimed, reported));
+                        respond(other, sender, () -> sender.onTerm(voter, claimed, reported));
                     });
                 }
 
@@ -418,8 +426,8 @@ final class ReadIndexSimulation {
                     long claimed = mutation == Mutation.INDEX_FROM_BEFORE_THE_READ ? Long.MAX_VALUE : sequence;
                     sendBarrier(other, () -> {
                         CompletableFuture<Long> index = new CompletableFuture<>();
-                        var _ = index.thenAccept(result ->
-                                other.sendBarrier(Member.this, () -> sender.onIndex(leader, claimed, result)));
+                        var _ = index.thenAccept(
+                                result -> respond(other, sender, () -> sender.onIndex(leader, claimed, result)));
                         other.onIndexRequest(id, ownTerm, index);
                     });
                 }
