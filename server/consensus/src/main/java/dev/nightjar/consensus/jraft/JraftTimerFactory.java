@@ -28,8 +28,8 @@ import org.jspecify.annotations.Nullable;
  * <p>The election timers count from the end of the member's last vote write, and a candidate also allows for the latency
  * of the votes. Otherwise slow disks or links would make every election time out.
  *
- * <p>A timeout that is late because the process was paused is postponed by up to its delay. The peers' messages have not been read
- * meanwhile, and the peers may have been paused too, as when their virtual machines move to another host.
+ * <p>A timeout that is late because the process was paused is postponed by up to its delay. The peers' messages
+ * have not been read meanwhile, and the peers may have been paused too, as in a migration of their virtual machines.
  */
 @SPI(name = "nightjar", priority = 100)
 public final class JraftTimerFactory implements RaftTimerFactory {
@@ -104,7 +104,7 @@ public final class JraftTimerFactory implements RaftTimerFactory {
     }
 
     private static final class ScheduledTimeout implements Timeout, Runnable {
-        /** A timeout counts as late after this fraction of its delay. */
+        /** A timeout counts as late once it is overdue by its delay divided by this. */
         private static final int LATE_DIVISOR = 20;
 
         /** On an overloaded machine, every timeout is late. */

@@ -25,7 +25,7 @@ import java.util.List;
  *   copy taken at 5     a: 1 .. 5 | c: 5 ............ 14      contains (a, 4), but neither (a, 7) nor (b, 10)
  * </pre>
  *
- * <p>Release 0.1.0 applies the same log, and keeps these rows without updating them. Rows that have missed a term are
+ * <p>Release 0.1.0 applied the same log, and kept these rows without updating them. Rows that have missed a term are
  * discarded. The start of a member also starts an epoch, so that an upgraded member shares one with the others before
  * it serves.
  */
