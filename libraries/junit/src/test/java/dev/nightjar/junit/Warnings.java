@@ -7,6 +7,7 @@ package dev.nightjar.junit;
 import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.classic.spi.ThrowableProxyUtil;
 import ch.qos.logback.core.AppenderBase;
 import java.util.ArrayList;
 import java.util.List;
@@ -27,7 +28,7 @@ final class Warnings extends AppenderBase<ILoggingEvent> implements AutoCloseabl
 
     @Override
     protected void append(ILoggingEvent event) {
-        lines.add(event.getLoggerName() + " " + event);
+        lines.add(event.getLoggerName() + " " + event + " " + ThrowableProxyUtil.asString(event.getThrowableProxy()));
     }
 
     /** Returns what was logged since the last call. */

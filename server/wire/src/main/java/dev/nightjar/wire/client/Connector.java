@@ -12,6 +12,7 @@ import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.EventLoop;
 import io.netty.util.NetUtil;
 import io.netty.util.concurrent.Future;
+import io.netty.util.concurrent.FutureListener;
 import io.netty.util.concurrent.Promise;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -82,10 +83,17 @@ final class Connector {
     /**
      * Starts connecting; may be called from any thread. There is no timeout, so the caller must {@link #abort}.
      *
-     * @return an active channel without handlers; listeners added on the event loop run before the first read
+     * @param listener receives an active channel without handlers, and must add them. It runs before the first read,
+     *     unlike a listener that is added to the result.
      */
-    static Future<Channel> connect(EventLoops loops, EventLoop eventLoop, Resolver resolver, Destination destination) {
+    static Future<Channel> connect(
+            EventLoops loops,
+            EventLoop eventLoop,
+            Resolver resolver,
+            Destination destination,
+            FutureListener<Channel> listener) {
         Connector connector = new Connector(loops, eventLoop, resolver, destination);
+        connector.connected.addListener(listener);
         eventLoop.execute(connector::start);
         return connector.connected;
     }

@@ -66,21 +66,23 @@ public final class SimpleHttpClient {
                 .set(HttpHeaderNames.HOST, (host.indexOf(':') < 0 ? host : "[" + host + "]") + ":" + port)
                 .set(HttpHeaderNames.CONNECTION, HttpHeaderValues.CLOSE);
         var result = new CompletableFuture<Response>();
-        Future<Channel> connectFuture = Connector.connect(loops, loops.all().getFirst(), resolver, destination);
-        connectFuture.addListener(connected -> {
-            if (!connected.isSuccess()) {
-                result.completeExceptionally(connected.cause());
-                return;
-            }
-            Channel channel = connectFuture.getNow();
-            channel.pipeline()
-                    .addLast(
-                            new HttpClientCodec(), new HttpObjectAggregator(maxBodyBytes), new ResponseHandler(result));
-            if (tls != null) {
-                channel.pipeline().addFirst(TlsHandlers.forClient(tls, channel.alloc(), host, port));
-            }
-            channel.writeAndFlush(request).addListener(ChannelFutureListener.FIRE_EXCEPTION_ON_FAILURE);
-        });
+        Future<Channel> connectFuture =
+                Connector.connect(loops, loops.all().getFirst(), resolver, destination, connected -> {
+                    if (!connected.isSuccess()) {
+                        result.completeExceptionally(connected.cause());
+                        return;
+                    }
+                    Channel channel = connected.getNow();
+                    channel.pipeline()
+                            .addLast(
+                                    new HttpClientCodec(),
+                                    new HttpObjectAggregator(maxBodyBytes),
+                                    new ResponseHandler(result));
+                    if (tls != null) {
+                        channel.pipeline().addFirst(TlsHandlers.forClient(tls, channel.alloc(), host, port));
+                    }
+                    channel.writeAndFlush(request).addListener(ChannelFutureListener.FIRE_EXCEPTION_ON_FAILURE);
+                });
         result.whenComplete((_, _) -> Connector.abort(connectFuture));
         return result;
     }

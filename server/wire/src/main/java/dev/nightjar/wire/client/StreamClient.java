@@ -93,15 +93,15 @@ public final class StreamClient {
     public ClientStream open(
             EventLoop eventLoop, Target target, Map<String, String> headers, ClientStream.Listener listener) {
         Http2ClientHandler connection = Http2ClientHandler.create(limits, requestHeaders(target, headers), listener);
-        Future<Channel> connectFuture = Connector.connect(loops, eventLoop, resolver, target.destination());
+        Future<Channel> connectFuture =
+                Connector.connect(loops, eventLoop, resolver, target.destination(), connected -> {
+                    if (connected.isSuccess()) {
+                        initChannel(connected.getNow(), target, connection);
+                    } else {
+                        connection.onFailure(connected.cause());
+                    }
+                });
         connection.setConnectFuture(connectFuture);
-        connectFuture.addListener(connected -> {
-            if (connected.isSuccess()) {
-                initChannel(connectFuture.getNow(), target, connection);
-            } else {
-                connection.onFailure(connected.cause());
-            }
-        });
         eventLoop.schedule(connection::onOpenTimeout, limits.openTimeout().toNanos(), TimeUnit.NANOSECONDS);
         return connection;
     }
