@@ -1,28 +1,49 @@
 # Nightjar on etcd's data directory, and the ways back. The directory "disk" is a small file system, where one is needed.
 
+cluster_id() { etcdctl member list -w fields | field ClusterID; }
+
+counters() {
+  etcdctl endpoint status -w fields | grep -E '^"(Revision|RaftTerm|RaftIndex|RaftAppliedIndex)"'
+  etcdctl auth status | grep AuthRevision
+}
+
+none_lower() { # none_lower COUNTERS EARLIER_COUNTERS
+  paste <(echo "$1") <(echo "$2") | awk -F '\t' '
+    { split($1, now, ": "); split($2, earlier, ": "); if (now[2] + 0 < earlier[2] + 0) { print; lower = 1 } }
+    END { exit lower || NR < 5 }' >&2
+}
+
 import_and_go_back() { # [WAL_DIR]
   wal_dir=${1-}
   start etcd --snapshot-count=10
   populate
+  stop
+  start etcd # in a higher term than that of a new cluster
   imported=$(state; ids)
+  before=$(counters)
+  cluster=$(cluster_id)
   stop
 
   start nightjar
   logged 1 'importing etcd data'
   logged 1 'imported etcd data'
+  none_lower "$(counters)" "$before"
   equal "$(state; ids)" "$imported"
   etcdctl put key newer
   newer=$(state)
+  before=$(counters)
   stop
   refuses etcd 'member/snap/db: is a directory'
 
-  start nightjar
+  start nightjar --force-new-cluster
+  none_lower "$(counters)" "$before"
   if [ "$VERSION" = 3.6 ]; then etcdctl downgrade enable 3.6; fi
   etcdctl snapshot save move.db
   stop
   follow_readme 1
   start etcd
   equal "$(state)" "$newer"
+  [ "$(cluster_id)" != "$cluster" ] # because the term starts again
   etcdctl put key writable
   stop
 
@@ -49,7 +70,7 @@ import_restored_directory() {
     rm -r data1 wal
     etcdutl snapshot restore backup.db --data-dir=data1 --wal-dir=wal $(member_flags 1) --initial-cluster-token=restored
     start $server
-    (state; ids) >$server.state
+    (state; ids; counters | grep -v Index) >$server.state
   done
   diff etcd.state nightjar.state
 }

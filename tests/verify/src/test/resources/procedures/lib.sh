@@ -161,7 +161,8 @@ follow_readme() {
   local commands
   commands=$(awk -v n="$1" '/^To go back/ { i++ } i == n && sub(/^       /, "")' data1/member/README.txt)
   [[ $commands == *mv* && $(<"$DOCS/operating/migration.md") == *"$commands"* ]]
-  (cd data1 && sh -c "${commands/\/tmp\/move.db/../move.db $(member_flags 1)}")
+  commands=${commands/--data-dir=restored/$(member_flags 1) --data-dir=restored}
+  (cd data1 && sh -c "${commands//\/tmp\/move.db/../move.db}")
   if [ -n "$wal_dir" ]; then
     mkdir -p data1/nightjar.old/wal
     mv "$wal_dir"/* data1/nightjar.old/wal

@@ -60,10 +60,10 @@ class BootstrapTest {
     /** Bootstraps three members, writes to them, and stops them once all have applied everything. */
     private List<String> runCluster(int beforeSnapshot, int afterSnapshot) throws Exception {
         for (MemberId member : MEMBERS) {
-            RaftFiles.bootstrap(config(member), snapshot -> {
+            RaftFiles.bootstrap(config(member), RaftFiles.Origin.FIRST, snapshot -> {
                 Files.writeString(
                         Files.createDirectories(snapshot.resolve("nested")).resolve("commands"), "given\n");
-                Files.writeString(snapshot.resolve("index"), Long.toString(RaftFiles.BOOTSTRAP_INDEX));
+                Files.writeString(snapshot.resolve("index"), Long.toString(RaftFiles.Origin.FIRST.index()));
             });
         }
         List<Consensus> running = new ArrayList<>();

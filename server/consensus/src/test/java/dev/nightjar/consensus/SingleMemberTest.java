@@ -35,10 +35,10 @@ class SingleMemberTest {
 
     @Test
     void bootstrapped_member_keeps_its_initial_state() throws Exception {
-        RaftFiles.bootstrap(config(), snapshot -> {
+        RaftFiles.bootstrap(config(), RaftFiles.Origin.FIRST, snapshot -> {
             Path nested = Files.createDirectories(snapshot.resolve("nested"));
             Files.writeString(nested.resolve("commands"), "given\n");
-            Files.writeString(snapshot.resolve("index"), Long.toString(RaftFiles.BOOTSTRAP_INDEX));
+            Files.writeString(snapshot.resolve("index"), Long.toString(RaftFiles.Origin.FIRST.index()));
         });
         for (int run = 0; run < 2; run++) {
             RecordingStateMachine machine = new RecordingStateMachine();
@@ -47,7 +47,7 @@ class SingleMemberTest {
                 assertThat(RecordingStateMachine.propose(consensus, "life " + run)
                                 .applied()
                                 .get())
-                        .isGreaterThan(RaftFiles.BOOTSTRAP_INDEX);
+                        .isGreaterThan(RaftFiles.Origin.FIRST.index());
                 assertThat(machine.commands()).startsWith("given", "life 0").endsWith("life " + run);
             }
         }

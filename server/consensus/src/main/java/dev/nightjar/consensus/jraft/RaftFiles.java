@@ -31,13 +31,13 @@ import java.util.List;
 
 /** Creates, inspects and modifies the Raft log, vote file and snapshots of a member that is not running. */
 public final class RaftFiles {
-    /** The index of the entry that represents a bootstrapped member's initial state. */
-    public static final long BOOTSTRAP_INDEX = 1;
-
-    /** The term of that entry. */
-    public static final long BOOTSTRAP_TERM = 1;
-
     private RaftFiles() {}
+
+    /** The entry that represents a bootstrapped member's initial state. Later entries have higher indexes and terms. */
+    public record Origin(long index, long term) {
+        /** For a cluster that continues no other. */
+        public static final Origin FIRST = new Origin(1, 1);
+    }
 
     /** The state with which a new cluster starts. */
     @FunctionalInterface
@@ -47,26 +47,26 @@ public final class RaftFiles {
     }
 
     /**
-     * Creates the files of a member of a new cluster: a snapshot of {@code state} at {@link #BOOTSTRAP_INDEX}, and an
+     * Creates the files of a member of a new cluster: a snapshot of {@code state} at {@code origin}, and an
      * empty log that starts after it. Members that join later receive the initial state as a snapshot. All initial
-     * members must be bootstrapped with the same state and voters.
+     * members must be bootstrapped with the same origin, state and voters.
      */
-    public static void bootstrap(ConsensusConfig config, InitialState state) throws IOException {
-        Path snapshot = SnapshotFiles.path(config.snapshotDirectory(), BOOTSTRAP_INDEX);
+    public static void bootstrap(ConsensusConfig config, Origin origin, InitialState state) throws IOException {
+        Path snapshot = SnapshotFiles.path(config.snapshotDirectory(), origin.index());
         FileSystem files = config.environment().fileSystem();
         files.createDirectories(snapshot);
         state.save(snapshot);
         SnapshotMeta.Builder meta =
-                SnapshotMeta.newBuilder().setLastIncludedIndex(BOOTSTRAP_INDEX).setLastIncludedTerm(BOOTSTRAP_TERM);
+                SnapshotMeta.newBuilder().setLastIncludedIndex(origin.index()).setLastIncludedTerm(origin.term());
         config.initialVoters()
                 .forEach(voter -> meta.addPeers(PeerIds.peerOf(voter).toString()));
         SnapshotFiles.writeMetadata(files, snapshot, meta.build());
 
-        if (!openVote(config).persistTerm(BOOTSTRAP_TERM)) {
+        if (!openVote(config).persistTerm(origin.term())) {
             throw new IOException("cannot write the vote file in " + config.snapshotDirectory());
         }
         try (RaftLog log = openLog(config)) {
-            log.reset(BOOTSTRAP_INDEX + 1);
+            log.reset(origin.index() + 1);
         }
         files.syncDirectory(config.logDirectory());
         files.syncDirectory(config.snapshotDirectory());

@@ -127,7 +127,10 @@ class JraftNodeTest {
             throws Exception {
         ConsensusConfig config = ConsensusConfig.of(
                 SELF, List.of(SELF, SILENT), directory.resolve("wal"), directory.resolve("snap"), System::nanoTime);
-        RaftFiles.bootstrap(config, snapshot -> machine.saveSnapshot(snapshot).join());
+        RaftFiles.bootstrap(
+                config,
+                RaftFiles.Origin.FIRST,
+                snapshot -> machine.saveSnapshot(snapshot).join());
         return JraftConsensus.start(config, machine, transport);
     }
 

@@ -142,6 +142,11 @@ public final class EtcdWal {
         return clusterId;
     }
 
+    /** Returns the member's current term, which no entry exceeds. */
+    public long term() {
+        return term;
+    }
+
     public long lastIndex() {
         return Math.max(lastIndex, snapshotIndex);
     }

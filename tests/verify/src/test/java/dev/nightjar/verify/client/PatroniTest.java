@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.api.authpb.Permission;
 import dev.nightjar.verify.driver.Accounts;
+import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.Commands;
 import dev.nightjar.verify.driver.FreshServer;
 import dev.nightjar.verify.driver.OnEveryServer;
@@ -43,17 +44,25 @@ class PatroniTest {
     @Test
     void two_nodes_elect_a_leader_and_fail_over_across_a_server_crash(@TempDir Path logs)
             throws IOException, InterruptedException {
-        Accounts.addRole(fresh.api(), "patroni", Permission.Type.READWRITE, "/service/", "/service0");
-        Accounts.addUser(fresh.api(), "patroni", "patroni");
-        var _ = Accounts.enable(fresh.api());
+        runAcrossRestart(fresh.api(), fresh.server().endpoint(), logs, () -> {
+            fresh.server().kill();
+            fresh.server().start();
+        });
+    }
+
+    /** Runs all steps, and the restart while one node holds the leader key. */
+    static void runAcrossRestart(ApiClient api, String endpoint, Path logs, Runnable restart)
+            throws IOException, InterruptedException {
+        Accounts.addRole(api, "patroni", Permission.Type.READWRITE, "/service/", "/service0");
+        Accounts.addUser(api, "patroni", "patroni");
+        var _ = Accounts.enable(api);
 
         Path errors = logs.resolve("errors");
-        Process patroni = start(errors);
+        Process patroni = start(endpoint, errors);
         try {
             ProcessOutput output = new ProcessOutput(patroni, logs.resolve("output"));
             var _ = output.await("ok ready-for-restart", TIMEOUT);
-            fresh.server().kill();
-            fresh.server().start();
+            restart.run();
             patroni.getOutputStream().close();
             var _ = output.await("ok remove", TIMEOUT);
 
@@ -79,10 +88,9 @@ class PatroniTest {
         }
     }
 
-    private Process start(Path errors) throws IOException {
+    private static Process start(String endpoint, Path errors) throws IOException {
         PythonProgram program = PythonProgram.install("patroni");
-        ProcessBuilder builder = new ProcessBuilder(
-                        "python3", "main.py", fresh.server().endpoint())
+        ProcessBuilder builder = new ProcessBuilder("python3", "main.py", endpoint)
                 .directory(program.directory().toFile())
                 .redirectError(errors.toFile());
         builder.environment().putAll(program.environment());

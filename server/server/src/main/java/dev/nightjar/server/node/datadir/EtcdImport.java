@@ -8,6 +8,7 @@ import com.google.gson.JsonParser;
 import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.consensus.MemberId;
+import dev.nightjar.consensus.jraft.RaftFiles;
 import dev.nightjar.core.backup.DatabaseSummary;
 import dev.nightjar.core.backup.EtcdWal;
 import dev.nightjar.core.backup.StoreRestore;
@@ -34,7 +35,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Converts etcd's data directory in place, if its database provably holds the whole state of the cluster: after a
- * restore, or if the only member has applied its whole log. Member and cluster IDs are kept. Not thread-safe.
+ * restore, or if the only member has applied its whole log. Member and cluster IDs are kept, so the Raft term and
+ * index continue etcd's: clients such as Patroni take a member with a lower term for a stale one. Not thread-safe.
  *
  * <p>While the marker {@value #MARKER} exists, the member's files are written next to etcd's, which have other names.
  * Moving the database to {@value #ORIGINAL} commits the import. After a crash before that, etcd can still start, and
@@ -147,7 +149,7 @@ public final class EtcdImport implements AutoCloseable {
             requireComplete(log, database);
             guard.requireInPlace();
             try (DirectoryLock _ = DataDirectory.lock(root)) {
-                convert(file, database, new Identity(log.clusterId(), new MemberId(log.memberId())), members);
+                convert(file, database, log, members);
             }
         } catch (MalformedDatabaseException e) {
             throw refusal(EtcdData.database(root) + ": " + e.getMessage() + ". To restore a backup instead, run: "
@@ -266,9 +268,14 @@ public final class EtcdImport implements AutoCloseable {
         }
     }
 
-    private void convert(MemorySegment file, DatabaseSummary database, Identity identity, List<Member> members)
+    private void convert(MemorySegment file, DatabaseSummary database, EtcdWal log, List<Member> members)
             throws IOException, UnusableFilesException {
         long startNanos = System.nanoTime();
+        Identity identity = new Identity(log.clusterId(), new MemberId(log.memberId()));
+        // No client has seen a restored member, and its peers may have been restored by Nightjar.
+        RaftFiles.Origin origin = log.restoredMembers().isEmpty()
+                ? new RaftFiles.Origin(log.lastIndex(), log.term())
+                : RaftFiles.Origin.FIRST;
         MemberInitializer member = new MemberInitializer(dataDir, logDirectory, identity, members, guard);
         MemberInitializer.Restored restored;
         try {
@@ -277,7 +284,7 @@ public final class EtcdImport implements AutoCloseable {
             Ownership.requireUnused(root, logDirectory);
             DurableFiles.writeAtomically(root.resolve(MARKER), "");
             Database source = Database.open(file, new ProgressLog(database.pageBytes()));
-            restored = member.writeInitialState(StoreRestore.from(source, Version.ETCD), 0);
+            restored = member.writeInitialState(StoreRestore.from(source, Version.ETCD), 0, origin);
             DataDirectory.writeFormat(root, identity);
         } catch (IOException | UnusableFilesException | RuntimeException e) {
             member.deleteInitialState();

@@ -91,7 +91,7 @@ public final class MemberInitializer {
             try (DirectoryLock _ = DataDirectory.lock(root)) {
                 beginBootstrap();
                 Ownership.requireUnused(root, logDirectory);
-                var _ = writeInitialState(null, 0);
+                var _ = writeInitialState(null, 0, RaftFiles.Origin.FIRST);
                 Placeholders.write(root, wal());
                 DataDirectory.writeFormat(root, identity);
                 Files.delete(root.resolve(DataDirectory.BOOTSTRAP_MARKER));
@@ -131,7 +131,7 @@ public final class MemberInitializer {
             requireEmpty(); // a concurrent restore may have finished meanwhile
             Ownership.requireUnused(root, logDirectory);
             needsCleanup = true; // not earlier: files that exist before this point are not ours to delete
-            Restored restored = writeInitialState(backup, revisionBump);
+            Restored restored = writeInitialState(backup, revisionBump, RaftFiles.Origin.FIRST);
             Placeholders.write(root, wal());
             DataDirectory.writeFormat(root, identity);
             needsCleanup = false;
@@ -168,7 +168,7 @@ public final class MemberInitializer {
     }
 
     /** Writes the store, the log and a Raft snapshot. Their content is the same on all initial members. */
-    Restored writeInitialState(@Nullable StoreRestore backup, long revisionBump)
+    Restored writeInitialState(@Nullable StoreRestore backup, long revisionBump, RaftFiles.Origin origin)
             throws IOException, UnusableFilesException {
         guard.add(root.resolve(DataDirectory.LOCK));
         FileSystem files = guard.wrap(FileSystem.real());
@@ -188,17 +188,14 @@ public final class MemberInitializer {
             try (MvccStore store =
                     MvccStore.open(SegmentLog.open(options), syncExecutor, /* maxListedBytes= */ 0, leases)) {
                 RestoredState state = new RestoredState(
-                        store,
-                        new Registries(store, leases, LoginListener.NONE),
-                        RaftFiles.BOOTSTRAP_INDEX,
-                        RaftFiles.BOOTSTRAP_TERM);
+                        store, new Registries(store, leases, LoginListener.NONE), origin.index(), origin.term());
                 if (backup != null) {
                     backup.writeMetadata(state);
                 }
                 members.forEach(state::addMember);
                 state.commit();
                 store.rollSegment();
-                writeRaftFiles(store);
+                writeRaftFiles(store, origin);
                 return new Restored(store.publishedRevision(), store.keyCount());
             }
         } finally {
@@ -208,7 +205,7 @@ public final class MemberInitializer {
     }
 
     /** Comes last, because scripts take the existence of the log directory to mean that the member has data. */
-    private void writeRaftFiles(MvccStore store) throws IOException, UnusableFilesException {
+    private void writeRaftFiles(MvccStore store, RaftFiles.Origin origin) throws IOException, UnusableFilesException {
         List<MemberId> voters =
                 members.stream().map(member -> new MemberId(member.getID())).toList();
         try (Ownership ownership = Ownership.acquire(root, logDirectory, identity)) {
@@ -216,6 +213,7 @@ public final class MemberInitializer {
             RaftFiles.bootstrap(
                     ConsensusConfig.of(
                             identity.memberId(), voters, wal(), root.resolve(DataDirectory.SNAP), System::nanoTime),
+                    origin,
                     store::checkpoint);
         }
     }

@@ -212,7 +212,7 @@ public final class NodeFiles implements AutoCloseable {
 
     private boolean hasEntries() throws IOException {
         return Ownership.hasLog(directory.wal())
-                && (store.appliedIndex() > RaftFiles.BOOTSTRAP_INDEX || log.lastIndex() > RaftFiles.BOOTSTRAP_INDEX);
+                && Math.max(store.appliedIndex(), log.lastIndex()) > RaftFiles.Origin.FIRST.index();
     }
 
     /** Returns the {@code peers} file, which {@link #startConsensus} opens before it applies any entry. */

@@ -33,9 +33,11 @@ final class Placeholders {
               1. Start Nightjar and stop all writers. For etcd 3.6, first run: etcdctl downgrade enable 3.6
               2. etcdctl snapshot save /tmp/move.db
               3. Stop all members. In the data directory of each, with a copy of the same snapshot:
-                   etcdutl snapshot restore /tmp/move.db --data-dir=restored &&
+                   token=$(cksum </tmp/move.db | tr ' ' -) &&
+                     etcdutl snapshot restore /tmp/move.db --data-dir=restored --initial-cluster-token="$token" &&
                      mkdir nightjar.old && mv member/* nightjar.old && mv restored/member/* member && rm -r restored
                  Give etcdutl the member's --name, --initial-advertise-peer-urls and --initial-cluster.
+                 The token gives the cluster a new ID, because its Raft term starts again.
               4. Start etcd.
 
             If member/etcd-original exists, it holds etcd's files as they were when Nightjar imported them.
@@ -45,7 +47,7 @@ final class Placeholders {
               2. Stop all members. In the data directory of each:
                    test -d member/etcd-original &&
                      mkdir nightjar.old && mv member/* nightjar.old && mv nightjar.old/etcd-original/* member
-              3. Start etcd.
+              3. Start etcd, and restart its clients: revisions and Raft terms are used again.
 
             In both cases:
 
