@@ -7,8 +7,9 @@ package dev.nightjar.core.cluster;
 import java.util.List;
 
 /**
- * The epochs of one history, which {@link EpochRegistry} explains. An epoch covers the revisions from its start to the
- * start of the next one, both inclusive. Thread-safe; an epoch is added before any later revision is published.
+ * The epochs of one history, which {@link EpochRegistry} explains. An epoch covers all revisions up to the start of
+ * the next one, inclusive: histories that share an epoch also share everything before it, such as what a restore brought.
+ * Thread-safe; an epoch is added before any later revision is published.
  */
 public final class Timeline {
     /** The ID of an epoch that cannot be told from those of other histories. No timeline contains it. */
@@ -24,18 +25,25 @@ public final class Timeline {
         this.epochs = List.copyOf(epochs);
     }
 
-    /** Returns the ID of the newest epoch that covers a published revision, or else one that no timeline contains. */
+    /**
+     * Returns the ID of an epoch that covers a published revision, or else one that no timeline contains. It is the newest
+     * that started at or before the revision if possible, because a fork may lack later ones.
+     */
     public long epochAt(long revision) {
         List<Epoch> all = epochs;
+        long id = UNKNOWN;
         for (int i = all.size() - 1; i >= 0; i--) {
             if (covers(all, i, revision)) {
-                return all.get(i).id();
+                id = all.get(i).id();
+                if (all.get(i).startRevision() <= revision) {
+                    break;
+                }
             }
         }
-        return UNKNOWN;
+        return id;
     }
 
-    /** Returns whether this history had a revision during an epoch. The revision must already be published. */
+    /** Returns whether this history has an epoch that covers a revision. The revision must already be published. */
     public boolean contains(long epoch, long revision) {
         List<Epoch> all = epochs;
         for (int i = all.size() - 1; i >= 0; i--) {
@@ -48,7 +56,6 @@ public final class Timeline {
 
     private static boolean covers(List<Epoch> all, int i, long revision) {
         return all.get(i).id() != UNKNOWN
-                && all.get(i).startRevision() <= revision
                 && (i == all.size() - 1 || revision <= all.get(i + 1).startRevision());
     }
 

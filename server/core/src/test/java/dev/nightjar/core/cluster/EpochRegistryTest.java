@@ -82,6 +82,23 @@ final class EpochRegistryTest {
     }
 
     @Test
+    void revisions_before_the_first_epoch_have_positions_that_another_restore_lacks() throws IOException {
+        try (Member restored = new Member("a");
+                Member other = new Member("b")) {
+            for (Member member : List.of(restored, other)) {
+                member.writeWithoutEpoch(1);
+                member.writeWithoutEpoch(1);
+            }
+            restored.write(2, 10);
+            other.write(2, 20);
+            Position old = new Position(restored.epochs.timeline().epochAt(2), 2);
+
+            assertThat(restored.contains(old)).isTrue();
+            assertThat(other.contains(old)).isFalse();
+        }
+    }
+
+    @Test
     void only_the_newest_epochs_are_kept() throws IOException {
         try (Member member = new Member("a")) {
             List<Position> positions = LongStream.rangeClosed(0, EpochRegistry.MAX_EPOCHS)

@@ -6,7 +6,11 @@ package dev.nightjar.verify.subscribe;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.protobuf.ByteString;
+import dev.nightjar.api.v1.Reset;
 import dev.nightjar.api.v1.SubscribeRequest;
+import dev.nightjar.api.v1.SubscribeResponse;
+import dev.nightjar.api.v1.SubscriptionGrpc;
 import dev.nightjar.testkit.ClusterSettings;
 import dev.nightjar.testkit.LocalCluster;
 import dev.nightjar.testkit.LocalMember;
@@ -25,6 +29,7 @@ import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -92,6 +97,46 @@ class SubscribeRecoveryModelTest {
             }
             cluster.startAll();
             assertThat(resumeAll(0)).contains(Situation.RESET_AFTER_DIVERGENCE);
+        }
+    }
+
+    @Test
+    void a_replay_of_restored_history_resumes_with_its_own_token() throws Exception {
+        ByteString key = ByteString.copyFromUtf8("replayed");
+        long before = api.revision();
+        for (int i = 0; i < 3; i++) {
+            api.put(key, ByteString.copyFrom(new byte[100_000])); // one response each
+        }
+        Path backup = Snapshots.save(api, directory.resolve("backup.db"));
+        for (LocalMember member : cluster.members()) {
+            Snapshots.restore(backup, member, cluster.members(), 0);
+        }
+        cluster.startAll();
+        connect(0);
+        SubscribeRequest.Builder request = SubscribeRequest.newBuilder().setChangesAfter(before);
+        request.addRangesBuilder().setKey(key);
+
+        SubscribeResponse first = firstChanges(request.build());
+        SubscribeResponse next =
+                firstChanges(request.setResumeToken(first.getResumeToken()).build());
+
+        assertThat(first.getResumeRevision()).isLessThan(before + 3);
+        assertThat(next.getChanges().getEventsList())
+                .extracting(event -> event.getKv().getModRevision())
+                .startsWith(first.getResumeRevision() + 1);
+    }
+
+    private SubscribeResponse firstChanges(SubscribeRequest request) throws Exception {
+        var call = SubscriptionGrpc.newBlockingV2Stub(api.channel()).subscribe(request);
+        try {
+            SubscribeResponse response;
+            do {
+                response = call.read(1, TimeUnit.MINUTES);
+                assertThat(response.getReset().getReason()).isNotEqualTo(Reset.Reason.DIVERGED);
+            } while (!response.hasChanges());
+            return response;
+        } finally {
+            call.cancel("done", null);
         }
     }
 
