@@ -13,6 +13,7 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import http from 'node:http';
 import https from 'node:https';
+import net from 'node:net';
 import { test } from 'node:test';
 import { connect, createServer } from 'node:tls';
 import { base64, enableAuth, logIn, newContext, origin, put } from './browser.mjs';
@@ -25,6 +26,7 @@ const pem = (name) => ({
 const named = `http://named.test:${sitePort}`;
 const SUBSCRIBE = '/nightjar/v1/subscribe?key=a';
 const NOTHING = { read: [], written: [] };
+const TLS_HANDSHAKE = 0x16;
 let attacks = 0;
 
 /** Chromium sends Sec-Fetch headers to 127.0.0.1, but not to a name under .test without TLS. */
@@ -168,6 +170,34 @@ test('a_rebound_page_is_rejected_on_every_port', async (t) => {
     assert.equal(await page.evaluate(async () => (await fetch('', { referrerPolicy: 'no-referrer' })).status), 421);
   }
   assert.deepEqual(await attack(page, withHost(origin, 'evil.test'), origin), NOTHING);
+});
+
+test('a_rebound_https_page_cannot_use_a_worker', async (t) => {
+  const page = await newPage(t);
+  const script = `onconnect = ({ ports: [port] }) => {
+    const socket = new WebSocket('ws://' + location.host + '/v3/kv/put');
+    socket.onopen = () => socket.send('{"key":"${base64('worker')}"}');
+    socket.onmessage = () => port.postMessage('written');
+    socket.onerror = () => port.postMessage('rejected');
+  }`;
+  const tls = await listen(t, (request, response) => {
+    const isScript = request.url === '/worker.js';
+    response.writeHead(200, { 'Content-Type': isScript ? 'text/javascript' : 'text/html' }).end(isScript ? script : '<body>');
+  }, { tls: true });
+  // The attacker's name leads to its own site for TLS, and to the server otherwise.
+  const relay = net.createServer((socket) => socket.on('error', () => {}).once('data', (first) => {
+    const upstream = net.connect(new URL(first[0] === TLS_HANDSHAKE ? tls : origin).port, '127.0.0.1');
+    upstream.on('error', () => socket.destroy()).write(first);
+    socket.on('close', () => upstream.destroy()).pipe(upstream).pipe(socket);
+  }));
+  await once(relay.listen(0, '127.0.0.1'), 'listening');
+  t.after(() => relay.close());
+
+  await page.goto(`https://evil.test:${relay.address().port}`);
+  const result = await page.evaluate(() => new Promise((resolve) => {
+    new SharedWorker('/worker.js').port.onmessage = ({ data }) => resolve(data);
+  }));
+  assert.equal(result, 'rejected');
 });
 
 test('nodes_fetch_may_use_any_host_name_but_a_disguised_firefox_may_not', async (t) => {

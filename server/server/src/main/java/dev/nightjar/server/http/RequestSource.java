@@ -73,21 +73,19 @@ final class RequestSource {
             String site = header("sec-fetch-site");
             return site.equals("same-origin") || (site.equals("none") && !has("sec-purpose") && !has("origin"));
         }
-        if (exchange.tlsSession() != null || header("x-forwarded-proto").startsWith("https")) {
-            return isOwn(origin(), "https");
-        }
-        // An HTTPS page can submit a form to an HTTP URL, but can open a WebSocket only with TLS.
-        return isOwn(origin(), "http") || (exchange.isWebSocketUpgrade() && isOwn(origin(), "https"));
+        boolean secure =
+                exchange.tlsSession() != null || header("x-forwarded-proto").startsWith("https");
+        return isOwn(origin(), secure ? "https" : "http");
     }
 
-    /** Returns whether the browser has verified the host name, with the certificate of this server or of a proxy. */
+    /**
+     * Returns whether the browser has verified the host name, with the certificate of this server or of a proxy. Behind a
+     * proxy, only {@code Sec-Fetch-Site} shows that. An {@code https} origin does not: it describes the page, and browsers
+     * let some HTTPS pages, such as workers, connect without TLS.
+     */
     boolean isHostVerified() {
-        if (exchange.tlsSession() != null) {
-            return true;
-        }
-        return has("sec-fetch-site")
-                ? !(isSameOrigin() && origin().startsWith("http:"))
-                : isSameOrigin() && origin().startsWith("https:");
+        return exchange.tlsSession() != null
+                || (has("sec-fetch-site") && !(isSameOrigin() && origin().startsWith("http:")));
     }
 
     /** Returns whether the request looks like that of a followed link. */

@@ -152,6 +152,9 @@ class AccessControllerTest {
                 "user-agent=curl/8.5.0 & accept-language= & accept-encoding=identity",
                 "origin=http://evil.example & x-forwarded-proto=https",
                 "origin=https://evil.example",
+                "origin=https://evil.example & x-forwarded-proto=https",
+                "user-agent=Mozilla/5.0 & referer=https://evil.example/ & x-forwarded-proto=https",
+                "user-agent=Mozilla/5.0 & upgrade=websocket & origin=https://evil.example",
             })
     void rebound_page_cannot_pose_as_another_client_or_a_proxy(String headers) throws ConfigException {
         assertThat(status("/metrics", "host=evil.example & " + headers)).isEqualTo(421);
@@ -173,8 +176,9 @@ class AccessControllerTest {
             403 | /v3/watch   | host=10.0.0.1:2379 & origin=https://10.0.0.1:2379
             403 | /v3/watch   | host=10.0.0.1:2379 & origin=null
             403 | /v3/watch   | host=db.example & origin=http://db.example & x-forwarded-proto=https
-            200 | /v3/watch   | host=proxy:443 & origin=https://proxy & upgrade=websocket
-            200 | /v3/watch   | host=upstream & x-forwarded-host=proxy & origin=https://proxy & upgrade=websocket
+            421 | /v3/watch   | host=proxy:443 & origin=https://proxy & upgrade=websocket
+            403 | /v3/watch   | host=db.example & origin=https://db.example & upgrade=websocket
+            200 | /v3/watch   | host=db.example & origin=https://db.example & upgrade=websocket & x-forwarded-proto=https
             """)
     void browser_needs_a_known_host_and_the_same_origin(int expected, String path, String headers)
             throws ConfigException {
