@@ -37,6 +37,7 @@ keep_etcd_name() {
 
 # The JVM ignores TMPDIR. A container with a read-only root file system can often write only to /dev/shm.
 find_temporary_directory() {
+  case "${JDK_JAVA_OPTIONS:-} ${JAVA_TOOL_OPTIONS:-}" in *-Djava.io.tmpdir=*) return 1 ;; esac
   for temporary in "${TMPDIR:-}" /tmp /dev/shm; do
     if [ -d "$temporary" ] && [ -w "$temporary" ]; then return 0; fi
   done
@@ -84,10 +85,7 @@ exec_server() {
   if [ -e "$server_aot_cache" ]; then set -- "-XX:AOTCache=$server_aot_cache" "$@"; fi
   if is_java_25; then set -- -XX:-IgnoreUnrecognizedVMOptions "$@"; fi # reports a misspelled option
   if [ -e /proc/self ]; then set -- "@$options/linux.options" "$@"; fi
-  case "${JDK_JAVA_OPTIONS:-} ${JAVA_TOOL_OPTIONS:-}" in
-    *-Djava.io.tmpdir=*) ;;
-    *) if find_temporary_directory; then set -- "-Djava.io.tmpdir=$temporary" "$@"; fi ;;
-  esac
+  if find_temporary_directory; then set -- "-Djava.io.tmpdir=$temporary" "$@"; fi
   keep_etcd_name
   exec "$java" "@$options/common.options" "@$options/server.options" "$@"
 }
@@ -103,6 +101,7 @@ exec_client() {
       ;;
   esac
   set -- "-Dnightjar.caller.locale=${LC_ALL:-}" "$@" # restored for the commands that `lock` and `watch` run
+  if find_temporary_directory; then set -- "-Djava.io.tmpdir=$temporary" "$@"; fi
   use_utf8_locale
   if [ -e "$client_aot_cache" ]; then set -- "-XX:AOTCache=$client_aot_cache" "$@"; fi
   exec "$java" "@$options/common.options" "@$options/client.options" "$@"

@@ -132,6 +132,7 @@ class ArchiveScriptsTest {
 
         environment.put("TMPDIR", home.toString());
         assertThat(run(nightjar)).contains("-Djava.io.tmpdir=" + home);
+        assertThat(run(nightjar, "ctl", "revert")).contains("-Djava.io.tmpdir=" + home);
         environment.put("TMPDIR", home.resolve("missing").toString());
         assertThat(run(nightjar)).contains("-Djava.io.tmpdir=/tmp");
         environment.put("JAVA_TOOL_OPTIONS", "-Djava.io.tmpdir=/chosen");

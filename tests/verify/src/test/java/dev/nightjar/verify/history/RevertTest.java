@@ -136,19 +136,77 @@ class RevertTest {
     }
 
     @Test
-    void concurrent_write_is_never_overwritten() {
+    void changed_key_is_left_and_the_others_are_reverted_together() {
         api.put("app/a", "old");
         long good = api.put("app/b", "old");
-        api.put("app/a", "bad");
-        api.delete("app/b");
-        api.put("app/c", "bad");
         for (String key : List.of("app/a", "app/b", "app/c")) {
+            api.put("app/a", "bad");
+            api.delete("app/b");
+            long bad = api.put("app/c", "bad");
+            Map<String, String> expected = new HashMap<>(Map.of("app/a", "old", "app/b", "old"));
+            expected.put(key, "concurrent");
+
             Run run = ctl(typed("y\n", () -> api.put(key, "concurrent")), "revert app/ --to " + good);
 
             assertThat(run.code()).isEqualTo(1);
-            assertThat(run.err()).contains(key + "\" has changed since revision", "0 of 3 keys");
-            assertThat(state()).containsEntry(key, "concurrent").doesNotContainValue("old");
+            assertThat(run.out()).contains(key + "\" is not reverted, because it has changed since revision " + bad);
+            assertThat(run.err()).contains("2 of 3 keys", "--overwrite");
+            assertThat(state()).isEqualTo(expected);
+            assertThat(api.revision()).isEqualTo(bad + 2);
         }
+    }
+
+    @Test
+    void changed_key_can_be_excluded_or_overwritten() {
+        api.put("app/a", "old");
+        long good = api.put("app/busy", "old");
+        deleteAll();
+        Runnable write = () -> api.put("app/busy", "concurrent");
+
+        assertThat(ctl(typed("y\n", write), "revert app/ --exclude app/x --exclude app/b --to " + good)
+                        .code())
+                .isZero();
+        assertThat(state()).isEqualTo(Map.of("app/a", "old", "app/busy", "concurrent"));
+        assertThat(ctl(typed("y\n", write), "revert app/ --overwrite --to " + good)
+                        .code())
+                .isZero();
+        assertThat(state()).isEqualTo(Map.of("app/a", "old", "app/busy", "old"));
+    }
+
+    @Test
+    void value_just_below_the_request_limit_holds_up_no_other_key() {
+        api.put("app/a", "old");
+        api.put("app/large", "x".repeat((3 << 19) - 35));
+        long good = api.put("app/z", "old");
+        deleteAll();
+
+        Run run = ctl("revert app/ -y --to " + good);
+
+        assertThat(run.code()).isEqualTo(1);
+        assertThat(run.out()).contains("\"app/large\" is not reverted, because its value is too large");
+        assertThat(state().keySet()).containsOnly("app/a", "app/z");
+        assertThat(ctl("revert app/ -y --overwrite --to " + good).code()).isZero();
+        assertThat(keys()).hasSize(3);
+    }
+
+    @Test
+    void lease_that_ends_after_the_plan_holds_up_no_other_key() {
+        long lease = api.grant(600);
+        api.put("app/a", "old");
+        api.kv()
+                .put(ApiClient.putRequest("app/leased", ByteString.EMPTY).toBuilder()
+                        .setLease(lease)
+                        .build());
+        long good = api.put("app/z", "old");
+        deleteAll();
+        Runnable revoke = () -> api.lease()
+                .leaseRevoke(LeaseRevokeRequest.newBuilder().setID(lease).build());
+
+        Run run = ctl(typed("y\n", revoke), "revert app/ --to " + good);
+
+        assertThat(run.code()).isEqualTo(1);
+        assertThat(run.out()).contains("\"app/leased\" is not reverted", "lease not found");
+        assertThat(state()).containsOnlyKeys("app/a", "app/z");
     }
 
     @Test
@@ -171,7 +229,10 @@ class RevertTest {
 
         assertThat(run.out())
                 .contains("! \"app/ended\" is not reverted, because its lease has ended", "keys with a lease: 1.");
+        assertThat(run.code()).isEqualTo(1);
         assertThat(keys()).extracting(KeyValue::getLease).containsExactly(live);
+        assertThat(ctl("revert app/ -y --exclude app/ended --to " + good).code())
+                .isZero();
     }
 
     @Test
@@ -210,7 +271,7 @@ class RevertTest {
     }
 
     @Test
-    void delete_of_100000_keys_is_undone_under_a_live_watcher_despite_an_interruption() {
+    void delete_of_100000_keys_is_undone_under_a_live_watcher_despite_a_concurrent_write() {
         int count = 100_000;
         long good = api.fill(count, i -> ApiClient.putRequest("app/%06d".formatted(i), copyFromUtf8("v" + i)));
         Map<String, String> before = state();
@@ -221,8 +282,8 @@ class RevertTest {
 
             Run first = ctl(typed("y\n", () -> api.put("app/064000", "concurrent")), "revert app/ --to " + good);
             assertThat(first.out()).contains("run: diff \"app/\" --from", "not atomic: it takes 782 transactions");
-            assertThat(first.err()).contains("64000 of 100000 keys");
-            assertThat(ctl("revert app/ -y --to " + good).out()).contains("36000 to put", "Reverted");
+            assertThat(first.err()).contains("99999 of 100000 keys");
+            assertThat(ctl("revert app/ -y --to " + good).out()).contains(" 1 to put", "Reverted");
 
             List<Event> events = watch.events(2 * count + 1).stream()
                     .flatMap(response -> response.getEventsList().stream())
@@ -259,7 +320,9 @@ class RevertTest {
         return new ByteArrayInputStream(text.getBytes(UTF_8)) {
             @Override
             public synchronized int read(byte[] target, int offset, int length) {
-                whileAsked.run();
+                if (pos == 0) {
+                    whileAsked.run();
+                }
                 return super.read(target, offset, length);
             }
         };

@@ -9,6 +9,7 @@ import static java.nio.file.StandardOpenOption.READ;
 import static java.nio.file.StandardOpenOption.WRITE;
 
 import com.google.errorprone.annotations.FormatMethod;
+import com.google.protobuf.ByteString;
 import dev.nightjar.api.etcdserverpb.Compare;
 import dev.nightjar.api.etcdserverpb.DeleteRangeRequest;
 import dev.nightjar.api.etcdserverpb.LeaseTimeToLiveRequest;
@@ -23,6 +24,7 @@ import dev.nightjar.ctl.client.ExitCode;
 import dev.nightjar.ctl.client.RawText;
 import dev.nightjar.ctl.client.RpcErrors;
 import dev.nightjar.ctl.print.Quoted;
+import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.io.Closeable;
 import java.io.IOException;
@@ -32,16 +34,20 @@ import java.io.UncheckedIOException;
 import java.nio.channels.Channels;
 import java.nio.channels.SeekableByteChannel;
 import java.nio.file.Files;
+import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Writes an earlier state of a prefix as new revisions. Not thread-safe.
  *
  * <p>The plan is the difference between a fixed base revision and the target. Each write is conditional on its key being
- * as in the base revision. A second run has a new base, and so plans only what the first has left. The transactions are
- * kept in a temporary file, because they can exceed the heap, and the target may be compacted before they are sent.
+ * as in the base revision, and a key that cannot be written is left without holding up the others. A second run has a new
+ * base, and so plans only what the first has left. The transactions are kept in a temporary file, because they can exceed
+ * the heap, and the target may be compacted before they are sent.
  */
 final class Revert implements Closeable {
     private static final int MAX_LISTED_KEYS = 20;
@@ -49,12 +55,17 @@ final class Revert implements Closeable {
     /** The server counts its own header, which holds the user's name, against the request limit. */
     private static final int HEADER_BYTES = 512;
 
-    /** The server's limits for a transaction. */
-    record Limits(int maxOperations, int maxBytes) {}
+    /**
+     * @param maxOperations the server's limit for a transaction
+     * @param maxBytes the server's limit for a request
+     * @param excluded prefixes that are left as they are
+     * @param overwrite whether to write keys that have changed since the plan
+     */
+    record Options(int maxOperations, int maxBytes, List<ByteString> excluded, boolean overwrite) {}
 
     private final Connection connection;
     private final String prefix;
-    private final Limits limits;
+    private final Options options;
     private final PrintStream out;
     private final SeekableByteChannel plan;
     private final Map<Long, Boolean> leaseExists = new HashMap<>();
@@ -67,11 +78,13 @@ final class Revert implements Closeable {
     private long leased;
     private long skipped;
     private long transactions;
+    private long written;
+    private long revision;
 
-    Revert(Connection connection, String prefix, Limits limits, PrintStream out) throws IOException {
+    Revert(Connection connection, String prefix, Options options, PrintStream out) throws IOException {
         this.connection = connection;
         this.prefix = prefix;
-        this.limits = limits;
+        this.options = options;
         this.out = out;
         this.plan = Files.newByteChannel(Files.createTempFile("nightjar-revert", null), READ, WRITE, DELETE_ON_CLOSE);
     }
@@ -90,6 +103,7 @@ final class Revert implements Closeable {
         }
         if (transactions == 0) {
             print("Nothing to write.");
+            requireComplete();
             return false;
         }
         print("From revision %d back to %d: %d to put, %d to delete.", base, target, puts, deletes);
@@ -107,6 +121,9 @@ final class Revert implements Closeable {
     }
 
     private void add(Difference difference) {
+        if (options.excluded().stream().anyMatch(difference.key()::startsWith)) {
+            return;
+        }
         if (hasEndedLease(difference)) {
             if (++skipped <= MAX_LISTED_KEYS) {
                 print("! %s is not reverted, because its lease has ended", Quoted.of(difference.key()));
@@ -125,8 +142,8 @@ final class Revert implements Closeable {
             print("%s", difference.summary());
         }
         TxnRequest write = guardedWrite(difference);
-        if (batch.getSuccessCount() == limits.maxOperations()
-                || batchBytes + write.getSerializedSize() + HEADER_BYTES > limits.maxBytes()) {
+        if (batch.getSuccessCount() == options.maxOperations()
+                || batchBytes + write.getSerializedSize() + HEADER_BYTES > options.maxBytes()) {
             endBatch();
         }
         batch.mergeFrom(write);
@@ -148,63 +165,109 @@ final class Revert implements Closeable {
     }
 
     /**
-     * Applies the plan.
+     * Applies the plan, and lists the keys that it leaves.
      *
-     * @throws CtlException with the progress so far, at the first failure
+     * @throws CtlException if a key was left, or at the first failure that is not specific to a key
      */
     void apply() throws IOException {
         InputStream in = Channels.newInputStream(plan.position(0));
-        long written = 0;
-        long revision = base;
         for (long i = 0; i < transactions; i++) {
             TxnRequest request = TxnRequest.parseDelimitedFrom(in);
             try {
-                revision = commit(request);
-            } catch (CtlException | StatusRuntimeException e) {
+                commit(IntStream.range(0, request.getSuccessCount())
+                        .mapToObj(index -> new Write(request.getCompare(index), request.getSuccess(index)))
+                        .toList());
+            } catch (StatusRuntimeException e) {
+                String hint = RpcErrors.isTooLarge(e.getStatus())
+                        ? "; pass the server's --max-txn-ops and --max-request-bytes, or raise them"
+                        : "";
+                String key = Quoted.of(request.getCompare(0).getKey());
                 throw new CtlException(
-                        ExitCode.ERROR,
-                        """
-                        %s
-                        Stopped at %s; %d of %d keys are known to be reverted.
-                        Run the command again for a new plan, or undo this run by reverting to revision %d.""".formatted(
-                                        RpcErrors.message(e),
-                                        Quoted.of(request.getCompare(0).getKey()),
-                                        written,
-                                        puts + deletes,
-                                        base),
-                        e);
+                        ExitCode.ERROR, incomplete(RpcErrors.message(e) + hint + "\nStopped at " + key), e);
             }
-            written += request.getSuccessCount();
         }
+        requireComplete();
         print("Reverted at revision %d. To undo this run, revert to revision %d.", revision, base);
     }
 
-    /** Returns the new revision. */
-    private long commit(TxnRequest request) {
-        TxnResponse response;
+    private void requireComplete() {
+        if (written < puts + deletes + skipped) {
+            throw new CtlException(ExitCode.ERROR, incomplete("some keys were left; see --overwrite and --exclude"));
+        }
+    }
+
+    private String incomplete(String reason) {
+        out.flush(); // so that the list of keys precedes the error
+        return """
+                %s; %d of %d keys are known to be reverted.
+                Run the command again for a new plan, or undo this run by reverting to revision %d.""".formatted(reason, written, puts + deletes + skipped, base);
+    }
+
+    private record Write(Compare guard, RequestOp operation) {}
+
+    /** Commits the writes in one transaction if possible, without those whose key has changed. */
+    private void commit(List<Write> writes) {
+        List<Write> remaining = new ArrayList<>(writes);
         try {
-            response = connection.kv().txn(request);
-        } catch (StatusRuntimeException e) {
-            if (!RpcErrors.isTooLarge(e.getStatus())) {
-                throw e;
-            }
-            throw new CtlException(
-                    ExitCode.ERROR,
-                    RpcErrors.message(e) + "; pass the server's --max-txn-ops and --max-request-bytes, or raise them",
-                    e);
-        }
-        if (!response.getSucceeded()) {
-            String key = request.getCompareList().stream()
-                    .filter(compare -> !connection
+            while (!remaining.isEmpty() && !tryCommit(remaining)) {
+                for (Write write : List.copyOf(remaining)) {
+                    if (!connection
                             .kv()
-                            .txn(TxnRequest.newBuilder().addCompare(compare).build())
-                            .getSucceeded())
-                    .map(compare -> Quoted.of(compare.getKey()))
-                    .findFirst()
-                    .orElse("a key");
-            throw new CtlException(ExitCode.ERROR, key + " has changed since revision " + base);
+                            .txn(TxnRequest.newBuilder()
+                                    .addCompare(write.guard())
+                                    .build())
+                            .getSucceeded()) {
+                        remaining.remove(write);
+                        leave(write, "it has changed since revision " + base);
+                    }
+                }
+            }
+        } catch (StatusRuntimeException e) {
+            Status.Code code = e.getStatus().getCode();
+            boolean isKeyRejected = code == Status.Code.PERMISSION_DENIED || code == Status.Code.NOT_FOUND; // its lease
+            if (remaining.size() == 1 && RpcErrors.isTooLarge(e.getStatus())) {
+                leave(
+                        remaining.getFirst(),
+                        options.overwrite()
+                                ? "its value exceeds the server's request limit"
+                                : "its value is too large for a conditional write, and needs --overwrite");
+            } else if (!isKeyRejected) {
+                throw e;
+            } else if (remaining.size() == 1) {
+                leave(remaining.getFirst(), "the server has rejected it: " + RpcErrors.message(e));
+            } else {
+                commit(remaining.subList(0, remaining.size() / 2));
+                commit(remaining.subList(remaining.size() / 2, remaining.size()));
+            }
         }
-        return response.getHeader().getRevision();
+    }
+
+    /** Returns false if a key has changed. */
+    private boolean tryCommit(List<Write> writes) {
+        RequestOp first = writes.getFirst().operation();
+        if (options.overwrite() && writes.size() == 1 && first.hasRequestPut()) {
+            // The largest values fit only into a plain put.
+            revision = connection.kv().put(first.getRequestPut()).getHeader().getRevision();
+        } else {
+            TxnRequest.Builder request = TxnRequest.newBuilder();
+            for (Write write : writes) {
+                request.addSuccess(write.operation());
+                if (!options.overwrite()) {
+                    request.addCompare(write.guard());
+                }
+            }
+            TxnResponse response = connection.kv().txn(request.build());
+            if (!response.getSucceeded()) {
+                return false;
+            }
+            revision = response.getHeader().getRevision();
+        }
+        written += writes.size();
+        return true;
+    }
+
+    private void leave(Write write, String reason) {
+        print("! %s is not reverted, because %s", Quoted.of(write.guard().getKey()), reason);
     }
 
     private static long lease(@Nullable KeyValue key) {

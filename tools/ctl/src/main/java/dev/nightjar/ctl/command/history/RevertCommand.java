@@ -7,6 +7,7 @@ package dev.nightjar.ctl.command.history;
 import dev.nightjar.ctl.client.Connection;
 import dev.nightjar.ctl.client.CtlException;
 import dev.nightjar.ctl.client.ExitCode;
+import dev.nightjar.ctl.client.RawText;
 import dev.nightjar.ctl.command.Arguments;
 import dev.nightjar.ctl.command.CommandContext;
 import dev.nightjar.ctl.command.Console;
@@ -41,6 +42,15 @@ public final class RevertCommand extends CtlCommand {
     private boolean confirmed;
 
     @Option(
+            names = "--exclude",
+            paramLabel = "PREFIX",
+            description = "Leave the keys with this prefix as they are. Can be repeated.")
+    private List<String> excluded = List.of();
+
+    @Option(names = "--overwrite", description = "Also write keys that others change after the plan is made.")
+    private boolean overwrite;
+
+    @Option(
             names = "--max-txn-ops",
             paramLabel = "N",
             defaultValue = "128",
@@ -64,10 +74,14 @@ public final class RevertCommand extends CtlCommand {
         if (context.format() != OutputFormat.SIMPLE) {
             throw new CtlException(ExitCode.UNSUPPORTED, "revert supports only the simple output format");
         }
+        var options = new Revert.Options(
+                maxTxnOps,
+                maxRequestBytes,
+                excluded.stream().map(RawText::bytes).toList(),
+                overwrite);
         Console console = context.console();
         try (Connection connection = context.connect();
-                Revert revert =
-                        new Revert(connection, prefix, new Revert.Limits(maxTxnOps, maxRequestBytes), console.out())) {
+                Revert revert = new Revert(connection, prefix, options, console.out())) {
             if (revert.plan(target)) {
                 context.output().flush();
                 confirm(console);
