@@ -29,6 +29,7 @@ import io.netty.handler.codec.http.HttpVersion;
 import io.netty.handler.codec.http.LastHttpContent;
 import io.netty.handler.codec.http.websocketx.WebSocketFrame;
 import io.netty.util.concurrent.Future;
+import java.util.Date;
 import java.util.Locale;
 import java.util.Map;
 import java.util.function.BiConsumer;
@@ -227,8 +228,10 @@ final class Http1Exchange extends AbstractHttpExchange {
         channel.writeAndFlush(response).addListener(_ -> unsentBody.release()).addListener(this::onLastWrite);
     }
 
+    @SuppressWarnings("JavaUtilDate") // the type that Netty formats
     private void setHeaders(HttpResponse response, String contentType, Map<String, String> headers) {
         response.headers().set(Http1ServerHandler.CONTENT_TYPE, contentType).add(responseHeaders);
+        response.headers().set("Date", new Date());
         headers.forEach(response.headers()::set);
         if (keepAlive != response.protocolVersion().isKeepAliveDefault()) {
             response.headers()

@@ -12,6 +12,7 @@ import dev.nightjar.wire.transport.AbstractCall;
 import dev.nightjar.wire.transport.AbstractHttpExchange;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
+import io.netty.handler.codec.DateFormatter;
 import io.netty.handler.codec.http.HttpHeaderNames;
 import io.netty.handler.codec.http.HttpMethod;
 import io.netty.handler.codec.http.HttpResponseStatus;
@@ -19,6 +20,7 @@ import io.netty.handler.codec.http2.DefaultHttp2Headers;
 import io.netty.handler.codec.http2.Http2Error;
 import io.netty.handler.codec.http2.Http2Headers;
 import io.netty.util.ReferenceCountUtil;
+import java.util.Date;
 import java.util.LinkedHashMap;
 import java.util.Locale;
 import java.util.Map;
@@ -120,10 +122,12 @@ public final class Http2Exchange extends AbstractHttpExchange implements ServerS
         }
     }
 
+    @SuppressWarnings("JavaUtilDate") // the type that Netty formats
     private Http2Headers newResponse(int status, String contentType, Map<String, String> headers) {
         Http2Headers response = new DefaultHttp2Headers()
                 .status(Integer.toString(status))
-                .set(HttpHeaderNames.CONTENT_TYPE, contentType);
+                .set(HttpHeaderNames.CONTENT_TYPE, contentType)
+                .set(HttpHeaderNames.DATE, DateFormatter.format(new Date()));
         responseHeaders.forEach((name, value) -> response.set(name.toLowerCase(Locale.ROOT), value));
         headers.forEach((name, value) -> response.set(name.toLowerCase(Locale.ROOT), value));
         return response;

@@ -9,6 +9,7 @@ import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -16,9 +17,8 @@ import org.slf4j.LoggerFactory;
  * The connections of one event loop whose protocol is not known yet, because they have sent nothing or are in a TLS
  * handshake. Not thread-safe; confined to that event loop.
  *
- * <p>A legitimate client passes this stage within milliseconds, so both the duration and the number of such connections
- * are limited; at the limit, the oldest is closed. Opening thousands of idle connections therefore cannot exhaust
- * memory or file descriptors.
+ * <p>Their number is limited, and the oldest is closed at the limit, so that opening thousands of idle connections cannot
+ * exhaust memory or file descriptors. As in etcd, a plaintext connection may stay silent, as in a client's pool.
  */
 @SuppressWarnings("FutureReturnValueIgnored") // close cannot fail
 final class PendingHandshakes {
@@ -27,8 +27,8 @@ final class PendingHandshakes {
 
     private final int maxPending;
     private final long timeoutNanos;
-    /** The timeout task of each connection, in arrival order. */
-    private final LinkedHashMap<Channel, Future<?>> timeouts = new LinkedHashMap<>();
+    /** The timeout task of each connection, if it has been started, in arrival order. */
+    private final LinkedHashMap<Channel, @Nullable Future<?>> timeouts = new LinkedHashMap<>();
 
     private long lastLogNanos = System.nanoTime() - LOG_INTERVAL_NANOS;
 
@@ -43,8 +43,16 @@ final class PendingHandshakes {
             close(timeouts.firstEntry().getKey());
             logOverflow();
         }
-        timeouts.put(channel, channel.eventLoop().schedule(() -> close(channel), timeoutNanos, TimeUnit.NANOSECONDS));
+        timeouts.put(channel, null);
         channel.closeFuture().addListener(_ -> remove(channel));
+    }
+
+    /** Starts the timeout of a tracked connection, unless it is running. */
+    void startTimeout(Channel channel) {
+        if (timeouts.containsKey(channel) && timeouts.get(channel) == null) {
+            timeouts.put(
+                    channel, channel.eventLoop().schedule(() -> close(channel), timeoutNanos, TimeUnit.NANOSECONDS));
+        }
     }
 
     /** Stops tracking a connection, if it is still tracked. */

@@ -72,6 +72,7 @@ final class ProtocolNegotiator extends ByteToMessageDecoder {
 
     @Override
     protected void decode(ChannelHandlerContext ctx, ByteBuf in, List<Object> out) {
+        pendingHandshakes.startTimeout(ctx.channel());
         boolean isTls = in.getByte(in.readerIndex()) == TLS_HANDSHAKE_RECORD;
         if (isTls && encryption == Encryption.NONE) {
             in.skipBytes(in.readableBytes());

@@ -221,6 +221,9 @@ public final class WireServer {
         }
         PendingHandshakes pending = Objects.requireNonNull(pendingHandshakes.get(channel.eventLoop()));
         pending.add(channel);
+        if (encryption == Encryption.REQUIRED) {
+            pending.startTimeout(channel);
+        }
         channel.pipeline().addLast(new ProtocolNegotiator(connection, router, encryption, tls, pending));
     }
 

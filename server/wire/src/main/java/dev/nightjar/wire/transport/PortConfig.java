@@ -30,7 +30,8 @@ public record PortConfig(
     /**
      * Protective limits that have no flag. Tests lower them in order to reach them.
      *
-     * @param handshakeTimeout how long a client may take to send its first bytes and complete the TLS handshake
+     * @param handshakeTimeout how long a client may take to show its protocol and complete the TLS handshake, from its
+     *     first byte or, if TLS is required, from connecting
      * @param maxPendingHandshakes the maximum number of connections in that stage, on all event loops together
      * @param headerTimeout how long a client may take to complete the HTTP/2 preface or to send the headers of an
      *     HTTP/1.1 request

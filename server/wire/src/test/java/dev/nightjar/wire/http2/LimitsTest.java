@@ -175,7 +175,9 @@ class LimitsTest {
     @Test
     void connection_without_a_complete_preface_times_out() throws Exception {
         try (var port = withTuning(Tunings.handshakes(Duration.ofMillis(100), 10))) {
-            assertThat(port.rawClient().socket.getInputStream().read()).isEqualTo(-1);
+            var partial = port.rawClient();
+            partial.bytes(Bytes.of("PR"));
+            partial.awaitClose();
         }
         try (var port = withTuning(Tunings.headerTimeout(Duration.ofSeconds(1)))) {
             var partial = port.rawClient();

@@ -511,16 +511,22 @@ class TlsTest {
     }
 
     @Test
-    void handshake_timeout_closes_only_connections_without_a_protocol() throws Exception {
+    void handshake_timeout_spares_connections_that_may_be_plaintext() throws Exception {
         var tuning = Tunings.handshakes(Duration.ofMillis(500), 100);
         try (var port = TestServer.open(Encryption.OPTIONAL, _ -> serverContext(), builder -> builder.tuning(tuning));
+                var tlsPort =
+                        TestServer.open(Encryption.REQUIRED, _ -> serverContext(), builder -> builder.tuning(tuning));
                 var established = connect(port);
                 var silent = connect(port);
+                var silentOnTlsPort = connect(tlsPort);
                 var halfway = connect(port)) {
             established.getOutputStream().write(Bytes.of("GET / HT"));
             halfway.getOutputStream().write(truncatedClientHello());
-            readToEnd(silent);
+            readToEnd(silentOnTlsPort);
             readToEnd(halfway);
+            silent.getOutputStream().write(Bytes.of("GET / HTTP/1.1\r\nhost: x\r\n\r\n"));
+            silent.setSoTimeout(60_000);
+            assertThat(silent.getInputStream().read()).isEqualTo('H');
             established.getOutputStream().write(Bytes.of("TP/1.1\r\nhost: x\r\n\r\n"));
             established.setSoTimeout(60_000);
             assertThat(established.getInputStream().read()).isEqualTo('H');

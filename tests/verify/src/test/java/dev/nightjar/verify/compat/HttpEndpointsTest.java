@@ -45,6 +45,11 @@ class HttpEndpointsTest {
                         .build(),
                 HttpResponse.BodyHandlers.ofString());
         assertThat(response.headers().firstValue(CORS_HEADER)).as(request).contains("*");
+        assertThat(response.headers().firstValue("date"))
+                .as(request)
+                .get()
+                .asString()
+                .endsWith(" GMT");
         String body = Arrays.stream(response.body().split("\n", -1)).sorted().collect(Collectors.joining("|"));
         return request + ": " + response.statusCode() + " "
                 + response.headers().firstValue("content-type").orElse("").replace("; charset=utf-8", "")
