@@ -79,6 +79,7 @@
     <awaitility.version>4.3.0</awaitility.version>
     <archunit.version>1.5.1</archunit.version>
     <jetcd.version>0.8.6</jetcd.version>
+    <seata.version>2.5.0</seata.version>
     <jazzer.version>0.30.0</jazzer.version>
 
     <!-- Static analysis -->

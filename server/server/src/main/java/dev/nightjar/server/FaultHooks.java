@@ -10,10 +10,12 @@ import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.auth.AuthSnapshot;
 import dev.nightjar.core.lease.Lease;
 import dev.nightjar.core.lease.Lessor;
+import dev.nightjar.core.watch.WatchShard;
 import dev.nightjar.server.node.Node;
 import io.netty.channel.EventLoop;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 
 /** Fault injection for tests, reachable only from the server's JVM. Thread-safe. */
 public final class FaultHooks {
@@ -84,9 +86,18 @@ public final class FaultHooks {
      * retained for lagging watchers.
      */
     public CompletableFuture<Void> cancelWatchersAsCompacted() {
+        return onShards(WatchShard::cancelAllAsCompacted);
+    }
+
+    /** Gives up the history that is retained for lagging watchers, as a full disk would. */
+    public CompletableFuture<Void> dropRetainedHistory() {
+        return onShards(WatchShard::dropRetainedHistory);
+    }
+
+    private CompletableFuture<Void> onShards(Consumer<WatchShard> action) {
         return CompletableFuture.allOf(loops.stream()
-                .map(eventLoop ->
-                        CompletableFuture.runAsync(node.watchShards().get(eventLoop)::cancelAllAsCompacted, eventLoop))
+                .map(eventLoop -> CompletableFuture.runAsync(
+                        () -> action.accept(node.watchShards().get(eventLoop)), eventLoop))
                 .toArray(CompletableFuture[]::new));
     }
 }

@@ -240,7 +240,8 @@ final class ServerStartup {
                         stream.watchersPerConnection(),
                         stream.responseBytes(),
                         requests.maxMessageBytes(),
-                        stream.compactedIds()),
+                        stream.compactedIds(),
+                        stream.queuedResponses()),
                 requests.watchProgressNotifyInterval(),
                 config.maxThrottleDelay());
         return new NodeSettings(

@@ -195,8 +195,9 @@ final class DataFileLifetimeTest {
 
     @Test
     @Tag("full")
-    void stalled_clients_keep_deleted_files_only_until_their_timeouts() throws IOException, InterruptedException {
+    void stalled_clients_release_deleted_files_when_they_disconnect() throws IOException, InterruptedException {
         defragmentUnderStalledClients();
+        channel.shutdownNow();
         awaitNoDeletedFiles();
     }
 

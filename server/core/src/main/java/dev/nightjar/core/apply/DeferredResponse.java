@@ -274,12 +274,6 @@ public final class DeferredResponse implements AutoCloseable {
         }
 
         @Override
-        public boolean blocksCompaction() {
-            RangeCursor open = cursor;
-            return view.blocksCompaction() || (open != null && open.blocksCompaction());
-        }
-
-        @Override
         public Retention retention() {
             RangeCursor open = cursor;
             return view.retention().max(open == null ? Retention.NONE : open.retention());

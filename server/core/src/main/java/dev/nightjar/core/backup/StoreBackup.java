@@ -187,11 +187,6 @@ public final class StoreBackup implements AutoCloseable {
         return history.revision();
     }
 
-    /** Returns whether this backup delays a compaction or the release of disk space. Thread-safe. */
-    public boolean blocksCompaction() {
-        return history.blocksCompaction();
-    }
-
     /** Returns what this backup keeps from being reclaimed. Thread-safe. */
     public Retention retention() {
         return history.retention();

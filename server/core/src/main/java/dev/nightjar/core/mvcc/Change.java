@@ -165,7 +165,12 @@ public final class Change {
     /** Returns the record that this change replaced, or null. The scope may be of newer files than the change. */
     @Nullable
     StoredRecord findPrevious(ReadScope lookup) {
-        return lookup.find(key, revision - 1, origin == lookup.factory() ? previousAddress : 0);
+        return lookup.find(key, revision - 1, previousAddressIn(lookup));
+    }
+
+    /** Returns the {@link #previousAddress} if it points into the files of a scope, and 0 otherwise. */
+    long previousAddressIn(ReadScope lookup) {
+        return origin == lookup.factory() ? previousAddress : 0;
     }
 
     /** Returns the previous KeyValue if it has been cached, otherwise null. */

@@ -8,7 +8,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** The store's history as the watch engine reads it. Thread-safe, except for {@link #retainHistory}. */
-public interface ChangeSource extends ChangeHistory {
+public interface ChangeSource extends ChangeHistory, PreviousValues {
 
     /**
      * Like {@link #scan}, but finds the changes of key ranges through the index, so the cost does not depend on writes
@@ -32,23 +32,16 @@ public interface ChangeSource extends ChangeHistory {
     long TOO_MANY_CHANGES = -2;
 
     /**
-     * Returns the encoded KeyValue that a change replaced, or null if the change created the key or the record is gone.
-     * The record always exists for a change above the compacted revision; for older changes it exists until its segment
-     * is merged.
-     */
-    byte @Nullable [] previous(Change change);
-
-    /** Returns the length of {@link #previous} without reading the value, or -1 if that would be null. */
-    int previousLength(Change change);
-
-    /**
      * Retains the current history, including committed but unpublished changes, for readers that the next compaction
      * would overtake. Its disk space is not reclaimed until it is closed. Apply thread only.
      */
     RetainedHistory retainHistory();
 
-    /** History retained from before a compaction. */
-    interface RetainedHistory extends ChangeHistory, AutoCloseable {
+    /** History retained from before a compaction. It lacks the previous values that an earlier merge has moved. */
+    interface RetainedHistory extends ChangeHistory, PreviousValues, AutoCloseable {
+        /** Returns the size of the deleted files that it keeps on disk. */
+        long deletedBytes();
+
         /** Releases the history. Reads in progress complete; later reads find every revision compacted. */
         @Override
         void close();

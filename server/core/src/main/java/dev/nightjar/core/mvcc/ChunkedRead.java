@@ -8,7 +8,7 @@ import java.nio.ByteBuffer;
 
 /**
  * A part of a response whose length is known in advance and which is copied out in chunks. Not thread-safe, except for
- * {@link #blocksCompaction} and {@link #retention}.
+ * {@link #retention}.
  */
 public interface ChunkedRead extends AutoCloseable {
 
@@ -24,9 +24,6 @@ public interface ChunkedRead extends AutoCloseable {
      * @param target a direct buffer with at least {@link RangeCursor#MAX_FIELD_HEADER_BYTES} remaining
      */
     void copy(ByteBuffer target);
-
-    /** Returns whether this read delays a compaction or keeps deleted files on disk. Thread-safe. */
-    boolean blocksCompaction();
 
     /** Returns what this read keeps from being reclaimed. Thread-safe. */
     Retention retention();

@@ -76,11 +76,6 @@ public final class PinnedHistory implements AutoCloseable {
         return () -> changes.isDone() ? null : changes.next();
     }
 
-    /** Returns whether this history delays a compaction or keeps deleted files on disk. */
-    public boolean blocksCompaction() {
-        return open.get() && (scope.published().isObsolete(frame.compactedRevision()) || scope.holdsDeletedFiles());
-    }
-
     /** Returns what this history keeps from being reclaimed. Thread-safe. */
     public Retention retention() {
         return scope.retention(frame.compactedRevision(), frame.revision());

@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Streams the key-values of a range of any size from the mapped segments, without materializing them on the heap. Must
- * be closed. Not thread-safe, except for {@link #blocksCompaction} and {@link #retention}.
+ * be closed. Not thread-safe, except for {@link #retention}.
  *
  * <p>A gRPC message starts with its length, so a cursor works in two passes. Opening it scans the index to count,
  * filter, sort and limit the keys and to compute the response size. {@link #copy} then produces the bytes, in one of
@@ -63,7 +63,6 @@ public final class RangeCursor implements ChunkedRead {
      */
     private final List<RecordStore.RecordReader> logs = new ArrayList<>(1);
 
-    private volatile boolean open;
     private long chargedBytes;
     private byte tag = TAG_KVS;
 
@@ -97,7 +96,6 @@ public final class RangeCursor implements ChunkedRead {
     static RangeCursor open(RangeReader reader, @Nullable ReadScope scope, ResponseBudget budget) {
         RangeCursor cursor = new RangeCursor(reader, scope, budget);
         cursor.runOrClose(cursor::measure);
-        cursor.open = true;
         return cursor;
     }
 
@@ -178,11 +176,6 @@ public final class RangeCursor implements ChunkedRead {
     }
 
     @Override
-    public boolean blocksCompaction() {
-        return open && (reader.isObsolete() || (scope != null && scope.holdsDeletedFiles()));
-    }
-
-    @Override
     public Retention retention() {
         long pinned = reader.pinnedRevision();
         return scope == null ? Retention.NONE : scope.retention(pinned, pinned);
@@ -190,7 +183,6 @@ public final class RangeCursor implements ChunkedRead {
 
     @Override
     public void close() {
-        open = false;
         reader.unpin();
         if (scope != null) {
             scope.close();

@@ -129,11 +129,6 @@ final class ReadScope implements RangeReader.Source, AutoCloseable {
         return shared;
     }
 
-    /** Returns whether the scope keeps the disk space of a merged segment in use. */
-    synchronized boolean holdsDeletedFiles() {
-        return snapshots.stream().anyMatch(snapshot -> snapshot.deletedBytes() > 0);
-    }
-
     /**
      * Returns what the read retains.
      *

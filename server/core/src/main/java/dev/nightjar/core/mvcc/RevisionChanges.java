@@ -7,19 +7,13 @@ package dev.nightjar.core.mvcc;
 import org.jspecify.annotations.Nullable;
 
 /** An iterator over the changes of consecutive revisions, unaffected by later compactions. Not thread-safe. */
-public interface RevisionChanges extends AutoCloseable {
+public interface RevisionChanges extends PreviousValues, AutoCloseable {
     /** Returns the next change, or null at the end. */
     @Nullable
     Change next();
 
     /** Rewinds to the first change. */
     void restart();
-
-    /** Returns the length of {@link #previous} without reading the value, or -1 if that would be null. */
-    int previousLength(Change change);
-
-    /** Like {@link ChangeSource#previous}, for the change last returned by {@link #next}. */
-    byte @Nullable [] previous(Change change);
 
     /** Returns what this iterator keeps from being reclaimed. Thread-safe. */
     Retention retention();

@@ -209,6 +209,28 @@ final class StoreChanges implements ChangeSource {
         }
 
         @Override
+        public byte @Nullable [] previous(Change change) {
+            return readPrevious(change, record -> record == null ? null : record.body());
+        }
+
+        @Override
+        public int previousLength(Change change) {
+            return readPrevious(change, record -> record == null ? -1 : record.bodyLength());
+        }
+
+        private <T extends @Nullable Object> T readPrevious(Change change, Function<@Nullable StoredRecord, T> read) {
+            try (ReadScope shared = scope.tryShare()) {
+                long address = shared == null ? 0 : change.previousAddressIn(shared);
+                return read.apply(address == 0 ? null : log.read(address));
+            }
+        }
+
+        @Override
+        public long deletedBytes() {
+            return scope.retention(ReadScope.NO_PIN, publishedRevision).deletedBytes();
+        }
+
+        @Override
         public void close() {
             scope.close();
         }

@@ -22,6 +22,8 @@ import org.jspecify.annotations.Nullable;
  * <p>A stream has at most one in progress and sends nothing else until it ends. A chunk is read only when the stream
  * can accept it, and a {@link ReadLimiter} per shard bounds the memory. Afterwards the watcher continues
  * from the next revision like any unsynced watcher.
+ *
+ * <p>It also sends the head of a {@link SendQueue} if that is too large. Its watcher keeps its state.
  */
 final class ChunkedSender {
     private static final long MAX_MESSAGE_BYTES = Integer.MAX_VALUE - 1024;
@@ -37,10 +39,16 @@ final class ChunkedSender {
         @Nullable
         Watcher watcher;
 
+        /** Whether the head of the send queue is left to this class. It precedes the waiting watchers. */
+        private boolean ownsQueueHead;
+
         private volatile @Nullable ChunkedRevision response;
         private @Nullable ChunkedRevision beingRead;
 
-        /** Whether the stall timer is running. It is not restarted when a response is aborted and retried. */
+        /** Whether {@link #response} is that of the head of the send queue. */
+        private boolean isQueueHead;
+
+        /** Whether the stall timer is running. */
         private boolean stalled;
 
         /** Thread-safe. */
@@ -51,6 +59,7 @@ final class ChunkedSender {
 
         void clear() {
             waiting.clear();
+            ownsQueueHead = false;
             endResponse();
         }
 
@@ -108,38 +117,29 @@ final class ChunkedSender {
     void onWritable(StreamState stream) {
         State state = stream.chunked;
         state.stalled = false;
-        if (state.response != null || !state.waiting.isEmpty()) {
+        if (state.response != null || state.ownsQueueHead || !state.waiting.isEmpty()) {
             unsynced.scheduleChunked(stream);
             scheduler.schedule();
         }
     }
 
-    /**
-     * Releases the snapshot held for a stalled client. A partly sent response fails the stream; an unsent one is
-     * retried later.
-     */
-    void abort(StreamState stream) {
-        State state = stream.chunked;
-        Watcher watcher = state.watcher;
-        if (state.response == null || watcher == null) {
-            return;
-        }
-        if (state.response.isStarted()) {
-            writer.fail(stream, new WatchSink.StalledClientException());
-        } else {
-            state.endResponse();
-            unsynced.addChunked(watcher);
-            scheduler.schedule();
-        }
+    /** Reads the response at the head of a stream's send queue from the store, sends it and removes it. */
+    void sendQueueHead(StreamState stream) {
+        stream.sendQueue.setHeadBusy(true);
+        stream.chunked.ownsQueueHead = true;
+        unsynced.scheduleChunked(stream);
     }
 
     private void advance(StreamState stream) {
         State state = stream.chunked;
+        if (state.response == null && state.ownsQueueHead) {
+            SendQueue.Entry head = Objects.requireNonNull(stream.sendQueue.peek());
+            start(head.watcher(), head.revision(), head.noPrevKvRevision(), true);
+        }
         while (state.response == null && !state.waiting.isEmpty()) {
             Watcher next = Objects.requireNonNull(state.waiting.poll());
             if (next.state() == WatcherState.UNSYNCED) {
-                state.response = newResponse(next);
-                state.watcher = next;
+                start(next, next.nextRevision(), next.noPrevKvRevision(), false);
             }
         }
         ChunkedRevision response = state.response;
@@ -148,8 +148,7 @@ final class ChunkedSender {
             return;
         }
         if (isCanceled(watcher, response)) {
-            state.endResponse();
-            unsynced.scheduleChunked(stream);
+            endResponse(stream);
         } else if (response.hasChunk()) {
             write(watcher, response);
         } else if (acceptsChunk(stream, response) && stream.sink.hasMemoryForChunk()) {
@@ -161,16 +160,30 @@ final class ChunkedSender {
         }
     }
 
-    private ChunkedRevision newResponse(Watcher watcher) {
+    private void start(Watcher watcher, long revision, long noPrevKvRevision, boolean isQueueHead) {
         Consumer<EventBatch> meter = watcher.options.fragment() ? null : watcher.stream.sink.newMeter();
-        return new ChunkedRevision(
+        State state = watcher.stream.chunked;
+        state.watcher = watcher;
+        state.isQueueHead = isQueueHead;
+        state.response = new ChunkedRevision(
                 history,
                 limits,
                 watcher.range().keys(),
                 watcher.options,
-                watcher.nextRevision(),
-                watcher.noPrevKvRevision(),
+                revision,
+                noPrevKvRevision,
+                !isQueueHead,
                 meter);
+    }
+
+    private void endResponse(StreamState stream) {
+        State state = stream.chunked;
+        state.endResponse();
+        if (state.isQueueHead && !stream.isClosed()) {
+            state.ownsQueueHead = false;
+            watchers.dequeue(stream);
+        }
+        onResponseEnd.accept(stream);
     }
 
     private void onRead(Watcher watcher, ChunkedRevision response) {
@@ -179,19 +192,14 @@ final class ChunkedSender {
         stream.chunked.beingRead = null;
         Throwable failure = response.failure();
         if (stream.chunked.response != response) {
-            // The response was aborted or the stream closed during the read.
-            response.close();
-            if (!stream.isClosed()) {
-                unsynced.scheduleChunked(stream);
-            }
+            response.close(); // the stream was closed during the read
         } else if (failure != null) {
             writer.fail(stream, failure);
         } else if (response.isCompacted()) {
-            stream.chunked.endResponse();
-            if (watcher.state() == WatcherState.UNSYNCED) {
+            if (watcher.state() != WatcherState.CLOSED) {
                 watchers.cancelCompacted(watcher, history.compactedRevision());
             }
-            unsynced.scheduleChunked(stream);
+            endResponse(stream);
         } else if (response.eventBytes() > MAX_MESSAGE_BYTES) {
             writer.fail(
                     stream,
@@ -218,19 +226,18 @@ final class ChunkedSender {
 
     private void continueResponse(Watcher watcher, ChunkedRevision response) {
         StreamState stream = watcher.stream;
-        if (response.isFinished()) {
-            stream.chunked.endResponse();
-            if (watcher.state() == WatcherState.UNSYNCED) {
-                if (response.isStarted()) {
-                    watcher.onReported(response.lastRevision());
-                }
-                watchers.advance(watcher, response.lastRevision() + 1);
-            }
-            onResponseEnd.accept(stream);
-        } else {
+        if (!response.isFinished()) {
             victims.restartStallTimer(stream);
+            unsynced.scheduleChunked(stream);
+            return;
         }
-        unsynced.scheduleChunked(stream);
+        if (response.isStarted()) {
+            watcher.onReported(response.lastRevision());
+        }
+        if (!stream.chunked.isQueueHead && watcher.state() == WatcherState.UNSYNCED) {
+            watchers.advance(watcher, response.lastRevision() + 1);
+        }
+        endResponse(stream);
     }
 
     private static boolean acceptsChunk(StreamState stream, ChunkedRevision response) {

@@ -11,6 +11,7 @@ import dev.nightjar.core.watch.history.EventHistory;
 import dev.nightjar.core.watch.history.HistoryFetch;
 import dev.nightjar.core.watch.history.WatchHistory;
 import dev.nightjar.core.watch.match.MatchCollector;
+import dev.nightjar.core.watch.match.Matches;
 import dev.nightjar.core.watch.match.WatchedRange;
 import dev.nightjar.core.watch.model.WatchLimits;
 import dev.nightjar.core.watch.model.WatcherState;
@@ -23,18 +24,18 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>It works in dispatch rounds, each of which may span several tasks. A round matches a bounded number of whole
  * revisions after the cursor, once per distinct range. It then queues the affected watchers on their streams, advances
- * the cursor, and writes one stream after the other, so that each stream is flushed once:
+ * the cursor, and writes one stream after the other, so that each stream is flushed once. As in etcd, a watcher gets one
+ * response per revision, and the responses of a stream are in revision order:
  *
  * <pre>
  *   cursor 7, published 10                  match 8, 9, 10:  range "a": [8, 10], range "b": [9]
- *   stream 1: two watchers of "a"           two responses with [8, 10], one flush
- *   stream 2: watchers of "a" and "b"       not writable: both become victims, at revisions 8 and 9
+ *   stream 1: watchers of "a" and "b"       a@8, b@9, a@10, one flush
+ *   stream 2: the same, not writable        the three go to its send queue; a watcher that finds it full becomes a victim
  *   cursor 10
  * </pre>
  *
- * <p>A round with one revision produces exactly etcd's responses. Under load a round has several revisions, and each
- * watcher gets them in one response, which is cheaper for server and client. To encourage that, the next round is
- * throttled if rounds would otherwise take more than half of the event loop's time.
+ * <p>A round with several revisions saves system calls. To encourage that, the next round is throttled if rounds would
+ * otherwise take more than half of the event loop's time.
  */
 final class EventNotifier {
     /** A shorter round is never followed by a delay, because the timer would cost more than it saves. */
@@ -141,6 +142,21 @@ final class EventNotifier {
     /** Lets the next round start without delay. */
     void skipDelay() {
         throttle.reset();
+    }
+
+    /**
+     * Starts a round without delay before a stream's request is served, so that its response normally follows the events of
+     * all writes that were acknowledged before.
+     */
+    void expedite(StreamState stream) {
+        if (!stream.isClosed() && stream.watchers.size() > 0) {
+            skipDelay();
+            if (isIdle() && notifyWatchers()) {
+                scheduler.schedule();
+            }
+            drain(stream);
+            writer.flushAll();
+        }
     }
 
     /**
@@ -296,13 +312,28 @@ final class EventNotifier {
                 return;
             }
             StreamState stream = watcher.stream;
-            if (!stream.isClosed()) {
-                if (stream.pending.isEmpty()) {
-                    pendingStreams.add(stream);
-                }
-                stream.pending.add(watcher);
+            boolean first = stream.pending.isEmpty();
+            if (!stream.isClosed() && addPending(watcher) && first) {
+                pendingStreams.add(stream);
             }
         }
+    }
+
+    /** Queues a watcher for its next response of the round, and returns whether there is one. */
+    private boolean addPending(Watcher watcher) {
+        long revision = matchesOf(watcher).nextRevision(watcher.nextRevision(), watcher.options);
+        if (revision > synced.matchedRevision()) {
+            return false;
+        }
+        watcher.stream
+                .pending
+                .computeIfAbsent(revision, _ -> new Watcher.Queue())
+                .add(watcher);
+        return true;
+    }
+
+    private static Matches matchesOf(Watcher watcher) {
+        return Objects.requireNonNull(watcher.range().matches());
     }
 
     private @Nullable Watcher nextMatchedWatcher() {
@@ -339,11 +370,15 @@ final class EventNotifier {
         return exhausted;
     }
 
-    /** Writes the round's events to up to {@code limit} watchers of a stream and returns their number. */
+    /** Writes up to {@code limit} of a stream's responses, in revision order, and returns their number. */
     private int writeStream(StreamState stream, int limit) {
         int count = 0;
         for (; count < limit && !stream.pending.isEmpty(); count++) {
-            Watcher watcher = Objects.requireNonNull(stream.pending.poll());
+            Watcher.Queue first = stream.pending.firstEntry().getValue();
+            Watcher watcher = Objects.requireNonNull(first.poll());
+            if (first.isEmpty()) {
+                stream.pending.pollFirstEntry();
+            }
             if (watcher.state() == WatcherState.SYNCED) {
                 write(watcher);
             }
@@ -353,17 +388,19 @@ final class EventNotifier {
     }
 
     private void write(Watcher watcher) {
-        ResponseWriter.Result result =
-                writer.writeAll(watcher, Objects.requireNonNull(watcher.range().matches()));
-        if (watcher.stream.isClosed()) {
+        ResponseWriter.Result result = writer.writeNext(watcher, matchesOf(watcher), 0);
+        if (result == ResponseWriter.Result.COMPLETE || watcher.stream.isClosed()) {
             return;
         }
-        switch (result) {
-            case COMPLETE, MORE -> {}
-            case RETRY -> watchers.toUnsynced(watcher);
+        if (result == ResponseWriter.Result.MORE || watchers.tryEnqueue(watcher)) {
+            addPending(watcher);
+            return;
+        }
+        switch (watcher.stream.sendQueue.isEmpty() ? result : ResponseWriter.Result.NOT_WRITABLE) {
             case NOT_WRITABLE -> watchers.toVictim(watcher);
             case OVERSIZED -> watchers.toChunked(watcher);
             case NOT_CACHED -> watchers.toCold(watcher);
+            default -> watchers.toUnsynced(watcher);
         }
     }
 

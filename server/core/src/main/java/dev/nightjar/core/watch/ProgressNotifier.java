@@ -7,6 +7,7 @@ package dev.nightjar.core.watch;
 import dev.nightjar.core.watch.model.WatchLimits;
 import dev.nightjar.core.watch.model.WatcherState;
 import java.util.ArrayDeque;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
@@ -48,6 +49,10 @@ final class ProgressNotifier {
         private long dueNanos;
         private @Nullable Task requested;
         private @Nullable Task periodic;
+        private @Nullable Task compaction;
+
+        /** The published revision at the latest request. As in etcd, the response is not older. */
+        private long requestedRevision;
 
         /** Requests that arrive while one is being served are merged into one more. */
         private boolean requestedAgain;
@@ -59,7 +64,6 @@ final class ProgressNotifier {
     }
 
     private final SyncedGroup synced;
-    private final WatcherStateMachine watchers;
     private final StreamRegistry streams;
     private final EventNotifier notifier;
     private final ResponseWriter writer;
@@ -68,6 +72,10 @@ final class ProgressNotifier {
     private final long intervalNanos;
     private final int maxResponses;
     private final ArrayDeque<Task> tasks = new ArrayDeque<>();
+
+    /** Requests that wait for the cursor to reach their revision, oldest first. */
+    private final ArrayDeque<Task> awaitingCursor = new ArrayDeque<>();
+
     private long announcedCompaction = -1;
     private boolean timerScheduled;
 
@@ -79,7 +87,6 @@ final class ProgressNotifier {
 
     ProgressNotifier(
             SyncedGroup synced,
-            WatcherStateMachine watchers,
             StreamRegistry streams,
             EventNotifier notifier,
             ResponseWriter writer,
@@ -87,7 +94,6 @@ final class ProgressNotifier {
             WatchLimits limits,
             RandomGenerator random) {
         this.synced = synced;
-        this.watchers = watchers;
         this.streams = streams;
         this.notifier = notifier;
         this.writer = writer;
@@ -104,12 +110,10 @@ final class ProgressNotifier {
                 intervalNanos + random.nextLong(Math.max(1, intervalNanos / JITTER_DIVISOR)), scheduler.nanoTime());
     }
 
-    /** Serves a progress request. The cursor first advances by one step, so that the response is recent. */
-    void request(StreamState stream) {
-        notifier.skipDelay();
-        if (notifier.notifyWatchers()) {
-            scheduler.schedule();
-        }
+    /** Serves a progress request once the cursor has reached the given revision. */
+    void request(StreamState stream, long publishedRevision) {
+        stream.progress.requestedRevision = publishedRevision;
+        notifier.expedite(stream);
         startRequest(stream);
         writer.flushAll();
     }
@@ -118,6 +122,7 @@ final class ProgressNotifier {
     void resume(StreamState stream) {
         resume(stream.progress.requested);
         resume(stream.progress.periodic);
+        resume(stream.progress.compaction);
     }
 
     boolean isUnannounced(long compactionRevision) {
@@ -134,6 +139,9 @@ final class ProgressNotifier {
             announcedCompaction = compactionRevision;
             announcing = true;
             uncheckedStreams = streams.size();
+        }
+        while (!awaitingCursor.isEmpty() && awaitingCursor.element().minRevision <= synced.cursor()) {
+            tasks.add(awaitingCursor.remove());
         }
         long start = scheduler.nanoTime();
         for (int budget = maxResponses;
@@ -180,7 +188,8 @@ final class ProgressNotifier {
                 state.dueNanos = nowNanos + state.periodNanos;
             }
             if (announcing && stream.progressWatchers > 0) {
-                tasks.add(new Task(stream, Reason.COMPACTION));
+                state.compaction = new Task(stream, Reason.COMPACTION); // replaces one that is suspended
+                tasks.add(state.compaction);
             }
             if (due && stream.progressWatchers > 0 && state.periodic == null) {
                 state.periodic = new Task(stream, Reason.PERIOD);
@@ -198,7 +207,12 @@ final class ProgressNotifier {
             state.requestedAgain = true;
         } else {
             state.requested = new Task(stream, Reason.REQUEST);
-            run(state.requested);
+            if (state.requestedRevision <= synced.cursor()) {
+                run(state.requested);
+            } else {
+                awaitingCursor.add(state.requested);
+                scheduler.schedule();
+            }
         }
     }
 
@@ -226,6 +240,8 @@ final class ProgressNotifier {
         State state = task.stream.progress;
         if (task == state.periodic) {
             state.periodic = null;
+        } else if (task == state.compaction) {
+            state.compaction = null;
         } else if (task == state.requested) {
             state.requested = null;
             if (state.requestedAgain) {
@@ -240,6 +256,7 @@ final class ProgressNotifier {
         private final StreamState stream;
         private final Reason reason;
         private final long compactionRevision = announcedCompaction;
+        private final long minRevision;
         private boolean suspended;
         private boolean checkedFutureStarts;
 
@@ -254,6 +271,7 @@ final class ProgressNotifier {
         Task(StreamState stream, Reason reason) {
             this.stream = stream;
             this.reason = reason;
+            minRevision = stream.progress.requestedRevision;
             rewind();
         }
 
@@ -266,8 +284,8 @@ final class ProgressNotifier {
             }
             return switch (reason) {
                 case REQUEST -> serveRequest();
-                case PERIOD -> visitWatchers(true, this::notifyIfIdle);
-                case COMPACTION -> visitWatchers(false, this::notifyBeforeCompaction);
+                case PERIOD -> visitWatchers(this::canWrite, this::notifyIfIdle);
+                case COMPACTION -> visitWatchers(stream::isWritable, this::notifyBeforeCompaction);
             };
         }
 
@@ -276,7 +294,7 @@ final class ProgressNotifier {
                 return Outcome.SUSPENDED;
             }
             if (stream.futureWatchers > 0 && !checkedFutureStarts) {
-                if (visitWatchers(false, watcher -> watcher.startIfReached(synced.cursor())) == Outcome.MORE) {
+                if (visitWatchers(() -> true, watcher -> watcher.startIfReached(synced.cursor())) == Outcome.MORE) {
                     return Outcome.MORE;
                 }
                 checkedFutureStarts = true;
@@ -288,17 +306,17 @@ final class ProgressNotifier {
                 writer.broadcastProgress(stream, synced.cursor());
                 return Outcome.DONE;
             }
-            return visitWatchers(true, this::notifyIfSynced);
+            return visitWatchers(this::canWrite, this::notifyIfSynced);
         }
 
         /**
          * Events take priority; otherwise a client that requests progress faster than it reads would never get them.
          */
         private boolean canWrite() {
-            return stream.blockedWatchers == 0 && stream.sink.isWritable();
+            return stream.blockedWatchers == 0 && stream.isWritable();
         }
 
-        private Outcome visitWatchers(boolean needsWritable, Consumer<Watcher> visitor) {
+        private Outcome visitWatchers(BooleanSupplier canContinue, Consumer<Watcher> visitor) {
             int newCapacity = stream.watchers.capacity();
             if (capacity != newCapacity) {
                 // Resizing keeps each watcher at about the same relative position.
@@ -306,7 +324,7 @@ final class ProgressNotifier {
                 capacity = newCapacity;
             }
             for (int budget = maxResponses; budget > 0 && slot > 0; budget--) {
-                if (needsWritable && !canWrite()) {
+                if (!canContinue.getAsBoolean()) {
                     return Outcome.SUSPENDED;
                 }
                 Watcher watcher = stream.watchers.elementAt(--slot);
@@ -344,10 +362,7 @@ final class ProgressNotifier {
                     && watcher.resumesAtOrBelow(compactionRevision)
                     && (watcher.canReportProgress(synced.cursor()) || !watcher.hasFutureStart())) {
                 watcher.advanceTo(synced.cursor() + 1);
-                if (!writer.tryWritePosition(watcher)) {
-                    watcher.deferProgress();
-                    watchers.toVictim(watcher);
-                }
+                writer.writeProgress(watcher, watcher.nextRevision() - 1);
             }
         }
     }

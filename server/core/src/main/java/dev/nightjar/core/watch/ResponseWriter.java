@@ -5,6 +5,7 @@
 package dev.nightjar.core.watch;
 
 import dev.nightjar.common.fs.DiskReads;
+import dev.nightjar.core.mvcc.Change;
 import dev.nightjar.core.watch.catchup.ChunkedRevision;
 import dev.nightjar.core.watch.history.WatchHistory;
 import dev.nightjar.core.watch.match.Matches;
@@ -36,14 +37,17 @@ final class ResponseWriter {
         /** A previous value is not in the page cache. */
         NOT_CACHED,
         /** The watcher's next revision needs a chunked response. */
-        OVERSIZED
+        OVERSIZED,
+        /** Compaction has removed a previous value for a watcher that is catching up. */
+        COMPACTED
     }
 
     private final StreamRegistry streams;
     private final WatchHistory history;
     private final WatchLimits limits;
     private final WatchObserver observer;
-    private final Matches.BatchConfig batchConfig;
+    private final Matches.BatchConfig batched;
+    private final Matches.BatchConfig perRevision;
     private final List<StreamState> unflushed = new ArrayList<>();
 
     ResponseWriter(StreamRegistry streams, WatchHistory history, WatchLimits limits, WatchObserver observer) {
@@ -51,19 +55,9 @@ final class ResponseWriter {
         this.history = history;
         this.limits = limits;
         this.observer = observer;
-        batchConfig = new Matches.BatchConfig(
-                history.store(),
-                limits.stream().responseBytes(),
-                limits.revision().responseBytes());
-    }
-
-    /** Writes as many of a synced watcher's matches as its stream accepts. Never returns {@link Result#MORE}. */
-    Result writeAll(Watcher watcher, Matches matches) {
-        Result result;
-        do {
-            result = writeNext(watcher, matches, 0);
-        } while (result == Result.MORE);
-        return result;
+        long revisionBytes = limits.revision().responseBytes();
+        batched = new Matches.BatchConfig(history, limits.stream().responseBytes(), revisionBytes);
+        perRevision = new Matches.BatchConfig(history, 0, revisionBytes);
     }
 
     /**
@@ -74,10 +68,12 @@ final class ResponseWriter {
     Result writeNext(Watcher watcher, Matches matches, long scannedRevision) {
         try {
             int index = matches.firstAccepted(watcher.nextRevision(), watcher.options);
-            Result result = index < 0 ? Result.COMPLETE : writeBatch(watcher, matches, index, scannedRevision);
+            if (index >= 0) {
+                return writeBatch(watcher, matches, index, scannedRevision);
+            }
             long cutoff = matches.cutoffRevision();
-            if (result != Result.COMPLETE || cutoff == 0) {
-                return result;
+            if (cutoff == 0) {
+                return Result.COMPLETE;
             }
             boolean oversized = matches.isOversized() && watcher.nextRevision() <= cutoff;
             watcher.advanceTo(cutoff);
@@ -91,13 +87,14 @@ final class ResponseWriter {
     private Result writeBatch(Watcher watcher, Matches matches, int index, long scannedRevision) {
         long firstRevision = matches.revision(index);
         boolean catchingUp = scannedRevision != 0;
-        if (!watcher.stream.sink.isWritable()) {
+        if (!watcher.stream.isWritable()) {
             watcher.advanceTo(firstRevision);
             return Result.NOT_WRITABLE;
         }
+        Matches.BatchConfig config = catchingUp || watcher.stream.sink.allowsBatching() ? batched : perRevision;
         EventBatch batch;
         try {
-            batch = matches.batch(index, watcher.options, watcher.noPrevKvRevision(), batchConfig);
+            batch = matches.batch(index, watcher.options, watcher.noPrevKvRevision(), config);
         } catch (DiskReads.WouldBlockException e) {
             watcher.advanceTo(firstRevision);
             return Result.NOT_CACHED;
@@ -106,16 +103,53 @@ final class ResponseWriter {
             watcher.advanceTo(firstRevision);
             return Result.OVERSIZED;
         }
-        // A compaction since the pass ran may have removed previous values that the batch should contain.
-        if (catchingUp && watcher.options.prevKv() && history.mayLackPrevKv(firstRevision)) {
-            return Result.RETRY;
+        if (catchingUp && lacksPrevKv(watcher, batch)) {
+            return Result.COMPACTED;
         }
         long lastRevision = batch.lastRevision();
-        boolean hasMore = matches.firstAccepted(lastRevision + 1, watcher.options) >= 0;
-        boolean isFinal = !hasMore && matches.cutoffRevision() == 0;
-        writeEvents(watcher, batch, isFinal ? Math.max(lastRevision, scannedRevision) : lastRevision);
+        boolean hasMore = matches.nextRevision(lastRevision + 1, watcher.options) != Long.MAX_VALUE;
+        writeEvents(watcher, batch, hasMore ? lastRevision : Math.max(lastRevision, scannedRevision));
         watcher.onReported(lastRevision);
         return hasMore ? Result.MORE : Result.COMPLETE;
+    }
+
+    private boolean lacksPrevKv(Watcher watcher, EventBatch batch) {
+        for (int i = 0; watcher.options.prevKv() && i < batch.size(); i++) {
+            Change change = batch.change(i);
+            if (batch.prevKv(i) == null
+                    && change.revision() != watcher.noPrevKvRevision()
+                    && history.hasLostPrevious(change)) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /**
+     * Writes a queued response, or returns false if the matches are incomplete, too large, or need the disk. The caller has
+     * checked that the sink is writable.
+     */
+    boolean tryWriteQueued(SendQueue.Entry entry, Matches matches) {
+        Watcher watcher = entry.watcher();
+        if (matches.cutoffRevision() != 0) {
+            return false;
+        }
+        try {
+            int index = matches.firstAccepted(entry.revision(), watcher.options);
+            if (index >= 0) {
+                EventBatch batch = matches.batch(index, watcher.options, entry.noPrevKvRevision(), perRevision);
+                if (batch == null || shouldChunk(watcher, batch, false)) {
+                    return false;
+                }
+                writeEvents(watcher, batch, entry.revision());
+                watcher.onReported(entry.revision());
+            }
+        } catch (DiskReads.WouldBlockException e) {
+            return false;
+        } catch (RuntimeException | Error e) {
+            fail(watcher.stream, e);
+        }
+        return true;
     }
 
     /**
@@ -171,7 +205,7 @@ final class ResponseWriter {
 
     /** Notifies a watcher of its current position, or returns false if its stream is not writable. */
     boolean tryWritePosition(Watcher watcher) {
-        boolean writable = watcher.stream.sink.isWritable();
+        boolean writable = watcher.stream.isWritable();
         if (writable) {
             writeProgress(watcher, watcher.nextRevision() - 1);
         }

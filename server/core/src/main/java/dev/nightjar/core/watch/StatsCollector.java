@@ -32,6 +32,9 @@ import org.jspecify.annotations.Nullable;
 final class StatsCollector {
     static final int MAX_VISITS_PER_STEP = 1000;
 
+    /** The cost of reading a send queue. */
+    private static final int QUEUE_VISITS = 100;
+
     private enum Phase {
         LAGGING_WATCHERS,
         STREAMS,
@@ -95,6 +98,7 @@ final class StatsCollector {
         private final Map<Watcher, WatcherInfo> watcherInfos = new LinkedHashMap<>();
         private Phase phase = Phase.LAGGING_WATCHERS;
         private @Nullable StreamState currentStream;
+        private int visits;
         private int streamIndex;
         private int slot;
         private long streamCount;
@@ -109,7 +113,7 @@ final class StatsCollector {
 
         /** Returns whether the request is complete. */
         boolean step() {
-            for (int visits = 0; visits < MAX_VISITS_PER_STEP && phase != Phase.DONE; visits++) {
+            for (visits = 0; visits < MAX_VISITS_PER_STEP && phase != Phase.DONE; visits++) {
                 phase = switch (phase) {
                     case LAGGING_WATCHERS -> visitLagging();
                     case STREAMS -> visitStream();
@@ -131,17 +135,20 @@ final class StatsCollector {
                 return Phase.STREAMS;
             }
             if (watcher.state() != WatcherState.CLOSED) {
-                long lag = lag(watcher);
-                lags.add(lag);
-                victimCount += watcher.state() == WatcherState.VICTIM ? 1 : 0;
-                if (slowest.size() < limit) {
-                    slowest.add(new Candidate(watcher, lag));
-                } else if (limit > 0 && slowest.element().lag() < lag) {
-                    slowest.remove();
-                    slowest.add(new Candidate(watcher, lag));
-                }
+                addLagging(watcher, lag(watcher));
             }
             return Phase.LAGGING_WATCHERS;
+        }
+
+        private void addLagging(Watcher watcher, long lag) {
+            lags.add(lag);
+            victimCount += watcher.reportedState() == WatcherState.VICTIM ? 1 : 0;
+            if (slowest.size() < limit) {
+                slowest.add(new Candidate(watcher, lag));
+            } else if (limit > 0 && slowest.element().lag() < lag) {
+                slowest.remove();
+                slowest.add(new Candidate(watcher, lag));
+            }
         }
 
         private Phase visitStream() {
@@ -155,10 +162,16 @@ final class StatsCollector {
                 streamCount++;
                 watcherCount += stream.watchers.size();
                 queuedBytes += stream.sink.queuedBytes();
+                if (!stream.sendQueue.isEmpty()) {
+                    visits += QUEUE_VISITS;
+                    stream.queuedSyncedWatchers()
+                            .forEach((watcher, revision) ->
+                                    addLagging(watcher, Math.max(0, publishedRevision + 1 - revision)));
+                }
             }
             if (slowest.size() < limit && slot < stream.watchers.capacity()) {
                 Watcher watcher = stream.watchers.elementAt(slot++);
-                if (watcher != null && watcher.state() == WatcherState.SYNCED) {
+                if (watcher != null && watcher.reportedState() == WatcherState.SYNCED) {
                     slowest.add(new Candidate(watcher, lag(watcher)));
                 }
             } else {
@@ -184,7 +197,7 @@ final class StatsCollector {
             return new WatcherInfo(
                     streamInfos.computeIfAbsent(watcher.stream, StreamState::info),
                     resume,
-                    watcher.state(),
+                    watcher.reportedState(),
                     lag(watcher));
         }
 
@@ -194,6 +207,10 @@ final class StatsCollector {
 
         /** A synced watcher has everything up to the cursor, even if its own next revision is lower. */
         private long nextRevision(Watcher watcher) {
+            long queued = watcher.firstQueuedRevision();
+            if (queued != 0) {
+                return queued;
+            }
             long next = watcher.nextRevision();
             return watcher.state() == WatcherState.SYNCED ? Math.max(next, synced.cursor() + 1) : next;
         }

@@ -63,6 +63,7 @@ final class StreamRegistry {
         }
         stream.registryIndex = -1;
         stream.pending.clear();
+        stream.sendQueue.clear();
         stream.chunked.clear();
         victims.remove(stream);
         observer.streamClosed();

@@ -7,9 +7,14 @@ package dev.nightjar.core.watch;
 import dev.nightjar.core.range.KeyRangeSet;
 import dev.nightjar.core.watch.match.OpenHashTable;
 import dev.nightjar.core.watch.model.WatchLimits;
+import dev.nightjar.core.watch.model.WatcherState;
 import dev.nightjar.core.watch.stats.WatchStats.StreamInfo;
+import java.util.HashMap;
 import java.util.LinkedHashSet;
+import java.util.Map;
+import java.util.NavigableMap;
 import java.util.SequencedSet;
+import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -20,9 +25,10 @@ final class StreamState {
     final WatchSink sink;
     final WatcherTable watchers;
 
-    /** Synced watchers that have matches in the current dispatch round. */
-    final Watcher.Queue pending = new Watcher.Queue();
+    /** Synced watchers that have responses left in the current dispatch round, by the revision of the next one. */
+    final NavigableMap<Long, Watcher.Queue> pending = new TreeMap<>();
 
+    final SendQueue sendQueue;
     final Watcher.Queue victims = new Watcher.Queue();
     final ChunkedSender.State chunked = new ChunkedSender.State();
     final ProgressNotifier.State progress;
@@ -71,6 +77,7 @@ final class StreamState {
             WatchSink sink,
             @Nullable WatcherReservation reservation,
             WatchLimits.Stream limits,
+            WatcherMemory memory,
             long hashSeed,
             ProgressNotifier.State progress) {
         this.number = number;
@@ -79,6 +86,17 @@ final class StreamState {
         this.limits = limits;
         this.progress = progress;
         watchers = new WatcherTable(hashSeed);
+        sendQueue = new SendQueue(sink.allowsBatching() ? 0 : limits.queuedResponses(), memory);
+    }
+
+    /** Returns whether a response can be written now without overtaking a queued one. */
+    boolean isWritable() {
+        return sendQueue.isEmpty() && sink.isWritable();
+    }
+
+    /** Returns whether responses or victims wait for the sink. */
+    boolean hasBacklog() {
+        return !sendQueue.isEmpty() || !victims.isEmpty();
     }
 
     boolean isClosed() {
@@ -138,8 +156,19 @@ final class StreamState {
     }
 
     StreamInfo info() {
-        return new StreamInfo(
-                number, sink.client(), watchers.size(), laggingWatchers, sink.queuedBytes(), sink.isWritable());
+        int lagging = laggingWatchers + queuedSyncedWatchers().size();
+        return new StreamInfo(number, sink.client(), watchers.size(), lagging, sink.queuedBytes(), sink.isWritable());
+    }
+
+    /** Returns the synced watchers that have responses in the send queue, each with the revision of the first. */
+    Map<Watcher, Long> queuedSyncedWatchers() {
+        Map<Watcher, Long> queued = new HashMap<>();
+        for (SendQueue.Entry entry : sendQueue) {
+            if (entry.watcher().state() == WatcherState.SYNCED) {
+                queued.putIfAbsent(entry.watcher(), entry.revision());
+            }
+        }
+        return queued;
     }
 
     /** The watchers of a stream by ID. */

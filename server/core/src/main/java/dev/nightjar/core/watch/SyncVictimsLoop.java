@@ -7,16 +7,15 @@ package dev.nightjar.core.watch;
 import dev.nightjar.core.watch.history.WatchHistory;
 import dev.nightjar.core.watch.model.WatcherState;
 import dev.nightjar.core.watch.stats.WatchStats.StalledStream;
-import java.util.ArrayList;
-import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Queue;
 import java.util.concurrent.TimeUnit;
 
 /**
- * etcd's {@code syncVictimsLoop}: moves victims to the unsynced group once their stream is writable. etcd retries on a
- * timer; this loop is driven by the stream's writability. It also reports streams that stay blocked.
+ * etcd's {@code syncVictimsLoop}: once a stream is writable, writes its queued responses and then moves its victims to the
+ * unsynced group. etcd retries on a timer; this loop is driven by the stream's writability. It also reports streams that
+ * stay blocked.
  */
 final class SyncVictimsLoop {
     /** About as many responses as a stream accepts before it is full again. */
@@ -25,56 +24,69 @@ final class SyncVictimsLoop {
     /** A stream that is blocked for this long is reported as stalled. */
     static final long STALL_THRESHOLD_NANOS = TimeUnit.SECONDS.toNanos(30);
 
-    /** A chunked response keeps files open, so it is aborted when its stream is blocked for this long. */
-    private static final long CHUNK_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(60);
-
     private final VictimGroup victims;
     private final WatcherStateMachine watchers;
-    private final ChunkedSender chunkedSender;
+    private final ResponseWriter writer;
+    private final QueuedSender queuedSender;
     private final WatchHistory history;
+    private final ShardScheduler scheduler;
     private final WatchObserver observer;
     private int reportedStalls;
 
     SyncVictimsLoop(
             VictimGroup victims,
             WatcherStateMachine watchers,
-            ChunkedSender chunkedSender,
+            ResponseWriter writer,
+            QueuedSender queuedSender,
             WatchHistory history,
+            ShardScheduler scheduler,
             WatchObserver observer) {
         this.victims = victims;
         this.watchers = watchers;
-        this.chunkedSender = chunkedSender;
+        this.writer = writer;
+        this.queuedSender = queuedSender;
         this.history = history;
+        this.scheduler = scheduler;
         this.observer = observer;
     }
 
-    /** Moves a bounded number of victims, round-robin by stream, and returns whether more are ready. */
+    /** Serves a bounded part of the backlog, round-robin by stream, and returns whether more is ready. */
     boolean moveVictims() {
         Queue<StreamState> streams = victims.writableStreams();
+        long start = scheduler.nanoTime();
         int budget = MAX_VICTIMS_PER_STEP;
         while (budget > 0 && !streams.isEmpty()) {
             StreamState stream = streams.remove();
-            int moved = 0;
-            for (; moved < budget && !stream.victims.isEmpty() && stream.sink.isWritable(); moved++) {
+            for (; budget > 0 && QueuedSender.canSend(stream); budget--) {
+                queuedSender.sendNextRevision(stream);
+                if (scheduler.nanoTime() - start >= ShardScheduler.TIME_SLICE_NANOS) {
+                    budget = 0;
+                }
+            }
+            writer.flush(stream);
+            for (; budget > 0 && canMoveVictim(stream); budget--) {
                 Watcher watcher = Objects.requireNonNull(stream.victims.poll());
                 if (watcher.state() == WatcherState.VICTIM) {
                     watchers.toUnsynced(watcher);
                 }
             }
-            stream.resumingVictims = moved == budget && !stream.victims.isEmpty();
+            stream.resumingVictims = QueuedSender.canSend(stream) || canMoveVictim(stream);
             if (stream.resumingVictims) {
                 streams.add(stream);
             }
-            budget -= 1 + moved;
+            budget--;
         }
         return !streams.isEmpty();
     }
 
-    /** Reports stalled streams to the observer and aborts their chunked responses after a timeout. */
+    private static boolean canMoveVictim(StreamState stream) {
+        return !stream.victims.isEmpty() && stream.isWritable();
+    }
+
+    /** Reports stalled streams to the observer. */
     void checkStalledStreams(long nowNanos) {
         int stalls = 0;
         StalledStream longest = null;
-        List<StreamState> timedOut = new ArrayList<>();
         for (var entries = victims.blockedSince().entrySet().iterator(); entries.hasNext(); ) {
             Map.Entry<StreamState, Long> entry = entries.next();
             StreamState stream = entry.getKey();
@@ -82,16 +94,13 @@ final class SyncVictimsLoop {
             if (nowNanos - sinceNanos < STALL_THRESHOLD_NANOS) {
                 break;
             }
-            Watcher waiting = stream.chunked.watcher != null ? stream.chunked.watcher : stream.victims.peekOpen();
-            if (waiting == null) {
+            long waitingRevision = waitingRevision(stream);
+            if (waitingRevision == 0) {
                 entries.remove();
             } else if (!stream.sink.isWritable()) {
                 stalls++;
-                if (nowNanos - sinceNanos >= CHUNK_TIMEOUT_NANOS) {
-                    timedOut.add(stream);
-                }
                 if (longest == null) {
-                    long lag = history.publishedRevision() + 1 - waiting.nextRevision();
+                    long lag = history.publishedRevision() + 1 - waitingRevision;
                     longest = new StalledStream(stream.info(), lag, sinceNanos, nowNanos);
                 }
             }
@@ -100,6 +109,15 @@ final class SyncVictimsLoop {
             observer.streamsStalled(stalls - reportedStalls, longest);
             reportedStalls = stalls;
         }
-        timedOut.forEach(chunkedSender::abort);
+    }
+
+    /** Returns the revision of the stream's next response, or 0 if none is waiting. */
+    private static long waitingRevision(StreamState stream) {
+        SendQueue.Entry head = stream.sendQueue.peek();
+        if (head != null) {
+            return head.revision();
+        }
+        Watcher waiting = stream.chunked.watcher != null ? stream.chunked.watcher : stream.victims.peekOpen();
+        return waiting == null ? 0 : waiting.nextRevision();
     }
 }

@@ -229,7 +229,7 @@ final class UnsyncedGroup {
             polled += watcher.range().keys().size();
             if (eligible.test(watcher)) {
                 if (scan == null) {
-                    scan = new HistoryScan<>(history, limits, hashSeed, watcher.nextRevision(), mode);
+                    scan = new HistoryScan<>(history, limits, hashSeed, watcher.nextRevision(), Long.MAX_VALUE, mode);
                     end = Math.min(end, reachOf(watcher.nextRevision(), inline));
                 }
                 join(scan, watcher);
@@ -243,13 +243,8 @@ final class UnsyncedGroup {
 
     /** Returns the revision from which watchers no longer join a scan that starts at {@code fromRevision}. */
     private long reachOf(long fromRevision, boolean inline) {
-        long reach = fromRevision
+        return fromRevision
                 + (inline ? limits.dispatch().changes() : limits.catchUp().changes());
-        // A retained history lacks previous values, so watchers that can be served from memory must not join a scan of
-        // one.
-        return history.mayLackPrevKv(fromRevision)
-                ? Math.min(reach, history.recent().oldestRevision())
-                : reach;
     }
 
     private static void join(CatchUpPass<Watcher> pass, Watcher watcher) {

@@ -6,14 +6,16 @@ package dev.nightjar.core.watch;
 
 import java.util.ArrayDeque;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.Queue;
 import java.util.SequencedMap;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongConsumer;
 
 /**
- * The watchers that have pending events on a stream that is not writable. Backpressure applies per stream, so the
- * watchers are queued on their stream, and this class tracks the streams.
+ * The victims and the queued responses, which wait for a stream that is not writable. Backpressure applies per stream, so
+ * they are queued on their stream, and this class tracks the streams.
  */
 final class VictimGroup {
     private static final long STALL_CHECK_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(10);
@@ -21,8 +23,11 @@ final class VictimGroup {
     private final ShardScheduler scheduler;
     private final LongConsumer stallCheck;
 
-    /** Streams that are writable again and still have victims. */
+    /** Streams that are writable again and still have a backlog. */
     private final ArrayDeque<StreamState> writable = new ArrayDeque<>();
+
+    /** Streams whose send queue is not empty. */
+    private final Set<StreamState> queued = new LinkedHashSet<>();
 
     /** When each blocked stream last accepted data, oldest first. The stall check removes entries that are obsolete. */
     private final SequencedMap<StreamState, Long> blockedSince = new LinkedHashMap<>();
@@ -36,15 +41,34 @@ final class VictimGroup {
     }
 
     void add(Watcher watcher) {
-        if (watcher.stream.victims.isEmpty()) {
+        if (!watcher.stream.hasBacklog()) {
             restartStallTimer(watcher.stream);
         }
         watcher.stream.victims.add(watcher);
     }
 
-    /** Queues a stream's victims for the {@link SyncVictimsLoop}. */
+    /** Tracks a stream whose send queue has got its first entry. */
+    void addQueued(StreamState stream) {
+        queued.add(stream);
+        if (stream.victims.isEmpty()) {
+            restartStallTimer(stream);
+        }
+        if (stream.sink.isWritable()) {
+            addWritable(stream); // the response waits for the store, not for the client
+        }
+    }
+
+    void removeQueued(StreamState stream) {
+        queued.remove(stream);
+    }
+
+    Set<StreamState> queuedStreams() {
+        return queued;
+    }
+
+    /** Queues a stream's backlog for the {@link SyncVictimsLoop}. */
     void addWritable(StreamState stream) {
-        if (!stream.resumingVictims && !stream.victims.isEmpty()) {
+        if (!stream.resumingVictims && stream.hasBacklog()) {
             stream.resumingVictims = true;
             restartStallTimer(stream);
             writable.add(stream);
@@ -68,6 +92,7 @@ final class VictimGroup {
 
     void remove(StreamState stream) {
         stream.victims.clear();
+        queued.remove(stream);
         blockedSince.remove(stream);
     }
 

@@ -5,12 +5,14 @@
 package dev.nightjar.core.watch;
 
 import dev.nightjar.core.mvcc.ChangeHistory;
+import dev.nightjar.core.mvcc.Retention;
 import dev.nightjar.core.watch.history.WatchHistory;
 import dev.nightjar.core.watch.model.WatchLimits;
 import dev.nightjar.core.watch.stats.ClientInfo;
 import dev.nightjar.core.watch.stats.WatchStats;
 import java.lang.invoke.VarHandle;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
@@ -24,6 +26,9 @@ import org.jspecify.annotations.Nullable;
  * connections on the event loop are never starved.
  */
 public final class WatchShard {
+    /** How often lagging watchers are visited to find the retained history that they have passed. */
+    static final long RETENTION_CHECK_NANOS = TimeUnit.SECONDS.toNanos(1);
+
     private final ShardScheduler scheduler;
     private final WatchHistory history;
     private final WatcherReservation.Context reservations;
@@ -40,9 +45,14 @@ public final class WatchShard {
     private final SyncWatchersLoop syncWatchers;
     private final SyncVictimsLoop syncVictims;
     private final ChunkedSender chunkedSender;
+    private final QueuedSender queuedSender;
     private final ProgressNotifier progress;
     private final StatsCollector stats;
     private final ShardScheduler.Wakeup historyRelease;
+    private long nextRetentionCheckNanos;
+
+    /** The cursor after the last complete dispatch round. */
+    private long dispatchedRevision;
 
     /** The highest revision announced for compaction. Written by the apply thread. */
     private final AtomicLong compactionRevision = new AtomicLong(-1);
@@ -64,6 +74,7 @@ public final class WatchShard {
         hashSeed = environment.random().nextLong();
         scheduler = new ShardScheduler(environment, this::step, this::flush);
         historyRelease = scheduler.newWakeup();
+        nextRetentionCheckNanos = scheduler.nanoTime();
 
         synced = new SyncedGroup(hashSeed);
         UnsyncedGroup unsynced = new UnsyncedGroup(history, limits, hashSeed);
@@ -77,9 +88,10 @@ public final class WatchShard {
         syncWatchers = new SyncWatchersLoop(unsynced, watchers, writer, history, scheduler, limits, observer);
         chunkedSender = new ChunkedSender(
                 unsynced, victims, watchers, writer, history, scheduler, limits.revision(), this::onWritable);
-        syncVictims = new SyncVictimsLoop(victims, watchers, chunkedSender, history, observer);
-        progress = new ProgressNotifier(
-                synced, watchers, streams, notifier, writer, scheduler, limits, environment.random());
+        queuedSender = new QueuedSender(
+                watchers, writer, chunkedSender, history, scheduler, limits, hashSeed, this::onWritable);
+        syncVictims = new SyncVictimsLoop(victims, watchers, writer, queuedSender, history, scheduler, observer);
+        progress = new ProgressNotifier(synced, streams, notifier, writer, scheduler, limits, environment.random());
         stats = new StatsCollector(synced, watchers, streams, environment.eventLoop());
     }
 
@@ -112,7 +124,13 @@ public final class WatchShard {
             throw new IllegalStateException("shard is closed");
         }
         StreamState stream = new StreamState(
-                streamNumbers.getAsLong(), sink, reservation, limits.stream(), hashSeed, progress.newStream());
+                streamNumbers.getAsLong(),
+                sink,
+                reservation,
+                limits.stream(),
+                reservations.memory(),
+                hashSeed,
+                progress.newStream());
         streams.add(stream);
         return new WatchStream(stream, watchers, streams, notifier, progress, history, this::onWritable);
     }
@@ -135,6 +153,21 @@ public final class WatchShard {
         history.removePinned(pinned);
     }
 
+    /** Returns what the history that is retained for lagging watchers keeps from being reclaimed. Thread-safe. */
+    public Retention retention() {
+        return new Retention(0, history.retainedBytes());
+    }
+
+    /** Gives up the older half of the {@link #retention}. Watchers that need it are canceled when their client reads. */
+    public void evictRetainedHistory() {
+        history.evictOldest();
+    }
+
+    /** Gives up all retained history. */
+    public void dropRetainedHistory() {
+        history.releaseBelow(Long.MAX_VALUE);
+    }
+
     /** Cancels every watcher as if its history had been compacted. For fault injection. */
     public void cancelAllAsCompacted() {
         for (Watcher watcher : streams.allWatchers()) {
@@ -152,7 +185,7 @@ public final class WatchShard {
         while (streams.reapClosed(watchers::release)) {
             // The event loop is shutting down, so there is no other work to yield to.
         }
-        history.releaseAll();
+        dropRetainedHistory();
     }
 
     /** Called by the apply thread after it has published revisions. */
@@ -170,7 +203,7 @@ public final class WatchShard {
         compactionRevision.accumulateAndGet(revision, Math::max);
         VarHandle.fullFence();
         if (watchers.isActive()) {
-            history.retain(scheduler.nanoTime());
+            history.retain(revision);
             scheduler.schedule();
         }
     }
@@ -200,31 +233,33 @@ public final class WatchShard {
         }
         boolean more = notifier.notifyWatchers();
         more |= syncVictims.moveVictims();
+        more |= queuedSender.readQueued();
         more |= syncWatchers.syncWatchers();
         more |= chunkedSender.sendChunks();
         more |= progress.sendProgress(compaction);
         more |= streams.reapClosed(watchers::release);
-        updateNeededRevision();
-        releaseRetainedHistory();
-        return more;
-    }
-
-    private void updateNeededRevision() {
-        if (watchers.hasLagging()) {
-            neededRevision = 0;
-        } else if (notifier.isIdle()) {
-            neededRevision = synced.cursor() + 1;
+        if (notifier.isIdle()) {
+            dispatchedRevision = synced.cursor();
         }
+        neededRevision = watchers.hasLagging() ? 0 : dispatchedRevision + 1;
+        if (history.hasRetained()) {
+            releaseRetainedHistory();
+        }
+        return more;
     }
 
     private void releaseRetainedHistory() {
         // Without watchers the cursor stands still, and nothing is needed.
-        boolean active = watchers.isActive();
-        boolean lagging = active && (watchers.hasLagging() || !notifier.isIdle());
-        long delayNanos =
-                history.releasePassed(active ? synced.cursor() : Long.MAX_VALUE, lagging, scheduler.nanoTime());
-        if (delayNanos > 0) {
-            historyRelease.scheduleIn(delayNanos);
+        history.releaseBelow(neededRevision());
+        if (watchers.hasLagging()) {
+            long now = scheduler.nanoTime();
+            if (now - nextRetentionCheckNanos >= 0) {
+                nextRetentionCheckNanos = now + RETENTION_CHECK_NANOS;
+                history.releaseBelow(Math.min(dispatchedRevision + 1, watchers.oldestNeededRevision()));
+            }
+            if (history.hasRetained()) {
+                historyRelease.scheduleIn(nextRetentionCheckNanos - now);
+            }
         }
     }
 

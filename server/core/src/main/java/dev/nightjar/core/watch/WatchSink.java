@@ -6,7 +6,6 @@ package dev.nightjar.core.watch;
 
 import dev.nightjar.core.watch.model.EventBatch;
 import dev.nightjar.core.watch.stats.ClientInfo;
-import java.io.Serial;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -25,6 +24,14 @@ public interface WatchSink {
      * {@link WatchStream#onWritable()} when that changes.
      */
     boolean isWritable();
+
+    /**
+     * Returns whether a synced watcher may get several revisions in one response. Such a stream has no send queue, and no
+     * order across its watchers. The result must not change.
+     */
+    default boolean allowsBatching() {
+        return false;
+    }
 
     /** Returns whether memory is short, so that any response larger than one chunk should be chunked. */
     default boolean prefersChunks() {
@@ -115,20 +122,6 @@ public interface WatchSink {
         return ClientInfo.INTERNAL;
     }
 
-    /**
-     * Ends the call with an error, because history could not be read or this sink threw. The stream is already closed.
-     *
-     * @param cause a {@link StalledClientException} if the client is at fault
-     */
+    /** Ends the call with an error, because history could not be read or this sink threw. The stream is already closed. */
     void fail(Throwable cause);
-
-    /** The client did not read a chunk within a minute. */
-    public static final class StalledClientException extends RuntimeException {
-        @Serial
-        private static final long serialVersionUID = 1L;
-
-        StalledClientException() {
-            super("etcdserver: a part of a long response was not read within a minute");
-        }
-    }
 }

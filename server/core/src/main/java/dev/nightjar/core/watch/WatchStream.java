@@ -52,6 +52,7 @@ public final class WatchStream {
 
     /** Creates a watcher. Unless the stream is evicted, sends one {@code created} response, which may reject it. */
     public void create(WatchCreate request) {
+        notifier.expedite(stream);
         if (isClosed()) {
             return;
         }
@@ -81,6 +82,7 @@ public final class WatchStream {
 
     /** Cancels a watcher. As in etcd, an unknown ID gets no response. */
     public void cancel(long watchId) {
+        notifier.expedite(stream);
         if (isClosed()) {
             return;
         }
@@ -100,7 +102,7 @@ public final class WatchStream {
      */
     public void requestProgress() {
         if (!isClosed() && stream.watchers.size() > 0) {
-            progress.request(stream);
+            progress.request(stream, history.publishedRevision());
         }
     }
 
@@ -112,6 +114,10 @@ public final class WatchStream {
         Watcher watcher = stream.watchers.get(watchId);
         if (watcher == null) {
             return 0;
+        }
+        long queued = watcher.firstQueuedRevision();
+        if (queued != 0) {
+            return queued - 1;
         }
         boolean atCursor = watcher.state() == WatcherState.SYNCED && stream.pending.isEmpty();
         return Math.max(watcher.nextRevision() - 1, atCursor ? notifier.cursor() : 0);

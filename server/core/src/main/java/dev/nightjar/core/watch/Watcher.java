@@ -43,7 +43,8 @@ final class Watcher extends WatchedRange.Member<Watcher> {
     final WatchOptions options;
     private long nextRevision;
     private WatcherState state = WatcherState.CLOSED;
-    private int flags = IDLE;
+    private short flags = IDLE;
+    private short queuedResponses;
     private @Nullable Watcher nextInQueue;
 
     Watcher(StreamState stream, long id, KeyRangeSet keys, WatchOptions options, long nextRevision) {
@@ -64,18 +65,40 @@ final class Watcher extends WatchedRange.Member<Watcher> {
         return state;
     }
 
+    /** Returns the state for metrics and stats, in which a synced watcher with queued responses counts as a victim. */
+    WatcherState reportedState() {
+        return state == WatcherState.SYNCED && queuedResponses > 0 ? WatcherState.VICTIM : state;
+    }
+
+    /** For {@link WatcherStateMachine} only. */
+    void addQueuedResponses(int delta) {
+        queuedResponses = (short) (queuedResponses + delta);
+    }
+
+    /** Returns the revision of the watcher's first response in the send queue, or 0 if there is none. */
+    long firstQueuedRevision() {
+        if (queuedResponses > 0) {
+            for (SendQueue.Entry entry : stream.sendQueue) {
+                if (entry.watcher() == this) {
+                    return entry.revision();
+                }
+            }
+        }
+        return 0;
+    }
+
     boolean isNew() {
         return !has(REGISTERED);
     }
 
     /** For {@link WatcherStateMachine} only. */
     void setState(WatcherState state) {
-        flags |= REGISTERED;
+        set(REGISTERED, true);
         this.state = state;
     }
 
     /**
-     * Returns the lowest revision that the client may lack; etcd's {@code minRev}. For an idle synced watcher it trails
+     * Returns the lowest revision that has been neither written nor queued; etcd's {@code minRev}. For an idle synced watcher it trails
      * the cursor.
      */
     long nextRevision() {
@@ -86,7 +109,8 @@ final class Watcher extends WatchedRange.Member<Watcher> {
     void advanceTo(long revision) {
         if (revision > nextRevision) {
             nextRevision = revision;
-            flags = (flags & ~STARTS_AT_COMPACTION) | UNREPORTED;
+            set(STARTS_AT_COMPACTION, false);
+            set(UNREPORTED, true);
             setFutureStart(false);
         }
     }
@@ -94,7 +118,7 @@ final class Watcher extends WatchedRange.Member<Watcher> {
     /** Records a response from which the client will resume after {@code revision}. */
     void onReported(long revision) {
         advanceTo(revision + 1);
-        set(UNREPORTED, false);
+        set(UNREPORTED, nextRevision > revision + 1);
     }
 
     void onEventsSent() {
@@ -102,7 +126,7 @@ final class Watcher extends WatchedRange.Member<Watcher> {
     }
 
     void onSynced() {
-        flags &= ~(PROGRESS_DEFERRED | DENSE);
+        set(PROGRESS_DEFERRED | DENSE, false);
         if (!hasFutureStart()) {
             stream.maxSyncedRevision = Math.max(stream.maxSyncedRevision, nextRevision - 1);
         }
@@ -186,7 +210,7 @@ final class Watcher extends WatchedRange.Member<Watcher> {
     /** Returns whether the flag changed. */
     private boolean set(int flag, boolean value) {
         int before = flags;
-        flags = value ? flags | flag : flags & ~flag;
+        flags = (short) (value ? flags | flag : flags & ~flag);
         return flags != before;
     }
 

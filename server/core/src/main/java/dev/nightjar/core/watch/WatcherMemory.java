@@ -12,6 +12,7 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.NavigableSet;
 import java.util.TreeSet;
+import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -40,6 +41,15 @@ final class WatcherMemory {
 
     private static final int OVERDRAFT_DIVISOR = 16;
 
+    /** The heap of an entry of a {@link SendQueue}. */
+    private static final int QUEUE_ENTRY_BYTES = 40;
+
+    /** Send queues may take this fraction (1/n) of the limit, in addition to it. */
+    private static final int QUEUE_DIVISOR = 8;
+
+    /** A little more than etcd queues for a stream. Longer queues get only half of the memory for queues. */
+    private static final int SHORT_QUEUE_ENTRIES = 144;
+
     private static final Comparator<Holder> BY_SIZE =
             (a, b) -> a.bytes == b.bytes ? Long.compare(b.number, a.number) : Long.compare(a.bytes, b.bytes);
 
@@ -48,6 +58,8 @@ final class WatcherMemory {
     private final int watcherBytes;
     private final Group root = new Group(null, this);
     private final Map<Object, Group> groups = new HashMap<>();
+
+    private final AtomicLong queueEntries = new AtomicLong();
 
     /** Unlike the tree, this includes evicted streams. */
     @GuardedBy("this")
@@ -105,6 +117,16 @@ final class WatcherMemory {
 
     synchronized void release(Account account, KeyRangeSet keys) {
         charge(account, -chargedBytes(keys));
+    }
+
+    /** Takes the memory for one more entry of a send queue of the given size, if there is any. */
+    boolean tryAcquireQueueEntry(int queueSize) {
+        long maxEntries = limitBytes / QUEUE_DIVISOR / QUEUE_ENTRY_BYTES / (queueSize < SHORT_QUEUE_ENTRIES ? 1 : 2);
+        return queueEntries.getAndUpdate(entries -> entries < maxEntries ? entries + 1 : entries) < maxEntries;
+    }
+
+    void releaseQueueEntries(int entries) {
+        queueEntries.addAndGet(-entries);
     }
 
     @GuardedBy("this")

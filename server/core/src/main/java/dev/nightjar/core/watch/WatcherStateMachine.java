@@ -7,6 +7,7 @@ package dev.nightjar.core.watch;
 import dev.nightjar.core.watch.history.WatchHistory;
 import dev.nightjar.core.watch.model.WatcherState;
 import java.lang.invoke.VarHandle;
+import java.util.Objects;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -18,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  *   From       To         When                                                   Method
  *   (new)      SYNCED     it starts above the cursor                             register
  *   (new)      UNSYNCED   it starts at or below the cursor                       register
- *   SYNCED     VICTIM     its stream is not writable                             toVictim
+ *   SYNCED     VICTIM     its stream is not writable, and the send queue is full toVictim
  *   SYNCED     UNSYNCED   a revision was too large for the dispatch round        toUnsynced, toChunked
  *   SYNCED     UNSYNCED   a previous value has to be read from disk              toCold
  *   UNSYNCED   SYNCED     it has caught up with the cursor                       advance, prepareCatchUp
@@ -31,9 +32,12 @@ import org.jspecify.annotations.Nullable;
  * </pre>
  *
  * <p>Unlike in etcd, a victim holds no events. It only remembers its next revision and reads the shared history again,
- * so a slow client costs constant memory.
+ * so a slow client costs constant memory. A synced watcher changes its state only if the {@link SendQueue} cannot take
+ * the response.
  */
 final class WatcherStateMachine {
+    private static final int MAX_VISITS = 10_000;
+
     private final SyncedGroup synced;
     private final UnsyncedGroup unsynced;
     private final VictimGroup victims;
@@ -54,7 +58,7 @@ final class WatcherStateMachine {
 
     private @Nullable Watcher laggingIterator;
 
-    /** @param onUnblocked called when a stream no longer has {@linkplain Watcher#setBlocked blocked} watchers */
+    /** @param onUnblocked called when a stream no longer has {@linkplain Watcher#setBlocked blocked} watchers, or its send queue has drained */
     WatcherStateMachine(
             SyncedGroup synced,
             UnsyncedGroup unsynced,
@@ -126,6 +130,37 @@ final class WatcherStateMachine {
         victims.add(watcher);
     }
 
+    /** Moves a synced watcher past its next revision by queuing the response. Returns false if the queue is full. */
+    boolean tryEnqueue(Watcher watcher) {
+        boolean first = watcher.stream.sendQueue.isEmpty();
+        if (!watcher.stream.sendQueue.offer(watcher)) {
+            return false;
+        }
+        watcher.advanceTo(watcher.nextRevision() + 1);
+        addQueuedResponses(watcher, 1);
+        if (first) {
+            victims.addQueued(watcher.stream);
+        }
+        return true;
+    }
+
+    /** Removes the head of an open stream's send queue, which has been written or is no longer needed. */
+    void dequeue(StreamState stream) {
+        addQueuedResponses(stream.sendQueue.remove(!stream.victims.isEmpty()).watcher(), -1);
+        if (stream.sendQueue.isEmpty()) {
+            victims.removeQueued(stream);
+            onUnblocked.accept(stream);
+        }
+    }
+
+    private void addQueuedResponses(Watcher watcher, int delta) {
+        WatcherState before = watcher.reportedState();
+        watcher.addQueuedResponses(delta);
+        if (watcher.reportedState() != before) {
+            observer.watcherStateChanged(before, watcher.reportedState());
+        }
+    }
+
     /**
      * Records that an unsynced watcher has received everything below a revision. It becomes synced or waits for another
      * pass.
@@ -153,12 +188,11 @@ final class WatcherStateMachine {
         if (watcher.state() != WatcherState.UNSYNCED) {
             return false;
         }
-        long next = watcher.nextRevision();
-        if (!watcher.stream.sink.isWritable()) {
+        if (!watcher.stream.isWritable()) {
             toVictim(watcher);
         } else if (synced.canJoin(watcher)) {
             toSynced(watcher);
-        } else if ((watcher.options.prevKv() && history.mayLackPrevKv(next)) || history.isLost(next)) {
+        } else if (history.isLost(watcher.nextRevision())) {
             cancelCompacted(watcher, history.compactedRevision());
         } else {
             return true;
@@ -212,8 +246,9 @@ final class WatcherStateMachine {
             }
             firstLagging = Watcher.unlink(firstLagging, watcher);
         }
-        observer.watcherStateChanged(from, to);
+        WatcherState reported = watcher.reportedState();
         watcher.setState(to);
+        observer.watcherStateChanged(reported, watcher.reportedState());
     }
 
     private static boolean isLegal(Watcher watcher, WatcherState to) {
@@ -251,8 +286,36 @@ final class WatcherStateMachine {
         return active;
     }
 
+    /** Returns whether revisions at or below the cursor are still needed. */
     boolean hasLagging() {
-        return firstLagging != null;
+        return firstLagging != null || !victims.queuedStreams().isEmpty();
+    }
+
+    /**
+     * Returns the lowest revision that lagging watchers and send queues need and that can still be read, or 0 if they are
+     * too many to visit.
+     */
+    long oldestNeededRevision() {
+        long oldest = Long.MAX_VALUE;
+        int visits = 0;
+        for (Watcher watcher = firstLagging; watcher != null; watcher = watcher.next()) {
+            oldest = minReadable(oldest, watcher.nextRevision());
+            if (++visits > MAX_VISITS) {
+                return 0;
+            }
+        }
+        for (StreamState stream : victims.queuedStreams()) {
+            oldest = minReadable(
+                    oldest, Objects.requireNonNull(stream.sendQueue.peek()).revision());
+            if (++visits > MAX_VISITS) {
+                return 0;
+            }
+        }
+        return oldest;
+    }
+
+    private long minReadable(long oldest, long revision) {
+        return revision < oldest && !history.isLost(revision) ? revision : oldest;
     }
 
     /**

@@ -9,7 +9,8 @@
  * <pre>
  *   etcd                    here                                 difference
  *   watchableStore          WatchableStore, WatchShard           the apply thread never touches a watcher
- *   watchStream, watcher    WatchStream, StreamState, Watcher    the sink replaces the response channel
+ *   watchStream, watcher    WatchStream, StreamState, Watcher    the sink encodes each response at once
+ *   watchStream.ch          SendQueue, QueuedSender              holds revisions instead of events
  *   synced, unsynced        SyncedGroup, UnsyncedGroup           synced with the shard's cursor, not with the store
  *   victims                 VictimGroup                          a victim holds no events and resumes as unsynced
  *   notify                  EventNotifier                        runs after the write, for several revisions at once

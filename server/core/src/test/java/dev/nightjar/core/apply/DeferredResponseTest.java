@@ -34,6 +34,7 @@ import dev.nightjar.core.mvcc.RangeCursor;
 import dev.nightjar.core.mvcc.RangeQuery;
 import dev.nightjar.core.mvcc.ReadView;
 import dev.nightjar.core.mvcc.ResponseBudget;
+import dev.nightjar.core.mvcc.Retention;
 import dev.nightjar.core.mvcc.RevisionCompactedException;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -153,9 +154,9 @@ final class DeferredResponseTest {
     void unfinished_read_reports_that_it_blocks_compaction() {
         Result.Deferred result = (Result.Deferred) state.apply(CommandType.DELETE_RANGE, deleteAll());
         try (ChunkedRead read = result.response().measure(state.budget)) {
-            assertThat(read.blocksCompaction()).isFalse();
+            assertThat(read.retention()).isEqualTo(Retention.NONE);
             overwriteAndCompact();
-            assertThat(read.blocksCompaction()).isTrue();
+            assertThat(read.retention()).isNotEqualTo(Retention.NONE);
         }
         assertThat(compact()).isTrue();
     }

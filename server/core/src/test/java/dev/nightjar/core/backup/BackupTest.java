@@ -31,6 +31,7 @@ import dev.nightjar.core.lease.LeaseTable;
 import dev.nightjar.core.mvcc.Change;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.RangeQuery;
+import dev.nightjar.core.mvcc.Retention;
 import dev.nightjar.core.mvcc.WriteTxn;
 import dev.nightjar.core.storage.FaultyFileSystem;
 import dev.nightjar.core.storage.log.SegmentLog;
@@ -235,7 +236,7 @@ class BackupTest {
                 writeAndCompact(random, 10);
                 file.limit(file.capacity());
             }
-            assertThat(openBackup.blocksCompaction()).isTrue();
+            assertThat(openBackup.retention()).isNotEqualTo(Retention.NONE);
             backup = MemorySegment.ofArray(file.array());
         }
         while (store.compaction().compactIndexStep(Long.MAX_VALUE)) {

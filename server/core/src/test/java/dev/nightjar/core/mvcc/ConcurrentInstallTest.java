@@ -170,7 +170,7 @@ class ConcurrentInstallTest {
         leader.compact(leader.currentRevision());
         commit(leader);
         install();
-        assertThat(scanning.blocksCompaction()).isTrue();
+        assertThat(scanning.retention()).isNotEqualTo(Retention.NONE);
         assertThat(copy(buffering, 10_000)).isEqualTo(expected);
         assertThat(copy(scanning, 10_000)).isEqualTo(expected);
     }

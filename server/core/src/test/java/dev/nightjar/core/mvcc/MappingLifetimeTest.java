@@ -133,10 +133,10 @@ class MappingLifetimeTest {
         write(store);
         store.rollSegment();
         try (RangeCursor cursor = store.cursor(all(), ResponseBudget.UNLIMITED)) {
-            assertThat(cursor.blocksCompaction()).isFalse();
+            assertThat(cursor.retention()).isEqualTo(Retention.NONE);
             compactAndMerge(store); // up to the cursor's revision, not past it
 
-            assertThat(cursor.blocksCompaction()).isTrue();
+            assertThat(cursor.retention()).isNotEqualTo(Retention.NONE);
             assertThat(store.deletedBytes()).isPositive();
             assertCopies(cursor);
             assertFreesFiles(cursor::close);

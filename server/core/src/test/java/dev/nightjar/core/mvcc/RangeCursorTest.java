@@ -190,7 +190,6 @@ class RangeCursorTest {
             List<KeyValue> expected = keyValues(store.range(all()).kvs(), false);
             try (RangeCursor cursor = store.cursor(all(), budget)) {
                 assertThat(drain(cursor, () -> overwriteAndCompact(store))).isEqualTo(expected);
-                assertThat(cursor.blocksCompaction()).isTrue();
             }
             assertThat(compactAll(store)).isEqualTo(store.compactedRevision());
             assertSame(store, all());
@@ -213,7 +212,7 @@ class RangeCursorTest {
         commit(store);
         compactAll(store);
         try {
-            for (int i = 0; i < 20 && store.compaction().mergeStep(false); i++) {}
+            for (int i = 0; i < 20 && store.compaction().mergeStep(true); i++) {}
         } catch (IOException e) {
             throw new AssertionError(e);
         }
@@ -230,9 +229,7 @@ class RangeCursorTest {
                 List<KeyValue> expected = keyValues(store.range(query).kvs(), false);
                 try (RangeCursor cursor = store.cursor(query, budget)) {
                     assertThat(drain(cursor, () -> overwriteAndCompact(store))).isEqualTo(expected);
-                    assertThat(cursor.blocksCompaction())
-                            .as("holds deleted files")
-                            .isTrue();
+                    assertThat(cursor.retention()).as("holds deleted files").isNotEqualTo(Retention.NONE);
                     assertThat(store.compaction().indexCompactedRevision()).isEqualTo(store.compactedRevision());
                 }
             }
@@ -339,10 +336,10 @@ class RangeCursorTest {
             commit(store);
             cursor.copy(ByteBuffer.allocateDirect(1000));
             assertThat(compactAll(store)).isLessThan(store.compactedRevision());
-            assertThat(cursor.blocksCompaction()).isTrue();
+            assertThat(cursor.retention()).isNotEqualTo(Retention.NONE);
             cursor.close();
             cursor.close();
-            assertThat(cursor.blocksCompaction()).isFalse();
+            assertThat(cursor.retention()).isEqualTo(Retention.NONE);
             assertThat(compactAll(store)).isEqualTo(store.compactedRevision());
         }
     }

@@ -53,6 +53,14 @@ class CheckedSink implements WatchSink {
     long chunkPreferences;
 
     private boolean lowMemory;
+    private boolean batching;
+    private boolean staysSynced;
+
+    /** The watches that were created above the published revision. */
+    private final Set<CheckedWatch> createdSynced = new HashSet<>();
+
+    /** The revision of the latest response to one of them. */
+    private long streamRevision;
 
     CheckedSink(MemoryStore store) {
         this.store = store;
@@ -78,6 +86,17 @@ class CheckedSink implements WatchSink {
         boolean mustSignal = mustSignalWritable && capacity > 0;
         mustSignalWritable &= !mustSignal;
         return mustSignal;
+    }
+
+    /** @param staysSynced whether the send queue is so long that a synced watcher never falls behind */
+    void setShape(boolean batching, boolean staysSynced) {
+        this.batching = batching;
+        this.staysSynced = staysSynced;
+    }
+
+    @Override
+    public boolean allowsBatching() {
+        return batching;
     }
 
     void toggleLowMemory() {
@@ -183,6 +202,9 @@ class CheckedSink implements WatchSink {
         assertThat(revision).isEqualTo(store.publishedRevision());
         assertThat(watch.request().watchId()).isIn(0L, watchId);
         watch.created(watchId);
+        if (watch.request().startRevision() == 0 || watch.request().startRevision() > revision) {
+            createdSynced.add(watch);
+        }
         assertThat(watches.put(watchId, watch)).isNull();
         ended.remove(watchId);
     }
@@ -258,6 +280,13 @@ class CheckedSink implements WatchSink {
         written();
         assertThat(headerRevision).isBetween(batch.lastRevision(), store.publishedRevision());
         watch.events(batch, headerRevision);
+        if (staysSynced && createdSynced.contains(watch)) {
+            assertThat(batch.change(0).revision())
+                    .as("one response per revision")
+                    .isEqualTo(headerRevision);
+            assertThat(headerRevision).as("a stream is in revision order").isGreaterThanOrEqualTo(streamRevision);
+            streamRevision = headerRevision;
+        }
         delivered += batch.size();
     }
 

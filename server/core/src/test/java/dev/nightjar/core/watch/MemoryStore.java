@@ -33,6 +33,9 @@ public class MemoryStore implements ChangeSource, ChangeSource.RetainedHistory {
     private final NavigableMap<String, StoredValue> live = new TreeMap<>();
     private final NavigableMap<String, Integer> addresses = new TreeMap<>();
 
+    private boolean previousMoved;
+    private @Nullable MemoryStore previousMovedTo;
+
     /** The records that are not in the page cache. */
     private final BitSet evicted = new BitSet();
 
@@ -272,6 +275,9 @@ public class MemoryStore implements ChangeSource, ChangeSource.RetainedHistory {
         if (change.previousAddress() == 0) {
             return null;
         }
+        if (previousMovedTo != null) {
+            return previousMovedTo.previous(change);
+        }
         int index = (int) change.previousAddress() - 1;
         if (evicted.get(index)) {
             DiskReads.beforeRead();
@@ -291,7 +297,13 @@ public class MemoryStore implements ChangeSource, ChangeSource.RetainedHistory {
         openReaders.incrementAndGet();
         kept.published = published;
         kept.compacted = compacted;
+        kept.previousMovedTo = previousMoved ? this : null;
         return kept;
+    }
+
+    /** Sets whether the histories that are retained from now on find previous values only in this store. */
+    synchronized void setPreviousMoved(boolean moved) {
+        previousMoved = moved;
     }
 
     @Override
@@ -314,6 +326,12 @@ public class MemoryStore implements ChangeSource, ChangeSource.RetainedHistory {
         openReaders.incrementAndGet();
         return new ListRevisionChanges(
                 changes, change -> before.get(change.previousAddress()), openReaders::decrementAndGet);
+    }
+
+    /** Only called on a retained history. Each counts as one byte. */
+    @Override
+    public long deletedBytes() {
+        return 1;
     }
 
     /** Only called on a retained history. */

@@ -137,6 +137,7 @@ final class ModelRun {
             case 20 -> sometimes(5, () -> clientOrNew().sink().toggleLowMemory());
             case 21, 22, 23, 24, 25, 26, 27 -> run(server.reader);
             case 28 -> sometimes(3, () -> store.evict(this::runDuringDiskRead));
+            case 29 -> sometimes(3, server::evictRetainedHistory);
             default -> runEventLoop();
         }
     }
@@ -221,6 +222,7 @@ final class ModelRun {
         if (from <= store.publishedRevision()) {
             int span = (int) (store.publishedRevision() - from) + 1;
             long revision = from + random.nextInt(random.nextInt(4) == 0 ? span : 1 + span / 4);
+            store.setPreviousMoved(random.nextInt(4) == 0);
             server.watchable.beforeCompaction(revision);
             if (random.nextBoolean()) {
                 server.loop.runOne();
@@ -253,7 +255,7 @@ final class ModelRun {
     private void connect(Collection<CheckedWatch> watches) {
         CheckedSink sink = collaborators.sink().apply(store);
         sinks.add(sink);
-        clients.add(new ModelClient(random, store, sink, server.openStream(sink), watches));
+        clients.add(new ModelClient(random, store, sink, server.openStream(sink, random.nextInt(4) == 0), watches));
     }
 
     private void closeOne() {

@@ -20,9 +20,11 @@ final class ModelServer {
     private final Counters counters = new Counters();
     private final WatcherQuota quota = new WatcherQuota(1000);
     private final WatchShard shard;
+    private final boolean queuesEverything;
 
     ModelServer(Random random, MemoryStore store) {
         WatchLimits limits = limits(random);
+        queuesEverything = limits.stream().queuedResponses() == Short.MAX_VALUE;
         long trimmedBytes = random.nextBoolean() ? 0 : random.nextLong(limits.historyBytes());
         history = new InterceptingHistory(limits.historyBytes(), trimmedBytes, store.publishedRevision());
         watchable = new WatchableStore(store, limits, counters, history, new WatcherMemory(Long.MAX_VALUE));
@@ -32,12 +34,13 @@ final class ModelServer {
     /** Returns small random limits. Sometimes all are 1, so that every change and response takes its own task. */
     private static WatchLimits limits(Random random) {
         SmallLimits small = new SmallLimits(random, random.nextInt(8) == 0);
+        int queuedResponses = random.nextBoolean() ? Short.MAX_VALUE : random.nextInt(8);
         return new WatchLimits(
                 1 + random.nextInt(5000),
                 new WatchLimits.Dispatch(small.upTo(10), small.upTo(200), small.upTo(5)),
                 new WatchLimits.CatchUp(small.upTo(10), small.upTo(200), small.upTo(5), random.nextInt(6)),
                 new WatchLimits.Revision(small.upTo(2000), small.upTo(3000), small.upTo(80), small.upTo(4)),
-                new WatchLimits.Stream(1000, 1000, small.upTo(200), small.upTo(120), small.upTo(10)),
+                new WatchLimits.Stream(1000, 1000, small.upTo(200), small.upTo(120), small.upTo(10), queuedResponses),
                 Duration.ofMillis(10),
                 WatchLimits.DEFAULT.maxThrottleDelay());
     }
@@ -48,8 +51,13 @@ final class ModelServer {
         }
     }
 
-    WatchStream openStream(CheckedSink sink) {
+    WatchStream openStream(CheckedSink sink, boolean batching) {
+        sink.setShape(batching, queuesEverything && !batching);
         return shard.openStream(sink, quota);
+    }
+
+    void evictRetainedHistory() {
+        shard.evictRetainedHistory();
     }
 
     /** Runs one task, preferring the event loop. Returns false if there is none. */

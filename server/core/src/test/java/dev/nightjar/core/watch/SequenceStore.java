@@ -120,5 +120,10 @@ final class SequenceStore implements ChangeSource, ChangeSource.RetainedHistory 
     }
 
     @Override
+    public long deletedBytes() {
+        return 1;
+    }
+
+    @Override
     public void close() {}
 }

@@ -25,6 +25,7 @@ final class Transcript implements WatchSink {
     private final List<String> deferred = new ArrayList<>();
     private boolean inChunked;
     private boolean prefersChunks;
+    private boolean batching;
     private boolean fragments;
     private String chunkPrefix = "";
 
@@ -55,6 +56,15 @@ final class Transcript implements WatchSink {
     /** Returns the number of responses written since the last flush. */
     int unflushed() {
         return unflushed;
+    }
+
+    void allowBatching() {
+        batching = true;
+    }
+
+    @Override
+    public boolean allowsBatching() {
+        return batching;
     }
 
     void preferChunks(boolean preferred) {

@@ -230,7 +230,7 @@ class WatchChunkedResponseTest {
     }
 
     @Test
-    void stream_stalled_inside_a_response_fails_after_a_minute() {
+    void client_may_pause_inside_a_response() {
         script.check("""
                 > put a1 2
                 > put a2 3
@@ -241,14 +241,16 @@ class WatchChunkedResponseTest {
                 > s allow 1
                 > delrange a c
                 s 1 @6 (36) DELETE a1 m6 +
-                > wait 59000
-                > wait 11000
-                s failed: etcdserver: a part of a long response was not read within a minute
+                > compact 6 drop
+                > wait 3600000
+                > s allow all
+                s     DELETE a2 m6 +
+                s     DELETE a3 m6
                 """);
     }
 
     @Test
-    void stream_stays_stalled_while_its_unsent_response_is_retried() {
+    void stream_stays_stalled_while_its_response_is_unsent() {
         script.check("""
                 > put a1 2
                 > put a2 3
@@ -320,7 +322,7 @@ class WatchChunkedResponseTest {
     }
 
     @Test
-    void aborted_response_is_read_again_and_notices_compaction() {
+    void unsent_response_outlasts_a_pause_and_a_compaction() {
         script.check("""
                 > put a1 2
                 > put a2 3
@@ -343,7 +345,9 @@ class WatchChunkedResponseTest {
                 > compact 7 drop
                 > wait 75000
                 > s allow all
-                s 1 canceled @0 compact_revision 7
+                s 1 @6 (36) DELETE a1 m6 +
+                s     DELETE a2 m6 +
+                s     DELETE a3 m6
                 """);
     }
 

@@ -32,7 +32,7 @@ class WatchCompactionDuringCatchUpTest {
     }
 
     @Test
-    void prev_kv_watcher_is_canceled_by_a_compaction() {
+    void prev_kv_watcher_is_canceled_if_a_previous_value_is_lost() {
         fromStore.check("""
                 > put k 2
                 > put k 3
@@ -42,9 +42,9 @@ class WatchCompactionDuringCatchUpTest {
                 s 0 created @4
                 > t create k start=2
                 t 0 created @4
-                > compact 3 drop
+                > compact 4 drop moved
                 > run
-                s 0 canceled @0 compact_revision 3
+                s 0 canceled @0 compact_revision 4
                 t 0 @4 PUT k=2 c2 m2 v1; PUT k=3 c2 m3 v2; PUT k=4 c2 m4 v3
                 > put k 5
                 t 0 @5 PUT k=5 c2 m5 v4
@@ -71,7 +71,7 @@ class WatchCompactionDuringCatchUpTest {
     }
 
     @Test
-    void compaction_during_a_scan_cancels_a_prev_kv_watcher() {
+    void compaction_during_a_scan_keeps_the_previous_values() {
         fromStore.puts(3, revision -> "k");
         fromStore.check("""
                 > hold
@@ -84,7 +84,7 @@ class WatchCompactionDuringCatchUpTest {
         fromStore.check("""
                 > compact 3 drop
                 > run
-                s 0 canceled @0 compact_revision 3
+                s 0 @4 PUT k=2 c2 m2 v1; PUT k=3 c2 m3 v2 was k=2 c2 m2 v1; PUT k=4 c2 m4 v3 was k=3 c2 m3 v2
                 t 0 @4 PUT k=2 c2 m2 v1; PUT k=3 c2 m3 v2; PUT k=4 c2 m4 v3
                 """);
     }

@@ -96,7 +96,7 @@ class WatchCompactionTest {
     }
 
     @Test
-    void event_is_delivered_without_a_compacted_previous_value() {
+    void event_in_memory_gets_its_previous_value_from_the_retained_history() {
         script.check("""
                 > put k 2
                 > s create k prev
@@ -106,7 +106,7 @@ class WatchCompactionTest {
                 > put k 4
                 > compact 4 drop
                 > s allow all
-                s 0 @4 PUT k=3 c2 m3 v2; PUT k=4 c2 m4 v3
+                s 0 @4 PUT k=3 c2 m3 v2 was k=2 c2 m2 v1; PUT k=4 c2 m4 v3 was k=3 c2 m3 v2
                 """);
     }
 
@@ -202,8 +202,8 @@ class WatchCompactionTest {
                 > s allow 1
                 s 0 @4 PUT busy=2 c2 m2 v1
                 > s allow all
-                s 0 progress @4
                 s 1 progress @4
+                s 0 progress @4
                 """);
     }
 
@@ -223,9 +223,14 @@ class WatchCompactionTest {
                 > s create many start=100
                 s 4 created @2
                 > omit 5
-                s 3 @5 PUT many=4 c2 m4 v3; PUT many=5 c2 m5 v4
-                s 2 @5 PUT many=3 c2 m3 v2; PUT many=4 c2 m4 v3; PUT many=5 c2 m5 v4
-                s 0 @5 PUT many=3 c2 m3 v2; PUT many=4 c2 m4 v3; PUT many=5 c2 m5 v4
+                s 2 @3 PUT many=3 c2 m3 v2
+                s 0 @3 PUT many=3 c2 m3 v2
+                s 3 @4 PUT many=4 c2 m4 v3
+                s 2 @4 PUT many=4 c2 m4 v3
+                s 0 @4 PUT many=4 c2 m4 v3
+                s 3 @5 PUT many=5 c2 m5 v4
+                s 2 @5 PUT many=5 c2 m5 v4
+                s 0 @5 PUT many=5 c2 m5 v4
                 > put quiet 6
                 s 1 @6 PUT quiet=6 c6 m6 v1
                 > s create many start=2
@@ -283,7 +288,10 @@ class WatchCompactionTest {
                 > omit 5
                 > compact 5 drop
                 > run
-                s 0 @5 PUT many=2 c2 m2 v1; PUT many=3 c2 m3 v2; PUT many=4 c2 m4 v3; PUT many=5 c2 m5 v4
+                s 0 @2 PUT many=2 c2 m2 v1
+                s 0 @3 PUT many=3 c2 m3 v2
+                s 0 @4 PUT many=4 c2 m4 v3
+                s 0 @5 PUT many=5 c2 m5 v4
                 > put quiet 6
                 s 1 @6 PUT quiet=6 c6 m6 v1
                 """);
@@ -302,15 +310,17 @@ class WatchCompactionTest {
                 > omit 5
                 > compact 5 drop
                 > run
-                s 0 @3 PUT many=2 c2 m2 v1; PUT many=3 c2 m3 v2
-                s 0 @5 PUT many=4 c2 m4 v3; PUT many=5 c2 m5 v4
+                s 0 @2 PUT many=2 c2 m2 v1
+                s 0 @3 PUT many=3 c2 m3 v2
+                s 0 @4 PUT many=4 c2 m4 v3
+                s 0 @5 PUT many=5 c2 m5 v4
                 > put quiet 6
                 s 1 @6 PUT quiet=6 c6 m6 v1
                 """);
     }
 
     @Test
-    void shard_stalled_over_many_compactions_cancels_the_affected_watchers() {
+    void stalled_shard_that_loses_its_history_cancels_the_affected_watchers() {
         script.check("""
                 > put other 2
                 > s create quiet
@@ -325,6 +335,7 @@ class WatchCompactionTest {
             script.check("> omit " + revision + "\n> compact " + revision + " drop\n");
         }
         script.check("""
+                > evict
                 > run
                 s 0 canceled @0 compact_revision 38
                 s 2 canceled @0 compact_revision 38

@@ -90,13 +90,14 @@ class WatchLifecycleTest {
     }
 
     @Test
-    void no_event_follows_the_canceled_response() {
+    void canceled_response_follows_the_earlier_events_and_is_the_last() {
         script.check("""
                 > s create foo
                 s 0 created @1
                 > hold
                 > put foo 2
                 > s cancel 0
+                s 0 @2 PUT foo=2 c2 m2 v1
                 s 0 canceled @2
                 > s create foo id=0 start=3
                 s 1 created @2
@@ -215,7 +216,9 @@ class WatchLifecycleTest {
         assertThat(script.loop().size()).isEqualTo(1);
         script.check("""
                 > run
-                s 0 @7 PUT foo=5 c2 m5 v4; PUT foo=6 c2 m6 v5; PUT foo=7 c2 m7 v6
+                s 0 @5 PUT foo=5 c2 m5 v4
+                s 0 @6 PUT foo=6 c2 m6 v5
+                s 0 @7 PUT foo=7 c2 m7 v6
                 > s cancel 0
                 s 0 canceled @7
                 """);

@@ -70,6 +70,7 @@ class WatchLimitsTest {
     @Test
     void round_ends_with_the_revision_that_reaches_the_change_limit() {
         new WatchScript(dispatch(4, LARGE, 1000), LARGE).check("""
+                > s batch
                 > s create a to=z
                 s 0 created @1
                 > hold
@@ -85,6 +86,7 @@ class WatchLimitsTest {
     @Test
     void round_ends_with_the_revision_that_reaches_the_byte_limit() {
         new WatchScript(dispatch(1000, 20, 1000), LARGE).check("""
+                > s batch
                 > s create a
                 s 0 created @1
                 > hold
@@ -117,21 +119,23 @@ class WatchLimitsTest {
                 > put k 3
                 > b progress
                 b 0 @2 PUT k=2 c2 m2 v1
-                b -1 progress @2
                 > d create k
                 d 0 created @3
                 > a cancel 0
+                a 0 @2 PUT k=2 c2 m2 v1
                 a 0 canceled @3
                 > run
                 c 0 @3 PUT k=3 c2 m3 v2
                 b 0 @3 PUT k=3 c2 m3 v2
+                b -1 progress @3
                 """);
     }
 
     @Test
     void response_ends_with_the_revision_that_reaches_the_byte_limit() {
-        WatchScript script = new WatchScript(stream(new WatchLimits.Stream(10, 10, 20, LARGE, 10)), LARGE);
+        WatchScript script = new WatchScript(stream(new WatchLimits.Stream(10, 10, 20, LARGE, 10, 0)), LARGE);
         script.check("""
+                > s batch
                 > s create a
                 s 0 created @1
                 > s create a prev
@@ -142,15 +146,15 @@ class WatchLimitsTest {
                 > put a 44444444
                 > run
                 s 1 @3 PUT a=22222222 c2 m2 v1; PUT a=33333333 c2 m3 v2 was a=22222222 c2 m2 v1
-                s 1 @4 PUT a=44444444 c2 m4 v3 was a=33333333 c2 m3 v2
                 s 0 @3 PUT a=22222222 c2 m2 v1; PUT a=33333333 c2 m3 v2
+                s 1 @4 PUT a=44444444 c2 m4 v3 was a=33333333 c2 m3 v2
                 s 0 @4 PUT a=44444444 c2 m4 v3
                 """);
     }
 
     @Test
     void stream_that_fills_between_two_responses_resumes_with_the_second() {
-        new WatchScript(stream(new WatchLimits.Stream(10, 10, 1, LARGE, 10)), LARGE).check("""
+        new WatchScript(stream(new WatchLimits.Stream(10, 10, 1, LARGE, 10, 0)), LARGE).check("""
                 > s create a
                 s 0 created @1
                 > s allow 1
@@ -166,7 +170,7 @@ class WatchLimitsTest {
 
     @Test
     void large_response_is_split_into_contiguous_fragments_if_allowed() {
-        new WatchScript(stream(new WatchLimits.Stream(10, 10, LARGE, 40, 10)), LARGE).check("""
+        new WatchScript(stream(new WatchLimits.Stream(10, 10, LARGE, 40, 10, 0)), LARGE).check("""
                 > s create a to=z fragment
                 s 0 created @1
                 > s create a to=z
@@ -192,7 +196,7 @@ class WatchLimitsTest {
 
     @Test
     void watcher_limits_apply_per_stream_and_per_connection() {
-        new WatchScript(stream(new WatchLimits.Stream(2, 3, LARGE, LARGE, 10)), LARGE).check("""
+        new WatchScript(stream(new WatchLimits.Stream(2, 3, LARGE, LARGE, 10, 0)), LARGE).check("""
                 > s create a
                 s 0 created @1
                 > s create a
@@ -240,7 +244,7 @@ class WatchLimitsTest {
 
     @Test
     void oldest_id_canceled_by_compaction_is_forgotten() {
-        new WatchScript(stream(new WatchLimits.Stream(10, 10, LARGE, LARGE, 2)), LARGE).check("""
+        new WatchScript(stream(new WatchLimits.Stream(10, 10, LARGE, LARGE, 2, 0)), LARGE).check("""
                 > put a 2
                 > put a 3
                 > compact 3
@@ -274,7 +278,7 @@ class WatchLimitsTest {
         assertThat(script.counters().states()).isEqualTo("1/0/0");
         assertThat(script.counters().events).isEqualTo(20);
         assertThat(script.takeOutput())
-                .hasSize(5)
+                .hasSize(20)
                 .allMatch(
                         line -> IntStream.rangeClosed(2, 21).anyMatch(revision -> line.startsWith("s 0 @" + revision)));
         assertThat(script.store().scannedChanges()).isBetween(12, 20);

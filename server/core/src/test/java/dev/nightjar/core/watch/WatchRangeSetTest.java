@@ -96,6 +96,7 @@ class WatchRangeSetTest {
     void burst_in_a_common_range_is_one_response_for_each_of_many_different_sets() {
         int nodes = 1000;
         WatchScript script = new WatchScript();
+        script.sink("s").allowBatching();
         for (int node = 0; node < nodes; node++) {
             script.stream("s").create(create("global,node/" + node, 0));
         }
@@ -110,7 +111,10 @@ class WatchRangeSetTest {
 
     @Test
     void each_range_counts_against_the_quota_of_the_connection() {
-        script(WatchLimits.CatchUp.DEFAULT, WatchLimits.Revision.DEFAULT, new WatchLimits.Stream(4, 4, LARGE, LARGE, 1))
+        script(
+                        WatchLimits.CatchUp.DEFAULT,
+                        WatchLimits.Revision.DEFAULT,
+                        new WatchLimits.Stream(4, 4, LARGE, LARGE, 1, 0))
                 .check("""
                 > s create a,c,e
                 s 0 created @1

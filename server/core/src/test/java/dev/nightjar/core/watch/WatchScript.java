@@ -29,6 +29,8 @@ import org.jspecify.annotations.Nullable;
  * <pre>
  *   put KEY VALUE, del KEY, delrange FROM TO, txn put K V, del K, ...
  *   compact N [drop]      "drop" also removes the obsolete records
+ *   compact N drop moved  the retained history lacks the previous values, as if a merge had moved them
+ *   evict                 gives up all retained history
  *   omit N                puts "many" up to revision N, bypassing the in-memory history
  *   wait MILLIS           advances the clock
  *   hold, run             stops and resumes running tasks
@@ -37,6 +39,7 @@ import org.jspecify.annotations.Nullable;
  *   STREAM cancel ID, STREAM progress, STREAM close
  *   STREAM allow N|all    the stream accepts N more responses
  *   STREAM chunks yes|no  whether the sink prefers chunked responses
+ *   STREAM batch          the sink allows batching
  * </pre>
  */
 final class WatchScript {
@@ -61,7 +64,27 @@ final class WatchScript {
         this(WatchLimits.DEFAULT, WatchLimits.DEFAULT.historyBytes());
     }
 
+    /** Creates a shard without send queues, whose watchers fall behind at the first response that cannot be written. */
     WatchScript(WatchLimits limits, long historyBytes) {
+        this(limits, historyBytes, 0);
+    }
+
+    WatchScript(WatchLimits base, long historyBytes, int queuedResponses) {
+        WatchLimits.Stream stream = base.stream();
+        WatchLimits limits = new WatchLimits(
+                base.historyBytes(),
+                base.dispatch(),
+                base.catchUp(),
+                base.revision(),
+                new WatchLimits.Stream(
+                        stream.watchersPerStream(),
+                        stream.watchersPerConnection(),
+                        stream.responseBytes(),
+                        stream.fragmentBytes(),
+                        stream.compactedIds(),
+                        queuedResponses),
+                base.progressInterval(),
+                base.maxThrottleDelay());
         history = new InterceptingHistory(historyBytes, EventHistory.TRIMMED_BYTES, store.publishedRevision());
         watchable = new WatchableStore(store, limits, counters, history, new WatcherMemory(KEY_BYTES, KEY_BYTES, 0));
         shard = watchable.openShard(new WatchEnvironment(loop, reader, timer, timer::now, new Random(1)));
@@ -173,7 +196,15 @@ final class WatchScript {
                 write(Arrays.stream(command.substring(4).split(", ", -1))
                         .map(WatchScript::operation)
                         .toList());
-            case "compact" -> compact(Long.parseLong(words[1]), words.length > 2);
+            case "compact" -> {
+                store.setPreviousMoved(words.length > 3);
+                compact(Long.parseLong(words[1]), words.length > 2);
+            }
+            case "evict" -> {
+                while (shard.retention().deletedBytes() > 0) {
+                    shard.evictRetainedHistory();
+                }
+            }
             case "omit" -> omit(Long.parseLong(words[1]));
             case "wait" -> elapse(Long.parseLong(words[1]));
             case "hold" -> held = true;
@@ -242,6 +273,7 @@ final class WatchScript {
                 }
             }
             case "chunks" -> sink(name).preferChunks(words[1].equals("yes"));
+            case "batch" -> sink(name).allowBatching();
             default -> throw new IllegalArgumentException(words[0]);
         }
     }

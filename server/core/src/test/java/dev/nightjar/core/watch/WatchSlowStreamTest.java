@@ -194,7 +194,7 @@ class WatchSlowStreamTest {
     }
 
     @Test
-    void victim_is_canceled_once_after_the_grace_period() {
+    void victim_is_canceled_once_if_its_history_is_evicted() {
         withHistoryOf(2).check("""
                 > s create foo
                 s 0 created @1
@@ -206,7 +206,7 @@ class WatchSlowStreamTest {
                 > put foo 5
                 > put foo 6
                 > compact 6 drop
-                > wait 10100
+                > evict
                 > s allow all
                 s 0 canceled @0 compact_revision 6
                 > put foo 7

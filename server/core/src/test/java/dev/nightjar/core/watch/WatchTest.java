@@ -149,7 +149,7 @@ class WatchTest {
     }
 
     @Test
-    void revisions_of_one_round_share_a_response_with_the_last_as_header() {
+    void round_has_one_response_per_revision_in_revision_order() {
         script.check("""
                 > s create a to=c
                 s 0 created @1
@@ -160,8 +160,9 @@ class WatchTest {
                 > put b 3
                 > put c 4
                 > run
-                s 0 @3 PUT a=2 c2 m2 v1; PUT b=3 c3 m3 v1
+                s 0 @2 PUT a=2 c2 m2 v1
                 s 1 @3 PUT b=3 c3 m3 v1
+                s 0 @3 PUT b=3 c3 m3 v1
                 """);
     }
 
@@ -172,14 +173,15 @@ class WatchTest {
                 s 0 created @1
                 > hold
                 > put foo 2
-                > s create foo
-                s 1 created @2
-                > s create foo start=2
-                s 2 created @2
+                > t create foo
+                t 0 created @2
+                > u create foo start=2
+                u 0 created @2
                 > put foo 3
                 > run
-                s 2 @3 PUT foo=2 c2 m2 v1; PUT foo=3 c2 m3 v2
-                s 1 @3 PUT foo=3 c2 m3 v2
+                u 0 @2 PUT foo=2 c2 m2 v1
+                u 0 @3 PUT foo=3 c2 m3 v2
+                t 0 @3 PUT foo=3 c2 m3 v2
                 """);
     }
 

@@ -72,7 +72,7 @@ class WatchThreadsTest {
      * Checks each watcher's event sequence, stalls at random, and recreates compacted watchers. Confined to its event
      * loop.
      */
-    private final class Client implements UnchunkedSink {
+    private final class Client implements WatchSink {
         private final Executor loop;
         private final Random random;
         private final Speed speed;
@@ -83,6 +83,7 @@ class WatchThreadsTest {
         private int capacity = 10;
         private boolean stalled;
         private int cancels;
+        private long chunkedWatchId;
 
         Client(WatchShard shard, Executor loop, Random random, Speed speed, CountDownLatch done) {
             this.loop = loop;
@@ -194,6 +195,23 @@ class WatchThreadsTest {
         }
 
         @Override
+        public void beginChunked(long watchId, long headerRevision, boolean fragment, long eventBytes) {
+            chunkedWatchId = watchId;
+        }
+
+        @Override
+        public boolean acceptsChunk() {
+            return isWritable();
+        }
+
+        /** A revision has one change, so a response has one chunk. */
+        @Override
+        public void chunk(EventBatch batch, boolean last) {
+            assertThat(last).isTrue();
+            events(chunkedWatchId, batch.lastRevision(), batch, false);
+        }
+
+        @Override
         public void flush() {
             // Occasional requests check that progress never overtakes events.
             if (random.nextInt(100) == 0) {
@@ -219,6 +237,7 @@ class WatchThreadsTest {
                 new EventHistory(HISTORY_BYTES, HISTORY_BYTES / 8, 1),
                 new WatcherMemory(Long.MAX_VALUE));
         List<Client> clients = new ArrayList<>();
+        List<Runnable> evictions = new ArrayList<>();
         CountDownLatch ready = new CountDownLatch(loops.size());
         for (ExecutorService thread : loops) {
             Executor loop = guarded(thread, done);
@@ -227,6 +246,7 @@ class WatchThreadsTest {
                             .execute(task);
             WatchShard shard = watchable.openShard(
                     new WatchEnvironment(loop, guarded(reader, done), timer, System::nanoTime, new Random(seed)));
+            evictions.add(() -> loop.execute(shard::evictRetainedHistory));
             loop.execute(() -> {
                 for (int i = 0; i < perShard; i++) {
                     Client client = new Client(shard, loop, new Random(seed + i), Speed.values()[i], done);
@@ -245,9 +265,10 @@ class WatchThreadsTest {
             watchable.append(SequenceStore.changes(revision));
             store.publish(revision);
             watchable.wake();
-            if (revision % 8_000 == 0) { // more compactions than a shard retains
+            if (revision % 8_000 == 0) {
                 watchable.beforeCompaction(revision - 5000);
                 store.compact(revision - 5000);
+                evictions.forEach(Runnable::run);
             }
         }
         assertThat(done.await(500, TimeUnit.SECONDS)).as("seed %d", seed).isTrue();

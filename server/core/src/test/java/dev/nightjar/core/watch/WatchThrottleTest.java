@@ -21,7 +21,7 @@ class WatchThrottleTest {
             WatchLimits.Dispatch.DEFAULT,
             new WatchLimits.CatchUp(1000, 1 << 20, 100, 0),
             WatchLimits.Revision.DEFAULT,
-            new WatchLimits.Stream(100, 100, 1, 1 << 20, 100),
+            new WatchLimits.Stream(100, 100, 1, 1 << 20, 100, 0),
             WatchLimits.DEFAULT.progressInterval(),
             Duration.ofMillis(20));
 
@@ -37,7 +37,7 @@ class WatchThrottleTest {
     }
 
     @Test
-    void changes_during_the_delay_are_batched_into_one_response() {
+    void changes_during_the_delay_still_get_one_response_each() {
         responsesTake(3);
         script.check("""
                 > s create a
@@ -49,7 +49,8 @@ class WatchThrottleTest {
                 > put a 4
                 > wait 3
                 > wait 1
-                s 0 @4 PUT a=3 c2 m3 v2; PUT a=4 c2 m4 v3
+                s 0 @3 PUT a=3 c2 m3 v2
+                s 0 @4 PUT a=4 c2 m4 v3
                 """);
     }
 
@@ -139,25 +140,6 @@ class WatchThrottleTest {
                 s 0 @4 PUT a=4 c2 m4 v3
                 """);
         assertThat(past.store().scans()).as("the pass is not repeated").isEqualTo(1);
-    }
-
-    @Test
-    void compaction_between_two_responses_cancels_a_prev_kv_watcher() {
-        WatchScript past = new WatchScript(SHORT_RESPONSES, 1);
-        responsesTake(1, past);
-        past.check("""
-                > put k 2
-                > put k %1$s
-                > put k 4
-                > put k 5
-                > s create k start=3 prev
-                s 0 created @5
-                s 0 @3 PUT k=%1$s c2 m3 v2 was k=2 c2 m2 v1
-                > compact 5 drop
-                > put b 6
-                > wait 6
-                s 0 canceled @0 compact_revision 5
-                """.formatted("x".repeat(300)));
     }
 
     @Test

@@ -81,7 +81,13 @@ class WatcherStateMachineTest {
 
     private static Watcher newWatcher() {
         var stream = new StreamState(
-                1, new Transcript("a", _ -> {}), null, LIMITS.stream(), 0, new ProgressNotifier.State(1, 0));
+                1,
+                new Transcript("a", _ -> {}),
+                null,
+                LIMITS.stream(),
+                new WatcherMemory(0),
+                0,
+                new ProgressNotifier.State(1, 0));
         var keys = KeyRangeSet.of(Objects.requireNonNull(KeyRange.of(new byte[] {'k'}, new byte[0])));
         return new Watcher(stream, 0, keys, new WatchOptions(false, false, false, false, false), FUTURE_REVISION);
     }

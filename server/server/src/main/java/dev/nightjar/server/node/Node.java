@@ -130,7 +130,7 @@ public final class Node implements WritePath, RaftStatus, ClusterAdmin, MemberAd
     private final CommitMonitor commits;
     private final ReadBarrier readBarrier;
     private final StoreQuota quota;
-    private final RetentionLimiter retentionLimiter = new RetentionLimiter();
+    private final RetentionLimiter retentionLimiter;
     private final Proposer proposer;
     private final LeaseExpirer leaseExpirer;
     private final RenewalRouter renewals;
@@ -227,10 +227,12 @@ public final class Node implements WritePath, RaftStatus, ClusterAdmin, MemberAd
         Lessor lessor = registries.lessor();
         MemberRegistry members = registries.members();
         maintenance = newMaintenance();
+        retentionLimiter = new RetentionLimiter(maintenance::hasCompactionWaiters);
         events = new NodeEvents(
                 self, lessor, maintenance, start -> files.peerIdentities().onTermStarted(start), stopped);
         watches = newWatchableStore(observers.watch());
-        watchShards = new WatchShards(watches, settings.watchLimits(), threads.history, events::onError);
+        watchShards =
+                new WatchShards(watches, settings.watchLimits(), threads.history, retentionLimiter, events::onError);
         Applier applier = new Applier(store, watches, registries, responseBudget, observers.apply());
         counts = applier.counts();
         var pending = new PendingProposals(self, ThreadLocalRandom.current().nextLong(), responseBudget);

@@ -8,6 +8,7 @@ import dev.nightjar.core.watch.WatchEnvironment;
 import dev.nightjar.core.watch.WatchShard;
 import dev.nightjar.core.watch.WatchableStore;
 import dev.nightjar.core.watch.model.WatchLimits;
+import dev.nightjar.server.node.maintenance.RetentionLimiter;
 import io.netty.channel.EventLoop;
 import java.util.IdentityHashMap;
 import java.util.Objects;
@@ -23,9 +24,13 @@ import java.util.function.Consumer;
  * key with many watchers therefore does not delay the writes to it.
  */
 public final class WatchShards {
+    private static final RetentionLimiter.Client LAGGING_WATCHERS =
+            new RetentionLimiter.Client("lagging watchers", "", "etcdserverpb.Watch/Watch");
+
     private final WatchableStore watches;
     private final WatchLimits limits;
     private final Executor history;
+    private final RetentionLimiter retentionLimiter;
     private final Consumer<Throwable> onFailure;
     private final IdentityHashMap<EventLoop, WatchShard> shards = new IdentityHashMap<>();
 
@@ -34,10 +39,16 @@ public final class WatchShards {
      * @param onFailure receives the failure of a shard's task; the member must then stop, because the shard could lose
      *     events silently
      */
-    WatchShards(WatchableStore watches, WatchLimits limits, Executor history, Consumer<Throwable> onFailure) {
+    WatchShards(
+            WatchableStore watches,
+            WatchLimits limits,
+            Executor history,
+            RetentionLimiter retentionLimiter,
+            Consumer<Throwable> onFailure) {
         this.watches = watches;
         this.limits = limits;
         this.history = history;
+        this.retentionLimiter = retentionLimiter;
         this.onFailure = onFailure;
     }
 
@@ -49,7 +60,16 @@ public final class WatchShards {
                 (task, delayNanos) -> schedule(eventLoop, task, delayNanos),
                 System::nanoTime,
                 new SplittableRandom());
-        shards.put(eventLoop, watches.openShard(environment));
+        WatchShard shard = watches.openShard(environment);
+        shards.put(eventLoop, shard);
+        limitRetention(eventLoop, shard);
+    }
+
+    private void limitRetention(EventLoop eventLoop, WatchShard shard) {
+        var _ = retentionLimiter.register(eventLoop, () -> LAGGING_WATCHERS, shard::retention, () -> {
+            shard.evictRetainedHistory();
+            limitRetention(eventLoop, shard);
+        });
     }
 
     public int watchersPerConnection() {

@@ -18,7 +18,8 @@ import java.util.function.LongSupplier;
  * One large response message, which a {@link ChunkSender} sends in parts.
  *
  * <p>The message length is sent first, so after an error the client has a partial message and a status. That happens
- * if the store fails or is closed, or if the client retains too much or is below the {@link MinReadRate}.
+ * if the store fails or is closed, or if the client retains too much or is below the {@link MinReadRate} while another
+ * client waits for it.
  */
 public final class ChunkedResponse implements ChunkSender.Source {
 
@@ -109,7 +110,7 @@ public final class ChunkedResponse implements ChunkSender.Source {
 
     void start() {
         Registration registration = call.limitRetention(body::retention);
-        minReadRate.monitor(raw, () -> sentBytes, call::isClosed, () -> onTooSlow(registration));
+        minReadRate.monitor(raw, () -> sentBytes, call::isClosed, registration::onTooSlow);
         advance();
     }
 
@@ -160,11 +161,5 @@ public final class ChunkedResponse implements ChunkSender.Source {
     @Override
     public void close() {
         body.close();
-    }
-
-    private void onTooSlow(Registration registration) {
-        if (body.blocksCompaction()) {
-            registration.evict();
-        }
     }
 }

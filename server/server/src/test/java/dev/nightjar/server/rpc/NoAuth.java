@@ -34,7 +34,7 @@ public enum NoAuth implements Authorization {
 
     @Override
     public Registration limitRetention(Supplier<Retention> retention, Runnable onEvicted) {
-        return new RetentionLimiter()
+        return new RetentionLimiter(() -> true)
                 .register(Runnable::run, () -> new RetentionLimiter.Client("test", "", "test"), retention, onEvicted);
     }
 

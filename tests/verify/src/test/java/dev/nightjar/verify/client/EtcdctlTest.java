@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
+import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.FreshServer;
 import dev.nightjar.verify.driver.OnEveryServer;
 import dev.nightjar.verify.driver.ServerKind;
@@ -128,6 +129,21 @@ class EtcdctlTest {
         try (Etcdctl.Running watch = ctl.start("watch", "p/", "--prefix", "--rev=1", "--", "sh", "-c", command)) {
             assertThat(watch.awaitLines(8))
                     .containsExactlyInAnyOrder("PUT", "p/a", "1", "at \"p/a\"", "PUT", "p/b", "2", "at \"p/b\"");
+        }
+    }
+
+    @Test
+    void watch_command_sees_each_revision_of_concurrent_writes() throws IOException {
+        var _ = ctl.run("put", "k", "");
+        try (Etcdctl.Running watch =
+                ctl.start("watch", "k", "--rev=2", "--", "sh", "-c", "echo at $ETCD_WATCH_REVISION")) {
+            var _ = watch.awaitLines(4);
+            fresh.api().putConcurrently(100, _ -> ApiClient.putRequest("k", ApiClient.ZERO));
+
+            assertThat(watch.awaitLines(4 * 101))
+                    .filteredOn(line -> line.startsWith("at "))
+                    .hasSize(101)
+                    .doesNotHaveDuplicates();
         }
     }
 

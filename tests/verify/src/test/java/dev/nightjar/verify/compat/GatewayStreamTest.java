@@ -6,6 +6,7 @@ package dev.nightjar.verify.compat;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.FreshServer;
 import dev.nightjar.verify.driver.OnEveryServer;
 import dev.nightjar.verify.driver.ServerHttp;
@@ -59,6 +60,24 @@ class GatewayStreamTest {
                     + "\"version\":\"1\",\"value\":\"MQ==\"}}]}}";
             assertThat(new String[] {maskHeader(lines.readLine()), maskHeader(lines.readLine())})
                     .containsExactlyInAnyOrder("{\"result\":{@," + event, "{\"result\":{@,\"watch_id\":\"1\"," + event);
+        }
+    }
+
+    @Test
+    void concurrent_writes_get_one_line_each() throws Exception {
+        HttpRequest watch = HttpRequest.newBuilder(
+                        URI.create("http://" + fresh.server().endpoint() + "/v3/watch"))
+                .POST(HttpRequest.BodyPublishers.ofString(WATCH_A))
+                .build();
+        var body = client.send(watch, HttpResponse.BodyHandlers.ofInputStream()).body();
+        try (var lines = new BufferedReader(new InputStreamReader(body, StandardCharsets.UTF_8))) {
+            assertThat(lines.readLine()).contains("created");
+            long last = fresh.api().putConcurrently(100, _ -> ApiClient.putRequest("a", ApiClient.ZERO));
+            for (long revision = 2; revision <= last; revision++) {
+                assertThat(lines.readLine())
+                        .contains("\"revision\":\"" + revision + "\"", "\"mod_revision\":\"" + revision + "\"")
+                        .containsOnlyOnce("mod_revision");
+            }
         }
     }
 

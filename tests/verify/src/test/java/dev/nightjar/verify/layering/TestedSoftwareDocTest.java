@@ -22,6 +22,7 @@ class TestedSoftwareDocTest {
     @CsvSource(delimiter = '|', textBlock = """
         kube-apiserver | tests/verify/clients/kubernetes/conda-packages.txt | kubernetes-server=
         Patroni        | tests/verify/clients/patroni/requirements.txt      | patroni==
+        Apache Seata   | pom.xml                                            | <seata.version>
         etcdctl        | tests/verify/clients/peers/go.mod                  | etcdctl/v3 v
         etcdutl        | tests/verify/clients/peers/go.mod                  | etcdutl/v3 v
         etcd and etcdutl 3.6 | tests/verify/clients/etcd-3.6/go.mod         | server/v3 v

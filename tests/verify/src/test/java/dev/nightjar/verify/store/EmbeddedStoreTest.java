@@ -6,7 +6,6 @@ package dev.nightjar.verify.store;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.CompactedException;
 import dev.nightjar.Event;
 import dev.nightjar.Op;
 import dev.nightjar.Subscription;
@@ -68,17 +67,13 @@ class EmbeddedStoreTest {
 
         /** Exceeds the cache of recent events, and asks for previous values, which have no grace period. */
         @Test
-        void victim_that_is_overtaken_by_compaction_fails() throws Exception {
+        void victim_that_is_overtaken_by_compaction_continues() throws Exception {
             Recorder idle = Recorder.subscribe(store, Watch.key("a").withPrevious());
             for (int i = 0; i < 40; i++) {
                 store.put("a", "x".repeat(1 << 20));
             }
             store.compact(41);
-            assertThat(idle.request(1).error.get())
-                    .isInstanceOfSatisfying(
-                            CompactedException.class,
-                            e -> assertThat(e.compactRevision()).isEqualTo(41));
-            assertThat(idle.batches).isEmpty();
+            assertThat(idle.request(40).take(40)).hasSize(40);
         }
 
         @Test

@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import dev.nightjar.api.etcdserverpb.CompactionRequest;
 import dev.nightjar.api.v1.SubscribeRequest;
+import dev.nightjar.server.NightjarServer;
 import dev.nightjar.server.StartupException;
 import dev.nightjar.testkit.LocalCluster;
 import dev.nightjar.testkit.LocalMember;
@@ -209,7 +210,7 @@ final class Simulation implements AutoCloseable {
         deleteBulkAndCompact();
     }
 
-    /** Forces a reset only with {@code prev_kv}, because the server briefly retains other compacted history. */
+    /** The server would retain the history of a slow reader until it takes too much disk space. */
     private void compactSlowReader(Subscriber subscriber) {
         try (Subscriber withPrevKv = newSubscriber(
                 List.of(ModelWriter.BULK), request -> request.setPrevKv(true).setKeysOnly(false))) {
@@ -222,6 +223,12 @@ final class Simulation implements AutoCloseable {
             }
             overfillBuffers();
             deleteBulkAndCompact();
+            for (LocalMember member : cluster.members()) {
+                NightjarServer server = member.server();
+                if (server != null) {
+                    server.faultHooks().dropRetainedHistory().join();
+                }
+            }
             catchUp(withPrevKv);
         }
     }

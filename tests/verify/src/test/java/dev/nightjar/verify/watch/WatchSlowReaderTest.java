@@ -7,6 +7,8 @@ package dev.nightjar.verify.watch;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import dev.nightjar.api.etcdserverpb.CompactionRequest;
+import dev.nightjar.api.etcdserverpb.DefragmentRequest;
 import dev.nightjar.api.etcdserverpb.WatchCreateRequest;
 import dev.nightjar.api.etcdserverpb.WatchResponse;
 import dev.nightjar.api.mvccpb.Event;
@@ -25,6 +27,8 @@ import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Tests clients that stop reading. Their watches may fall behind or be canceled by a compaction, but never skip events.
@@ -73,18 +77,48 @@ class WatchSlowReaderTest {
     @Test
     void reader_behind_a_compaction_gets_a_gapless_prefix_and_at_most_one_cancellation() {
         try (WatchCall call = WatchCall.openUnread(fresh.api())) {
-            create(call, 20);
+            create(call, 5);
             // Exceeds the server's in-memory cache of recent events.
             putValues(2000, 32_000);
-            // Nightjar's grace period for lagging watchers ends after eight more compactions.
-            for (long compacted = history.revision() - 20; compacted <= history.revision() - 10; compacted++) {
-                fresh.api().compact(compacted);
-                history.recordCompaction(compacted);
-            }
+            fresh.api().compact(history.revision() - 10);
+            history.recordCompaction(history.revision() - 10);
             readAll(call);
         }
         fresh.kind().watchChecks().assertNoViolations(List.of(log), history);
-        assertThat(log.watches()).hasSize(20).anyMatch(WatchLog::isCanceled);
+        assertThat(log.watches()).hasSize(5).allMatch(watch -> watch.isCanceled() == kind.isEtcd());
+    }
+
+    /** The events exceed Nightjar's in-memory history, but fit into etcd's queue for the stream. */
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void paused_reader_loses_nothing_to_compactions_and_a_defragmentation(boolean prevKv) {
+        ByteString value = ByteString.copyFrom(new byte[500_000]);
+        try (WatchCall call = WatchCall.openUnread(fresh.api())) {
+            call.read(1);
+            long first =
+                    call.createAndAwait(watch().setPrevKv(prevKv)).getHeader().getRevision() + 1;
+            for (int i = 1; i <= 100; i++) {
+                long revision = fresh.api().put(ByteString.copyFromUtf8("k/"), value);
+                if (i % 5 == 0) {
+                    fresh.api()
+                            .kv()
+                            .compact(CompactionRequest.newBuilder()
+                                    .setRevision(revision)
+                                    .setPhysical(true)
+                                    .build());
+                }
+            }
+            fresh.api().maintenance().defragment(DefragmentRequest.getDefaultInstance());
+
+            call.read(100);
+            for (long revision = first; revision < first + 100; revision++) {
+                WatchResponse response = call.next();
+                assertThat(response.getCompactRevision()).isZero();
+                assertThat(response.getHeader().getRevision()).isEqualTo(revision);
+                assertThat(response.getEventsCount()).isOne();
+                assertThat(response.getEvents(0).getKv().getValue().size()).isEqualTo(value.size());
+            }
+        }
     }
 
     /** The responses total several gigabytes, so they are checked as they arrive instead of being recorded. */

@@ -60,7 +60,7 @@ public abstract sealed class CatchUpPass<W> permits HistoryScan, KeyLookup {
     private final Mode mode;
     private final int maxChanges;
     private final long maxBytes;
-    private long minPrevKvRevision = Long.MAX_VALUE;
+    private boolean needsPrevKv;
     private int changes;
     private long bytes;
     private @Nullable Throwable failure;
@@ -83,9 +83,7 @@ public abstract sealed class CatchUpPass<W> permits HistoryScan, KeyLookup {
     /** Adds a watcher before the pass runs. */
     public final void add(W watcher, KeyRangeSet keys, long nextRevision, WatchOptions options) {
         entries.add(new Entry<>(watcher, keys, nextRevision));
-        if (options.prevKv()) {
-            minPrevKvRevision = Math.min(minPrevKvRevision, nextRevision);
-        }
+        needsPrevKv |= options.prevKv();
     }
 
     /** Reads history into the matches of the entries' ranges. Does not throw; see {@link #failure}. */
@@ -132,11 +130,6 @@ public abstract sealed class CatchUpPass<W> permits HistoryScan, KeyLookup {
         retained.close();
     }
 
-    /** Returns the lowest revision for which previous values are needed, or {@link Long#MAX_VALUE}. */
-    final long minPrevKvRevision() {
-        return minPrevKvRevision;
-    }
-
     /** Returns whether the pass must end before the next revision. */
     final boolean isFull() {
         return changes >= maxChanges || bytes >= maxBytes || collector.isStepFull();
@@ -150,7 +143,7 @@ public abstract sealed class CatchUpPass<W> permits HistoryScan, KeyLookup {
         }
         retained.add(change);
         bytes += change.keyValueBytes();
-        if (minPrevKvRevision != Long.MAX_VALUE) {
+        if (needsPrevKv) {
             bytes += mode == Mode.INLINE
                     ? DiskReads.ifCached(() -> prefetchPrevious(change), () -> 0)
                     : prefetchPrevious(change);
@@ -158,9 +151,9 @@ public abstract sealed class CatchUpPass<W> permits HistoryScan, KeyLookup {
     }
 
     private int prefetchPrevious(Change change) {
-        int length = history.store().previousLength(change);
+        int length = history.previousLength(change);
         if (length >= 0 && (mode == Mode.COLD || length <= EventHistory.previousAllowance(change))) {
-            var _ = EventHistory.readPrevious(change, history.store());
+            var _ = EventHistory.readPrevious(change, history);
         }
         return Math.max(0, length);
     }

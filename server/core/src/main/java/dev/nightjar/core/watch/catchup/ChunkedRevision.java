@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The changes are read twice from one snapshot. The first read computes what precedes the events on the wire: the
  * header revision and the message length. The second produces the chunks. A response that is a single message covers
- * one revision; a fragmented response also includes the following revisions, up to a limit.
+ * one revision; a fragmented catch-up response also includes the following revisions, up to a limit.
  */
 public final class ChunkedRevision {
     /** No further revision is added beyond this size, because clients reassemble all fragments in memory. */
@@ -36,7 +36,7 @@ public final class ChunkedRevision {
         MEASURING,
         READING,
         COMPLETE,
-        /** The first revision was compacted before the snapshot was opened. */
+        /** The first revision was compacted before the snapshot was opened, or a catch-up lacks a previous value. */
         COMPACTED
     }
 
@@ -47,6 +47,7 @@ public final class ChunkedRevision {
     private final long firstRevision;
     private final long maxRevision;
     private final long noPrevKvRevision;
+    private final boolean catchingUp;
     private final @Nullable Consumer<EventBatch> meter;
     private final List<Change> events = new ArrayList<>();
     private final List<byte @Nullable []> prevKvs = new ArrayList<>();
@@ -64,6 +65,7 @@ public final class ChunkedRevision {
 
     /**
      * @param noPrevKvRevision a revision whose events get no previous value, or 0
+     * @param catchingUp false for a response to a synced watcher
      * @param meter receives all events during the first read, for a sink with its own encoding
      */
     public ChunkedRevision(
@@ -73,6 +75,7 @@ public final class ChunkedRevision {
             WatchOptions options,
             long firstRevision,
             long noPrevKvRevision,
+            boolean catchingUp,
             @Nullable Consumer<EventBatch> meter) {
         this.history = history;
         this.limits = limits;
@@ -80,9 +83,10 @@ public final class ChunkedRevision {
         this.options = options;
         this.firstRevision = firstRevision;
         this.noPrevKvRevision = noPrevKvRevision;
+        this.catchingUp = catchingUp;
         this.meter = meter;
         lastRevision = firstRevision;
-        maxRevision = options.fragment()
+        maxRevision = catchingUp && options.fragment()
                 ? Math.min(history.publishedRevision(), firstRevision + MAX_REVISIONS - 1)
                 : firstRevision;
     }
@@ -167,6 +171,13 @@ public final class ChunkedRevision {
                 break;
             }
             if (matches(change)) {
+                if (catchingUp
+                        && needsPrevKv(change)
+                        && changes.previousLength(change) < 0
+                        && history.hasLostPrevious(change)) {
+                    phase = Phase.COMPACTED;
+                    return;
+                }
                 lastRevision = change.revision();
                 measuredBytes += sizeOf(change, changes);
                 if (meter != null) {

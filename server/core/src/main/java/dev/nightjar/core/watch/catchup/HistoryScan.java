@@ -18,6 +18,7 @@ import org.jspecify.annotations.Nullable;
 /** A pass that reads all changes from one revision on and matches them against the ranges of all its watchers. */
 public final class HistoryScan<W> extends CatchUpPass<W> {
     private final long fromRevision;
+    private final long toRevision;
     private final boolean inline;
     private final Consumer<WatchedRange<Entry<W>>> onMatch = this::collect;
     private long visitedRevision;
@@ -27,10 +28,13 @@ public final class HistoryScan<W> extends CatchUpPass<W> {
 
     /**
      * @param fromRevision the lowest next revision of the watchers that will be added
+     * @param toRevision the last revision to read, if it is published
      */
-    public HistoryScan(WatchHistory history, WatchLimits limits, long hashSeed, long fromRevision, Mode mode) {
+    public HistoryScan(
+            WatchHistory history, WatchLimits limits, long hashSeed, long fromRevision, long toRevision, Mode mode) {
         super(history, limits, hashSeed, mode);
         this.fromRevision = fromRevision;
+        this.toRevision = toRevision;
         this.inline = mode == Mode.INLINE;
         endRevision = fromRevision;
     }
@@ -38,9 +42,10 @@ public final class HistoryScan<W> extends CatchUpPass<W> {
     @Override
     void read(RangeIndex<Entry<W>> index, long publishedRevision) {
         ChangeHistory.Visitor visitor = change -> visit(index, change);
-        endRevision = history.recent().read(fromRevision, publishedRevision, visitor);
+        long lastRevision = Math.min(toRevision, publishedRevision);
+        endRevision = history.recent().read(fromRevision, lastRevision, visitor);
         if (endRevision == EventHistory.EVICTED) {
-            endRevision = inline ? fromRevision : readFromDisk(publishedRevision, visitor);
+            endRevision = inline ? fromRevision : readFromDisk(lastRevision, visitor);
         }
         if (visitedRevision >= endRevision) {
             collector.truncate(endRevision);
@@ -48,12 +53,12 @@ public final class HistoryScan<W> extends CatchUpPass<W> {
     }
 
     /** Makes no progress if compaction interferes. The affected watchers are canceled before the next pass. */
-    private long readFromDisk(long publishedRevision, ChangeHistory.Visitor visitor) {
+    private long readFromDisk(long lastRevision, ChangeHistory.Visitor visitor) {
         ChangeHistory source = history.sourceOf(fromRevision);
-        if (source == null || history.mayLackPrevKv(minPrevKvRevision())) {
+        if (source == null) {
             return fromRevision;
         }
-        long end = source.scan(fromRevision, Math.min(publishedRevision, source.publishedRevision()), visitor);
+        long end = source.scan(fromRevision, Math.min(lastRevision, source.publishedRevision()), visitor);
         if (source.compactedRevision() > fromRevision) {
             // A concurrent compaction may have removed changes during the scan.
             return fromRevision;

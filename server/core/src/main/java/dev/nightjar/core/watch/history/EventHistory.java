@@ -6,7 +6,7 @@ package dev.nightjar.core.watch.history;
 
 import dev.nightjar.core.mvcc.Change;
 import dev.nightjar.core.mvcc.ChangeHistory;
-import dev.nightjar.core.mvcc.ChangeSource;
+import dev.nightjar.core.mvcc.PreviousValues;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicReferenceArray;
 import org.jspecify.annotations.Nullable;
@@ -158,7 +158,7 @@ public class EventHistory {
     }
 
     /** Returns the key-value that a change replaced, or null, and caches it if it fits the change's allowance. */
-    public static byte @Nullable [] readPrevious(Change change, ChangeSource source) {
+    public static byte @Nullable [] readPrevious(Change change, PreviousValues source) {
         if (change.previousAddress() == 0) {
             return null;
         }

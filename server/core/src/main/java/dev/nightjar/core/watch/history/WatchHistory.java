@@ -4,42 +4,37 @@
  */
 package dev.nightjar.core.watch.history;
 
+import dev.nightjar.core.mvcc.Change;
 import dev.nightjar.core.mvcc.ChangeHistory;
 import dev.nightjar.core.mvcc.ChangeSource;
+import dev.nightjar.core.mvcc.PreviousValues;
 import dev.nightjar.core.mvcc.RevisionChanges;
 import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.concurrent.TimeUnit;
+import java.util.concurrent.LinkedBlockingQueue;
 import org.jspecify.annotations.Nullable;
 
 /**
  * All history available to the watchers of one shard: the in-memory {@link EventHistory}, the store, the history
  * retained from before recent compactions, and the history that subscriptions have pinned.
  *
- * <p>etcd cancels every unsynced watcher that a compaction overtakes. A retained history spares those that are only
- * slightly behind. It is released when the shard's cursor has passed it, or up to ten seconds after the compaction if
- * watchers are lagging.
+ * <p>etcd keeps the responses for a slow client in memory, where a compaction does not affect them. Here they are read
+ * from history, so that is retained for as long as a watcher needs it. It delays no compaction, but keeps deleted files on
+ * disk, which the server limits through {@link #retainedBytes} and {@link #evictOldest}.
  *
  * <p>Thread-safe, except where a method names its thread.
  */
-public final class WatchHistory {
-    /** A shard that falls behind by more compactions than this cancels the affected watchers. */
-    private static final int MAX_RETAINED = 16;
+public final class WatchHistory implements PreviousValues {
+    /** Bounds the memory. It is reached after two weeks of Kubernetes' compactions. */
+    public static final int MAX_RETAINED = 4096;
 
-    /**
-     * Beyond this number, histories retained only for lagging watchers are released early, to leave slots for new ones.
-     */
-    private static final int MAX_RETAINED_FOR_LAGGING = 8;
-
-    private static final long GRACE_PERIOD_NANOS = TimeUnit.SECONDS.toNanos(10);
-
-    private record Retained(ChangeSource.RetainedHistory history, long deadlineNanos) {}
+    /** @param compactionRevision later revisions are also in the next retained history, or in the store */
+    private record Retained(ChangeSource.RetainedHistory history, long compactionRevision) {}
 
     private final ChangeSource store;
     private final EventHistory recent;
-    private final Queue<Retained> retained = new ConcurrentLinkedQueue<>();
+    private final Queue<Retained> retained = new LinkedBlockingQueue<>();
     private final Set<ChangeHistory> pinned = ConcurrentHashMap.newKeySet();
 
     public WatchHistory(ChangeSource store, EventHistory recent) {
@@ -68,32 +63,49 @@ public final class WatchHistory {
         return revision < recent.oldestRevision() && sourceOf(revision) == null;
     }
 
-    /** Returns whether compaction may have removed the previous values of a revision that is read from disk. */
-    public boolean mayLackPrevKv(long revision) {
-        return revision < store.compactedRevision()
-                && revision < recent.oldestRevision()
-                && pinnedSourceOf(revision) == null;
+    /**
+     * Returns whether a change without a previous value should have had one. As in etcd, a change at the compacted
+     * revision need not.
+     */
+    public boolean hasLostPrevious(Change change) {
+        return change.previousAddress() != 0 && change.revision() < store.compactedRevision();
     }
 
-    /**
-     * Returns the store, or the retained or pinned history, that has a revision on disk, or null if it is compacted.
-     */
+    @Override
+    public byte @Nullable [] previous(Change change) {
+        byte[] previous = store.previous(change);
+        PreviousValues older = previous == null ? retainedSourceOf(change.revision()) : null;
+        return older == null ? previous : older.previous(change);
+    }
+
+    @Override
+    public int previousLength(Change change) {
+        int length = store.previousLength(change);
+        PreviousValues older = length < 0 ? retainedSourceOf(change.revision()) : null;
+        return older == null ? length : older.previousLength(change);
+    }
+
+    /** Returns the history that has a revision on disk, with the most previous values, or null if it is compacted. */
     public @Nullable ChangeHistory sourceOf(long revision) {
-        if (revision >= store.compactedRevision()) {
+        long compacted = store.compactedRevision();
+        if (revision > compacted) {
             return store;
         }
-        for (Retained entry : retained) {
-            if (covers(entry.history, revision)) {
-                return entry.history;
-            }
-        }
-        return pinnedSourceOf(revision);
-    }
-
-    private @Nullable ChangeHistory pinnedSourceOf(long revision) {
         for (ChangeHistory history : pinned) {
             if (covers(history, revision)) {
                 return history;
+            }
+        }
+        ChangeHistory older = retainedSourceOf(revision);
+        return older == null && revision == compacted ? store : older;
+    }
+
+    private ChangeSource.@Nullable RetainedHistory retainedSourceOf(long revision) {
+        if (revision <= store.compactedRevision()) {
+            for (Retained entry : retained) {
+                if (covers(entry.history, revision)) {
+                    return entry.history;
+                }
             }
         }
         return null;
@@ -117,43 +129,48 @@ public final class WatchHistory {
      * before {@code toRevision}.
      */
     public @Nullable RevisionChanges open(long fromRevision, long toRevision) {
-        RevisionChanges changes = store.revisions(fromRevision, toRevision);
-        ChangeHistory source = changes == null ? sourceOf(fromRevision) : null;
-        return source == null
-                ? changes
-                : source.revisions(fromRevision, Math.min(toRevision, source.publishedRevision()));
+        // Another source may have the revision if this one is compacted or released concurrently.
+        for (ChangeHistory source = sourceOf(fromRevision); source != null; source = sourceOf(fromRevision)) {
+            RevisionChanges changes = source.revisions(fromRevision, Math.min(toRevision, source.publishedRevision()));
+            if (changes != null) {
+                return changes;
+            }
+        }
+        return null;
     }
 
     /** Retains the store's history before a compaction takes effect. Apply thread only. */
-    public void retain(long nowNanos) {
-        if (retained.size() < MAX_RETAINED) {
-            retained.add(new Retained(store.retainHistory(), nowNanos + GRACE_PERIOD_NANOS));
+    public void retain(long compactionRevision) {
+        if (retained.size() < 2 * MAX_RETAINED) { // unless the event loop hangs, it releases the excess
+            retained.add(new Retained(store.retainHistory(), compactionRevision));
         }
     }
 
-    /**
-     * Releases the retained histories that the shard no longer needs. Event loop only.
-     *
-     * @param lagging whether any watcher may still need revisions at or below the cursor
-     * @return nanoseconds until the next grace period ends, or 0 if none is running
-     */
-    public long releasePassed(long cursor, boolean lagging, long nowNanos) {
-        for (Retained entry = retained.peek();
-                entry != null && entry.history.publishedRevision() <= cursor;
-                entry = retained.peek()) {
-            long remainingNanos = entry.deadlineNanos - nowNanos;
-            if (lagging && remainingNanos > 0 && retained.size() <= MAX_RETAINED_FOR_LAGGING) {
-                return remainingNanos;
-            }
+    public boolean hasRetained() {
+        return !retained.isEmpty();
+    }
+
+    /** Releases the histories that are not needed from a revision on, and any beyond the limit. Event loop only. */
+    public void releaseBelow(long neededRevision) {
+        while (hasRetained()
+                && (retained.element().compactionRevision < neededRevision || retained.size() > MAX_RETAINED)) {
             retained.remove().history.close();
         }
-        return 0;
     }
 
-    /** Releases all retained histories. Event loop only. */
-    public void releaseAll() {
-        for (Retained entry = retained.poll(); entry != null; entry = retained.poll()) {
-            entry.history.close();
+    /** Returns an upper bound of the size of the deleted files that the retained histories keep on disk. */
+    public long retainedBytes() {
+        return retained.stream()
+                .mapToLong(entry -> entry.history.deletedBytes())
+                .sum();
+    }
+
+    /** Releases the oldest histories that make up half of the {@link #retainedBytes}. Event loop only. */
+    public void evictOldest() {
+        for (long excess = Math.ceilDiv(retainedBytes(), 2); excess > 0 && hasRetained(); ) {
+            try (ChangeSource.RetainedHistory oldest = retained.remove().history) {
+                excess -= oldest.deletedBytes();
+            }
         }
     }
 }

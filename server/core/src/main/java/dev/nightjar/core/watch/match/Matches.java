@@ -6,37 +6,39 @@ package dev.nightjar.core.watch.match;
 
 import dev.nightjar.common.fs.DiskReads;
 import dev.nightjar.core.mvcc.Change;
-import dev.nightjar.core.mvcc.ChangeSource;
+import dev.nightjar.core.mvcc.PreviousValues;
 import dev.nightjar.core.watch.history.EventHistory;
 import dev.nightjar.core.watch.model.EventBatch;
 import dev.nightjar.core.watch.model.WatchOptions;
-import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
-import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** The changes found for one range in one dispatch round or catch-up pass, and the event batches built from them. */
 public final class Matches {
     /** Bounds the memory of batches cached for other watchers of the range. */
-    static final int MAX_SHARED_BATCHES = 16;
+    static final long MAX_SHARED_BYTES = 4 << 20;
 
     private static final int INITIAL_CAPACITY = 4;
 
     private static final Comparator<Change> ORDER =
             Comparator.comparingLong(Change::revision).thenComparingInt(Change::sub);
 
+    /** One of the batches that start at the same change. */
     private record SharedBatch(
-            int from, WatchOptions options, @Nullable EventBatch batch) {}
+            WatchOptions options,
+            long responseBytes,
+            @Nullable EventBatch batch,
+            @Nullable SharedBatch next) {}
 
     /**
      * The settings for building batches.
      *
-     * @param store supplies previous values
-     * @param responseBytes a batch ends with the revision that reaches this size
+     * @param history supplies previous values
+     * @param responseBytes a batch ends with the revision that reaches this size; 0 for one revision per batch
      * @param revisionBytes a revision above this size needs a chunked response
      */
-    public record BatchConfig(ChangeSource store, long responseBytes, long revisionBytes) {}
+    public record BatchConfig(PreviousValues history, long responseBytes, long revisionBytes) {}
 
     private Change[] changes = new Change[INITIAL_CAPACITY];
     private int size;
@@ -44,7 +46,11 @@ public final class Matches {
     private long revisionBytes;
     private long cutoffRevision;
     private boolean oversized;
-    private @Nullable List<SharedBatch> shared;
+
+    /** By the index of the first change. */
+    private @Nullable SharedBatch @Nullable [] shared;
+
+    private long sharedBytes;
 
     void add(Change change) {
         if (size == changes.length) {
@@ -140,6 +146,18 @@ public final class Matches {
         return changes[index].revision();
     }
 
+    /**
+     * Returns the first revision from the given one on that passes the filters or has been cut off, or
+     * {@link Long#MAX_VALUE}.
+     */
+    public long nextRevision(long fromRevision, WatchOptions options) {
+        int index = firstAccepted(fromRevision, options);
+        if (index >= 0) {
+            return revision(index);
+        }
+        return cutoffRevision == 0 ? Long.MAX_VALUE : Math.max(fromRevision, cutoffRevision);
+    }
+
     /** Returns the index of the first change at or above a revision that passes the filters, or -1. */
     public int firstAccepted(long fromRevision, WatchOptions options) {
         for (int index = indexOf(fromRevision); index < size; index++) {
@@ -163,28 +181,31 @@ public final class Matches {
             return build(from, options, noPrevKvRevision, config);
         }
         if (shared == null) {
-            shared = new ArrayList<>(1);
+            shared = new SharedBatch[size];
         }
-        for (SharedBatch cached : shared) {
-            if (cached.from() == from && cached.options().producesSameEvents(options)) {
+        for (SharedBatch cached = shared[from]; cached != null; cached = cached.next()) {
+            if (cached.responseBytes() == config.responseBytes()
+                    && cached.options().producesSameEvents(options)) {
                 return cached.batch();
             }
         }
         EventBatch batch = build(from, options, 0, config);
-        if (shared.size() < MAX_SHARED_BATCHES) {
-            shared.add(new SharedBatch(from, options, batch));
+        if (sharedBytes < MAX_SHARED_BYTES) {
+            shared[from] = new SharedBatch(options, config.responseBytes(), batch, shared[from]);
+            sharedBytes += Change.OVERHEAD_BYTES + (batch == null ? 0 : batch.encodedBytes());
         }
         return batch;
     }
 
     private @Nullable EventBatch build(int from, WatchOptions options, long noPrevKvRevision, BatchConfig config) {
-        Change[] events = new Change[size - from];
-        byte @Nullable [] @Nullable [] previous = options.prevKv() ? new byte[size - from][] : null;
+        int end = config.responseBytes() == 0 ? indexOf(revision(from) + 1) : size;
+        Change[] events = new Change[end - from];
+        byte @Nullable [] @Nullable [] previous = options.prevKv() ? new byte[end - from][] : null;
         int count = 0;
         long bytes = 0;
         int countBeforeRevision = 0;
         long bytesBeforeRevision = 0;
-        for (int i = from; i < size; i++) {
+        for (int i = from; i < end; i++) {
             Change change = changes[i];
             if (i > from && change.revision() != changes[i - 1].revision()) {
                 if (bytes >= config.responseBytes()) {
@@ -198,7 +219,7 @@ public final class Matches {
             }
             if (previous != null && change.revision() != noPrevKvRevision) {
                 byte[] prevKv = DiskReads.<byte @Nullable []>requireCached(
-                        () -> EventHistory.readPrevious(change, config.store()));
+                        () -> EventHistory.readPrevious(change, config.history()));
                 previous[count] = prevKv;
                 bytes += prevKv == null ? 0 : prevKv.length;
             }

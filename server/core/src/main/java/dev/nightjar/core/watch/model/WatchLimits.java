@@ -76,13 +76,15 @@ public record WatchLimits(
      * @param fragmentBytes a response of this size is split if the watcher allows fragments
      * @param compactedIds IDs remembered after cancellation by compaction, to acknowledge the client's own cancel
      *     request
+     * @param queuedResponses responses that wait for a slow client before its watchers become victims
      */
     public record Stream(
             int watchersPerStream,
             int watchersPerConnection,
             long responseBytes,
             long fragmentBytes,
-            int compactedIds) {
-        public static final Stream DEFAULT = new Stream(10_000_000, 10_000_000, 48 << 10, 2 << 20, 1024);
+            int compactedIds,
+            int queuedResponses) {
+        public static final Stream DEFAULT = new Stream(10_000_000, 10_000_000, 48 << 10, 2 << 20, 1024, 1024);
     }
 }

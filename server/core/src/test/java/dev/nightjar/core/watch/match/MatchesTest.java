@@ -53,14 +53,14 @@ class MatchesTest {
     }
 
     @Test
-    void number_of_shared_batches_is_bounded() {
-        for (int i = 0; i <= Matches.MAX_SHARED_BATCHES; i++) {
-            put("v");
+    void size_of_shared_batches_is_bounded() {
+        int last = 4;
+        for (int i = 0; i <= last; i++) {
+            put("v".repeat((int) Matches.MAX_SHARED_BYTES / last));
         }
-        for (int i = 0; i < Matches.MAX_SHARED_BATCHES; i++) {
+        for (int i = 0; i < last; i++) {
             assertThat(batch(i, PLAIN, 1)).isSameAs(batch(i, PLAIN, 1));
         }
-        int last = Matches.MAX_SHARED_BATCHES;
         assertThat(batch(last, PLAIN, 1)).isNotSameAs(batch(last, PLAIN, 1));
         assertThat(batch(last, PLAIN, 1).lastRevision()).isEqualTo(last + 2);
     }

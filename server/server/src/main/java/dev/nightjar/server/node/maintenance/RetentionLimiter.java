@@ -11,6 +11,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -19,13 +20,21 @@ import org.slf4j.LoggerFactory;
  * Evicts the readers that keep too much garbage from being reclaimed. Thread-safe.
  *
  * <p>The history that a reader retains includes that of all later readers, so a limit for each also limits the total.
- * Deleted files are limited in total, and their largest holders give way.
+ * Deleted files are limited in total, and their largest holders give way. Time alone evicts nobody, because etcd lets a
+ * client pause for as long as it likes.
  */
 public final class RetentionLimiter {
     private static final Logger LOG = LoggerFactory.getLogger(RetentionLimiter.class);
 
     private final Set<TrackedRead> reads = ConcurrentHashMap.newKeySet();
     private final LogRateLimiter logLimiter = new LogRateLimiter(System::nanoTime);
+
+    private final BooleanSupplier compactionAwaited;
+
+    /** @param compactionAwaited whether a client waits for a compaction with {@code physical=true}; thread-safe */
+    public RetentionLimiter(BooleanSupplier compactionAwaited) {
+        this.compactionAwaited = compactionAwaited;
+    }
 
     /** Names a reader in the log. */
     public record Client(String address, String user, String rpc) {}
@@ -34,6 +43,9 @@ public final class RetentionLimiter {
     public interface Registration {
         /** Logs the reader and makes it release what it retains, unless the registration is closed. */
         void evict();
+
+        /** Evicts a reader that makes too little progress, if it delays a compaction that another client waits for. */
+        void onTooSlow();
 
         /** Ends the registration. Idempotent. */
         void close();
@@ -105,6 +117,13 @@ public final class RetentionLimiter {
                         .log("evicting a slow reader that retains compacted data");
             }
             onEvicted.run();
+        }
+
+        @Override
+        public void onTooSlow() {
+            if (compactionAwaited.getAsBoolean() && retention.get().historyBytes() > 0) {
+                evict();
+            }
         }
 
         @Override

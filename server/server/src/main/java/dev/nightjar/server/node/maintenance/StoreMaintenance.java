@@ -228,6 +228,11 @@ public final class StoreMaintenance {
         });
     }
 
+    /** Returns whether a client waits for a compaction. Thread-safe. */
+    public boolean hasCompactionWaiters() {
+        return reservedWaiters.get() > 0;
+    }
+
     /** Reserves a waiter that calls back on the given event loop; returns null if there are too many. */
     public @Nullable CompactionWaiter newCompactionWaiter(Executor eventLoop) {
         if (reservedWaiters.incrementAndGet() > MAX_COMPACTION_WAITERS) {

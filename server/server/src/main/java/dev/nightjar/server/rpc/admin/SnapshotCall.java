@@ -38,7 +38,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p>The file is generated on reader threads in short steps and never stored: the first step pins a revision, the next
  * ones compute the file's size, and each further one reads a batch of messages. A client
- * below the {@link MinReadRate} is disconnected if it blocks a compaction, disk space or other snapshots.
+ * below the {@link MinReadRate} is disconnected if it blocks a physical compaction or other snapshots.
  */
 final class SnapshotCall extends ServerStreamCall<SnapshotRequest> implements ChunkSender.Source {
 
@@ -242,10 +242,10 @@ final class SnapshotCall extends ServerStreamCall<SnapshotRequest> implements Ch
         if (sender.isBusy()) {
             return; // the server is the bottleneck, not the client
         }
-        if (backup != null && backup.blocksCompaction()) {
-            registration.evict();
-        } else if (permit.isContended()) {
+        if (permit.isContended()) {
             finish(BLOCKS_OTHERS);
+        } else {
+            registration.onTooSlow();
         }
     }
 }

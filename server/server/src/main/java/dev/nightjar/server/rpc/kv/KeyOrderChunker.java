@@ -91,10 +91,5 @@ final class KeyOrderChunker implements RangeChunker {
     }
 
     @Override
-    public boolean blocksCompaction() {
-        return false;
-    }
-
-    @Override
     public void close() {}
 }

@@ -44,9 +44,6 @@ interface RangeChunker extends AutoCloseable {
      */
     Chunk next(RawCall call, int maxBytes);
 
-    /** Returns whether the unread chunks delay a compaction or keep deleted files on disk. Thread-safe. */
-    boolean blocksCompaction();
-
     /** Returns what this chunker keeps from being reclaimed. Thread-safe. */
     Retention retention();
 

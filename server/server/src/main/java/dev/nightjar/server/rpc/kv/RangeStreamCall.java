@@ -149,7 +149,7 @@ final class RangeStreamCall extends ServerStreamCall<RangeRequest> implements Ch
         if (complete) {
             finish(Status.OK);
         } else if (first) {
-            MinReadRate.DEFAULT.monitor(call, () -> sentBytes, this::isClosed, this::onTooSlow);
+            MinReadRate.DEFAULT.monitor(call, () -> sentBytes, this::isClosed, registration::onTooSlow);
         }
     }
 
@@ -177,11 +177,5 @@ final class RangeStreamCall extends ServerStreamCall<RangeRequest> implements Ch
     private Retention retention() {
         RangeChunker open = chunker;
         return open == null ? Retention.NONE : open.retention();
-    }
-
-    private void onTooSlow() {
-        if (chunker != null && chunker.blocksCompaction()) {
-            registration.evict();
-        }
     }
 }

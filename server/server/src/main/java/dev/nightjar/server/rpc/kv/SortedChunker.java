@@ -60,12 +60,6 @@ final class SortedChunker implements RangeChunker {
     }
 
     @Override
-    public boolean blocksCompaction() {
-        RangeCursor sorted = cursor;
-        return sorted != null && sorted.blocksCompaction();
-    }
-
-    @Override
     public void close() {
         RangeCursor sorted = cursor;
         if (sorted != null) {

@@ -125,6 +125,11 @@ final class KeyWatch implements WatchSink {
     }
 
     @Override
+    public boolean allowsBatching() {
+        return true;
+    }
+
+    @Override
     public boolean isWritable() {
         return writable.getAsBoolean();
     }

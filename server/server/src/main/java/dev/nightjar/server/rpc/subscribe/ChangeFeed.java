@@ -10,7 +10,6 @@ import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.Retention;
 import dev.nightjar.core.watch.WatchShard;
 import dev.nightjar.core.watch.WatchSink;
-import dev.nightjar.core.watch.WatchSink.StalledClientException;
 import dev.nightjar.core.watch.WatchStream;
 import dev.nightjar.core.watch.model.EventBatch;
 import dev.nightjar.core.watch.model.WatchCreate;
@@ -131,6 +130,11 @@ final class ChangeFeed implements WatchSink {
         closed = true;
         stream.close();
         assembler.discard();
+    }
+
+    @Override
+    public boolean allowsBatching() {
+        return true;
     }
 
     @Override
@@ -255,10 +259,6 @@ final class ChangeFeed implements WatchSink {
 
     @Override
     public void fail(Throwable cause) {
-        if (cause instanceof StalledClientException) {
-            control.restart(false);
-        } else {
-            control.abort(cause);
-        }
+        control.abort(cause);
     }
 }

@@ -12,7 +12,6 @@ import dev.nightjar.core.ProtoParser;
 import dev.nightjar.core.auth.Access;
 import dev.nightjar.core.watch.WatchShard;
 import dev.nightjar.core.watch.WatchSink;
-import dev.nightjar.core.watch.WatchSink.StalledClientException;
 import dev.nightjar.core.watch.WatchStream;
 import dev.nightjar.core.watch.WatcherQuota;
 import dev.nightjar.core.watch.model.EventBatch;
@@ -48,7 +47,7 @@ import org.slf4j.LoggerFactory;
  * {@link WatchStream}. The <em>send path</em> ({@code sendLoop}) is the {@link WatchSink}: it encodes all responses of
  * a dispatch round into one buffer and sends that to the call.
  *
- * <p>There is no response queue. While the call is not {@linkplain #isWritable writable}, the shard holds events back
+ * <p>While the call is not {@linkplain #isWritable writable}, the shard holds events back
  * and reading is paused, so that control responses cannot accumulate either.
  */
 final class ServerWatchStream implements RawCall.Listener, WatchSink {
@@ -335,13 +334,6 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink {
 
     @Override
     public void fail(Throwable cause) {
-        if (cause instanceof StalledClientException) {
-            LOG.atWarn()
-                    .addKeyValue("client", WatchServer.clientAddress(call))
-                    .log("closing watch stream; the client stalled in the middle of a chunked response");
-            finish(Status.UNAVAILABLE.withDescription(cause.getMessage())); // so that the client reconnects
-            return;
-        }
         LOG.atError().setCause(cause).log("watch stream failed");
         finish(Errors.status(cause, Status.INTERNAL.withDescription("watch stream failed: " + cause.getMessage())));
     }

@@ -15,7 +15,8 @@ import org.junit.jupiter.api.Test;
 final class RetentionLimiterTest {
     private static final Retention LIMIT = new Retention(100, 100);
 
-    private final RetentionLimiter limiter = new RetentionLimiter();
+    private boolean compactionAwaited;
+    private final RetentionLimiter limiter = new RetentionLimiter(() -> compactionAwaited);
     private final List<String> evicted = new ArrayList<>();
 
     private Registration register(String user, long historyBytes, long deletedBytes) {
@@ -34,6 +35,19 @@ final class RetentionLimiterTest {
         limiter.enforce(LIMIT, 0);
         limiter.enforce(LIMIT, 0);
         assertThat(evicted).containsExactly("costly");
+    }
+
+    @Test
+    void slow_reader_is_evicted_only_if_it_delays_a_compaction_that_is_awaited() {
+        Registration pinning = register("pinning", 1, 0);
+        Registration holdingFiles = register("holding files", 0, 1);
+        pinning.onTooSlow();
+        assertThat(evicted).isEmpty();
+
+        compactionAwaited = true;
+        pinning.onTooSlow();
+        holdingFiles.onTooSlow();
+        assertThat(evicted).containsExactly("pinning");
     }
 
     @Test

@@ -215,34 +215,42 @@ final class SlowSubscriberTest {
     }
 
     @Test
-    void a_reader_whose_changes_are_compacted_is_reset_and_then_follows_again() throws Exception {
-        try (TestMember member = new TestMember(directory, PATIENT)) {
+    void a_reader_whose_changes_are_evicted_is_reset_and_then_follows_again() throws Exception {
+        try (TestMember member = new TestMember(directory, PATIENT, TestMember.MAX_WATCHERS, 8 << 20)) {
             TestSubscription subscription =
                     member.subscribe(prefixes("a").setPrevKv(true)).synced();
             subscription.responses.setPaused(true);
-            long revision = overwriteAndCompact(member, true);
+            long revision = 0;
+            for (int i = 0; i < 40; i++) { // five times the quota, and more than the in-memory history holds
+                revision = member.put("a", "v".repeat(1 << 20));
+                member.compact(revision, true);
+                member.defragment();
+            }
+            Polling.await().until(() -> member.node.reads().store().deletedBytes() <= 8 << 20);
             subscription.responses.setPaused(false);
 
             assertThat(describe(subscription.next())).isEqualTo("reset COMPACTED");
-            assertThat(entries(subscription.readTo(revision)))
-                    .hasSize(100)
-                    .allMatch(kv -> kv.getModRevision() == revision);
-            member.put("a", "1");
-            assertThat(describe(subscription.next())).isEqualTo("changes a=1 @" + (revision + 1));
+            assertThat(entries(subscription.readTo(revision))).hasSize(1);
+            member.put("a1", "1");
+            assertThat(describe(subscription.next())).isEqualTo("changes a1=1 @" + (revision + 1));
         }
     }
 
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
-    void a_previous_value_that_was_compacted_causes_a_reset(boolean delete) throws Exception {
+    void a_previous_value_that_was_lost_causes_a_reset(boolean delete) throws Exception {
         try (TestMember member = new TestMember(directory, PATIENT)) {
-            member.put("a", "v".repeat(100_000));
+            member.put("garbage", "v".repeat(500_000));
+            member.deletePrefix("garbage");
+            long first = member.put("a", "v".repeat(100_000));
             TestSubscription withPrevKv =
                     member.subscribe(prefixes("a").setPrevKv(true)).synced();
             TestSubscription plain = member.subscribe(prefixes("a")).synced();
             withPrevKv.responses.setPaused(true);
             plain.responses.setPaused(true);
             long revision = delete ? member.deletePrefix("a") : member.put("a", "2");
+            member.compact(first, true);
+            member.defragment(); // moves the previous value, so that only the index finds it
             member.compact(revision, true);
             member.defragment();
 
@@ -250,7 +258,7 @@ final class SlowSubscriberTest {
             plain.responses.setPaused(false);
 
             assertThat(describe(withPrevKv.next())).isEqualTo("reset COMPACTED");
-            assertThat(describe(plain.next())).isEqualTo(delete ? "changes -a @3" : "changes a=2 @3");
+            assertThat(describe(plain.next())).isEqualTo(delete ? "changes -a @5" : "changes a=2 @5");
         }
     }
 

@@ -164,7 +164,8 @@ final class TestMember implements AutoCloseable {
                         maxWatchers,
                         stream.responseBytes(),
                         stream.fragmentBytes(),
-                        stream.compactedIds()),
+                        stream.compactedIds(),
+                        stream.queuedResponses()),
                 PROGRESS_INTERVAL,
                 defaults.maxThrottleDelay());
         return new NodeSettings(

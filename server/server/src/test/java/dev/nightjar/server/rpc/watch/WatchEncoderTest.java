@@ -104,6 +104,11 @@ final class WatchEncoderTest {
         final List<Long> sizes = new ArrayList<>();
 
         @Override
+        public boolean allowsBatching() {
+            return true;
+        }
+
+        @Override
         public boolean isWritable() {
             return true;
         }

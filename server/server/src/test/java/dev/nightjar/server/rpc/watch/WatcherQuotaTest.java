@@ -70,7 +70,8 @@ final class WatcherQuotaTest {
                         MAX_WATCHERS,
                         stream.responseBytes(),
                         stream.fragmentBytes(),
-                        stream.compactedIds()),
+                        stream.compactedIds(),
+                        stream.queuedResponses()),
                 WatchLimits.DEFAULT.progressInterval(),
                 WatchLimits.DEFAULT.maxThrottleDelay());
         MemberId self = new MemberId(5);

@@ -1,0 +1,128 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.core.watch;
+
+import dev.nightjar.common.fs.ReadLimiter;
+import dev.nightjar.core.watch.catchup.CatchUpPass;
+import dev.nightjar.core.watch.catchup.HistoryScan;
+import dev.nightjar.core.watch.history.WatchHistory;
+import dev.nightjar.core.watch.match.Matches;
+import dev.nightjar.core.watch.model.WatchLimits;
+import dev.nightjar.core.watch.model.WatcherState;
+import java.util.ArrayDeque;
+import java.util.Objects;
+import java.util.Queue;
+import java.util.function.Consumer;
+
+/**
+ * Sends the responses of {@link SendQueue}s. One scan reads a revision for all of a stream's entries that have it, on the
+ * event loop if it is in memory and otherwise on a history reader. A response that the scan cannot hold is left to the
+ * {@link ChunkedSender}.
+ */
+final class QueuedSender {
+    private final WatcherStateMachine watchers;
+    private final ResponseWriter writer;
+    private final ChunkedSender chunkedSender;
+    private final WatchHistory history;
+    private final ShardScheduler scheduler;
+    private final WatchLimits limits;
+    private final long hashSeed;
+    private final Consumer<StreamState> onReadEnd;
+    private final ReadLimiter reads;
+    private final Queue<StreamState> awaitingReader = new ArrayDeque<>();
+
+    /** @param onReadEnd called when a stream no longer waits for a history reader */
+    QueuedSender(
+            WatcherStateMachine watchers,
+            ResponseWriter writer,
+            ChunkedSender chunkedSender,
+            WatchHistory history,
+            ShardScheduler scheduler,
+            WatchLimits limits,
+            long hashSeed,
+            Consumer<StreamState> onReadEnd) {
+        this.watchers = watchers;
+        this.writer = writer;
+        this.chunkedSender = chunkedSender;
+        this.history = history;
+        this.scheduler = scheduler;
+        this.limits = limits;
+        this.hashSeed = hashSeed;
+        this.onReadEnd = onReadEnd;
+        reads = scheduler.newReadLimiter();
+    }
+
+    static boolean canSend(StreamState stream) {
+        return !stream.sendQueue.isEmpty() && !stream.sendQueue.isHeadBusy() && stream.sink.isWritable();
+    }
+
+    /** Sends responses of the first queued revision from memory, or queues the stream for a history reader. */
+    void sendNextRevision(StreamState stream) {
+        HistoryScan<SendQueue.Entry> scan = newScan(stream, CatchUpPass.Mode.INLINE);
+        scan.run();
+        if (!deliver(stream, scan)) {
+            stream.sendQueue.setHeadBusy(true);
+            awaitingReader.add(stream);
+        }
+    }
+
+    /** Starts a read for one waiting stream, and returns whether more can be started immediately. */
+    boolean readQueued() {
+        StreamState stream = reads.hasCapacity() ? awaitingReader.poll() : null;
+        if (stream != null && !stream.isClosed()) {
+            HistoryScan<SendQueue.Entry> scan = newScan(stream, CatchUpPass.Mode.COLD);
+            scheduler.readHistory(reads, scan::run, _ -> {
+                stream.sendQueue.setHeadBusy(false);
+                if (!deliver(stream, scan)) {
+                    chunkedSender.sendQueueHead(stream);
+                }
+                onReadEnd.accept(stream);
+            });
+        }
+        return reads.hasCapacity() && !awaitingReader.isEmpty();
+    }
+
+    private HistoryScan<SendQueue.Entry> newScan(StreamState stream, CatchUpPass.Mode mode) {
+        long revision = Objects.requireNonNull(stream.sendQueue.peek()).revision();
+        HistoryScan<SendQueue.Entry> scan = new HistoryScan<>(history, limits, hashSeed, revision, revision, mode);
+        for (SendQueue.Entry entry : stream.sendQueue) {
+            if (entry.revision() != revision) {
+                break;
+            }
+            scan.add(entry, entry.watcher().range().keys(), revision, entry.watcher().options);
+        }
+        return scan;
+    }
+
+    /** Writes what the stream accepts, and releases the scan. Returns false if the scan cannot serve the first entry. */
+    private boolean deliver(StreamState stream, HistoryScan<SendQueue.Entry> scan) {
+        try {
+            Throwable failure = scan.failure();
+            if (failure != null) {
+                writer.fail(stream, failure);
+            }
+            boolean advanced = false;
+            for (CatchUpPass.Entry<SendQueue.Entry> scanned : scan.entries()) {
+                if (!canSend(stream)) {
+                    break;
+                }
+                SendQueue.Entry entry = scanned.watcher();
+                Matches matches = scanned.range().matches();
+                boolean done = entry.watcher().state() == WatcherState.CLOSED
+                        || (scan.madeProgress() && (matches == null || writer.tryWriteQueued(entry, matches)));
+                if (!done) {
+                    return advanced;
+                }
+                if (!stream.isClosed()) {
+                    watchers.dequeue(stream);
+                }
+                advanced = true;
+            }
+            return true;
+        } finally {
+            scan.release();
+        }
+    }
+}

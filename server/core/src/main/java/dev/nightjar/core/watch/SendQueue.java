@@ -1,0 +1,84 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.core.watch;
+
+import java.util.ArrayDeque;
+import java.util.Iterator;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The responses of a stream's synced watchers that could not be written yet, in revision order; etcd's response channel.
+ * It lets a client that is briefly slow keep getting one response per revision, in order. An entry holds no events: they
+ * are read from history when it is sent.
+ *
+ * <p>Victims wait until the queue is empty. While there are any, removing an entry frees no capacity, or the synced
+ * watchers of a client that stays slow would keep the queue busy for ever.
+ */
+final class SendQueue implements Iterable<SendQueue.Entry> {
+    /** @param noPrevKvRevision see {@link Watcher#noPrevKvRevision} */
+    record Entry(Watcher watcher, long revision, long noPrevKvRevision) {}
+
+    private final int capacity;
+    private final WatcherMemory memory;
+    private ArrayDeque<Entry> entries = new ArrayDeque<>(0);
+    private int usedCapacity;
+    private boolean headBusy;
+
+    SendQueue(int capacity, WatcherMemory memory) {
+        this.capacity = capacity;
+        this.memory = memory;
+    }
+
+    boolean isEmpty() {
+        return entries.isEmpty();
+    }
+
+    /** Appends the response for a watcher's next revision, or returns false if the queue is full. */
+    boolean offer(Watcher watcher) {
+        if (usedCapacity == capacity || !memory.tryAcquireQueueEntry(entries.size())) {
+            return false;
+        }
+        entries.add(new Entry(watcher, watcher.nextRevision(), watcher.noPrevKvRevision()));
+        usedCapacity++;
+        return true;
+    }
+
+    /** Returns whether the first response is being read from the store. */
+    boolean isHeadBusy() {
+        return headBusy;
+    }
+
+    void setHeadBusy(boolean busy) {
+        headBusy = busy;
+    }
+
+    @Nullable
+    Entry peek() {
+        return entries.peek();
+    }
+
+    Entry remove(boolean victimsWaiting) {
+        Entry head = entries.remove();
+        headBusy = false;
+        usedCapacity -= victimsWaiting ? 0 : 1;
+        memory.releaseQueueEntries(1);
+        if (entries.isEmpty()) {
+            clear();
+        }
+        return head;
+    }
+
+    /** Also frees the array. */
+    void clear() {
+        memory.releaseQueueEntries(entries.size());
+        entries = new ArrayDeque<>(0);
+        usedCapacity = 0;
+    }
+
+    @Override
+    public Iterator<Entry> iterator() {
+        return entries.iterator();
+    }
+}
