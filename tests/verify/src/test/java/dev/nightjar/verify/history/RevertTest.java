@@ -163,6 +163,7 @@ class RevertTest {
         deleteAll();
         Runnable write = () -> api.put("app/busy", "concurrent");
 
+        assertThat(ctl("revert app/ -y --exclude busy --to " + good).err()).contains("does not start with the prefix");
         assertThat(ctl(typed("y\n", write), "revert app/ --exclude app/x --exclude app/b --to " + good)
                         .code())
                 .isZero();

@@ -44,10 +44,12 @@ public final class RevertCommand extends CtlCommand {
     @Option(
             names = "--exclude",
             paramLabel = "PREFIX",
-            description = "Leave the keys with this prefix as they are. Can be repeated.")
+            description = "Leave the keys with this full prefix as they are. Can be repeated.")
     private List<String> excluded = List.of();
 
-    @Option(names = "--overwrite", description = "Also write keys that others change after the plan is made.")
+    @Option(
+            names = "--overwrite",
+            description = "Also write keys that change after the plan is made, and values near the request limit.")
     private boolean overwrite;
 
     @Option(
@@ -70,6 +72,11 @@ public final class RevertCommand extends CtlCommand {
         long target = PrefixHistory.requireRevision("--to", to);
         if (maxTxnOps < 1 || maxRequestBytes < 1) {
             throw CtlException.badArguments("--max-txn-ops and --max-request-bytes must be positive");
+        }
+        for (String exclusion : excluded) {
+            if (!exclusion.startsWith(prefix)) {
+                throw CtlException.badArguments("--exclude=" + exclusion + " does not start with the prefix " + prefix);
+            }
         }
         if (context.format() != OutputFormat.SIMPLE) {
             throw new CtlException(ExitCode.UNSUPPORTED, "revert supports only the simple output format");
