@@ -5,6 +5,7 @@
 package dev.nightjar.verify.check;
 
 import dev.nightjar.verify.check.WatchRule.HeaderRevision;
+import dev.nightjar.verify.check.WatchRule.Reliable;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
@@ -16,10 +17,11 @@ public enum WatchChecks {
 
     /**
      * The rules that etcd satisfies. It violates {@code HeaderRevision} for a watcher that is more than 1,000 revisions
-     * behind.
+     * behind, and its created response can have the revision of an event that follows.
      */
     ETCD(WatchRule.ALL.stream()
             .filter(rule -> !(rule instanceof HeaderRevision))
+            .map(rule -> rule instanceof Reliable ? new Reliable(false) : rule)
             .toList());
 
     /** Limits the failure message, because a faulty watch tends to cause a violation for every event. */

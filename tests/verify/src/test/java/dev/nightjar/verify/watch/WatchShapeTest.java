@@ -15,11 +15,13 @@ import dev.nightjar.api.etcdserverpb.WatchCreateRequest;
 import dev.nightjar.api.etcdserverpb.WatchResponse;
 import dev.nightjar.api.mvccpb.Event;
 import dev.nightjar.verify.driver.ApiClient;
+import dev.nightjar.verify.driver.Await;
 import dev.nightjar.verify.driver.FreshServer;
 import dev.nightjar.verify.driver.OnEveryServer;
 import dev.nightjar.verify.driver.Seeds;
 import dev.nightjar.verify.driver.ServerKind;
 import dev.nightjar.verify.driver.WatchCall;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
@@ -45,11 +47,17 @@ class WatchShapeTest {
     private static final int WRITES = 300;
     private static final int MAX_WATCHERS = 4;
 
+    /** In revisions. With those in flight, their responses for all watchers fit etcd's queue of 128. */
+    private static final int MAX_LAG = 20;
+
     @RegisterExtension
     final FreshServer fresh;
 
     /** The highest revision that a writer has seen acknowledged. */
     private final AtomicLong acknowledged = new AtomicLong();
+
+    /** The highest revision that the reader has received. */
+    private final AtomicLong received = new AtomicLong();
 
     WatchShapeTest(ServerKind kind) {
         fresh = new FreshServer(kind);
@@ -126,6 +134,8 @@ class WatchShapeTest {
 
     private void write(RandomGenerator random) {
         for (int i = 0; i < WRITES; i++) {
+            Await.until(
+                    "the reader keeps up", Duration.ofMinutes(1), () -> acknowledged.get() - received.get() < MAX_LAG);
             String key = key(random);
             ByteString value = ByteString.copyFrom(new byte[random.nextInt(20) == 0 ? 100_000 : 10]);
             TxnRequest.Builder txn = TxnRequest.newBuilder();
@@ -204,6 +214,7 @@ class WatchShapeTest {
                             .isGreaterThanOrEqualTo(streamRevision)
                             .isGreaterThan(progressRevision);
                     streamRevision = revision;
+                    received.set(revision);
                 }
                 Watch watch = Objects.requireNonNull(open.get(response.getWatchId()), "not created, or canceled");
                 watch.events().addAll(response.getEventsList());
