@@ -389,7 +389,7 @@ final class EventNotifier {
 
     private void write(Watcher watcher) {
         ResponseWriter.Result result = writer.writeNext(watcher, matchesOf(watcher), 0);
-        if (result == ResponseWriter.Result.COMPLETE || watcher.stream.isClosed()) {
+        if (result == ResponseWriter.Result.COMPLETE || watcher.state() == WatcherState.CLOSED) {
             return;
         }
         if (result == ResponseWriter.Result.MORE || watchers.tryEnqueue(watcher)) {

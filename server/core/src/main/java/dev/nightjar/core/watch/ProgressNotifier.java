@@ -7,6 +7,7 @@ package dev.nightjar.core.watch;
 import dev.nightjar.core.watch.model.WatchLimits;
 import dev.nightjar.core.watch.model.WatcherState;
 import java.util.ArrayDeque;
+import java.util.Objects;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
@@ -116,6 +117,19 @@ final class ProgressNotifier {
         notifier.expedite(stream);
         startRequest(stream);
         writer.flushAll();
+    }
+
+    /** Writes the progress response in the send queue of a writable stream, and returns false unless it was next. */
+    boolean trySendQueued(StreamState stream) {
+        long revision = stream.sendQueue.progressRevision;
+        if (revision == 0 || revision >= stream.sendQueue.firstRevision()) {
+            return false;
+        }
+        if (stream.watchers.size() > 0) {
+            writer.broadcastProgress(stream, revision);
+        }
+        onDone(Objects.requireNonNull(stream.progress.requested));
+        return true;
     }
 
     /** Resumes the suspended tasks of a stream. */
@@ -244,6 +258,7 @@ final class ProgressNotifier {
             state.compaction = null;
         } else if (task == state.requested) {
             state.requested = null;
+            task.stream.sendQueue.progressRevision = 0;
             if (state.requestedAgain) {
                 state.requestedAgain = false;
                 startRequest(task.stream);
@@ -276,7 +291,8 @@ final class ProgressNotifier {
         }
 
         Outcome step() {
-            if (stream.isClosed() || stream.watchers.size() == 0) {
+            boolean answered = reason == Reason.REQUEST && this != stream.progress.requested;
+            if (answered || stream.isClosed() || stream.watchers.size() == 0) {
                 return Outcome.DONE;
             }
             if (!notifier.drain(stream)) {
@@ -290,7 +306,7 @@ final class ProgressNotifier {
         }
 
         private Outcome serveRequest() {
-            if (!canWrite()) {
+            if (!canWrite() && stream.sendQueue.isEmpty()) {
                 return Outcome.SUSPENDED;
             }
             if (stream.futureWatchers > 0 && !checkedFutureStarts) {
@@ -303,6 +319,12 @@ final class ProgressNotifier {
             if (stream.laggingWatchers == 0
                     && stream.futureWatchers == 0
                     && synced.cursor() >= stream.maxSyncedRevision) {
+                if (!stream.sendQueue.isEmpty()) {
+                    if (stream.sendQueue.progressRevision == 0) {
+                        stream.sendQueue.progressRevision = synced.cursor();
+                    }
+                    return Outcome.SUSPENDED; // continues if the queue drains first, or a watcher is added
+                }
                 writer.broadcastProgress(stream, synced.cursor());
                 return Outcome.DONE;
             }

@@ -12,7 +12,6 @@ import dev.nightjar.core.watch.match.Matches;
 import dev.nightjar.core.watch.model.WatchLimits;
 import dev.nightjar.core.watch.model.WatcherState;
 import java.util.ArrayDeque;
-import java.util.Objects;
 import java.util.Queue;
 import java.util.function.Consumer;
 
@@ -54,8 +53,12 @@ final class QueuedSender {
         reads = scheduler.newReadLimiter();
     }
 
+    /** A chunked response goes first once it has been started, or it might never find the stream writable. */
     static boolean canSend(StreamState stream) {
-        return !stream.sendQueue.isEmpty() && !stream.sendQueue.isHeadBusy() && stream.sink.isWritable();
+        return !stream.sendQueue.isEmpty()
+                && !stream.sendQueue.isHeadBusy()
+                && stream.chunked.watcher == null
+                && stream.sink.isWritable();
     }
 
     /** Sends responses of the first queued revision from memory, or queues the stream for a history reader. */
@@ -85,7 +88,7 @@ final class QueuedSender {
     }
 
     private HistoryScan<SendQueue.Entry> newScan(StreamState stream, CatchUpPass.Mode mode) {
-        long revision = Objects.requireNonNull(stream.sendQueue.peek()).revision();
+        long revision = stream.sendQueue.firstRevision();
         HistoryScan<SendQueue.Entry> scan = new HistoryScan<>(history, limits, hashSeed, revision, revision, mode);
         for (SendQueue.Entry entry : stream.sendQueue) {
             if (entry.revision() != revision) {

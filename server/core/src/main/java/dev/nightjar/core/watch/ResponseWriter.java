@@ -87,7 +87,7 @@ final class ResponseWriter {
     private Result writeBatch(Watcher watcher, Matches matches, int index, long scannedRevision) {
         long firstRevision = matches.revision(index);
         boolean catchingUp = scannedRevision != 0;
-        if (!watcher.stream.isWritable()) {
+        if (!watcher.stream.isWritableFor(watcher)) {
             watcher.advanceTo(firstRevision);
             return Result.NOT_WRITABLE;
         }
@@ -205,7 +205,7 @@ final class ResponseWriter {
 
     /** Notifies a watcher of its current position, or returns false if its stream is not writable. */
     boolean tryWritePosition(Watcher watcher) {
-        boolean writable = watcher.stream.isWritable();
+        boolean writable = watcher.stream.isWritableFor(watcher);
         if (writable) {
             writeProgress(watcher, watcher.nextRevision() - 1);
         }
@@ -246,6 +246,7 @@ final class ResponseWriter {
 
     private void onEventsWritten(Watcher watcher, EventBatch batch) {
         watcher.onEventsSent();
+        watcher.endPriority();
         observer.eventsSent(batch.size());
         markForFlush(watcher.stream);
     }

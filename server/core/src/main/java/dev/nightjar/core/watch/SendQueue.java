@@ -12,9 +12,6 @@ import org.jspecify.annotations.Nullable;
  * The responses of a stream's synced watchers that could not be written yet, in revision order; etcd's response channel.
  * It lets a client that is briefly slow keep getting one response per revision, in order. An entry holds no events: they
  * are read from history when it is sent.
- *
- * <p>Victims wait until the queue is empty. While there are any, removing an entry frees no capacity, or the synced
- * watchers of a client that stays slow would keep the queue busy for ever.
  */
 final class SendQueue implements Iterable<SendQueue.Entry> {
     /** @param noPrevKvRevision see {@link Watcher#noPrevKvRevision} */
@@ -23,8 +20,10 @@ final class SendQueue implements Iterable<SendQueue.Entry> {
     private final int capacity;
     private final WatcherMemory memory;
     private ArrayDeque<Entry> entries = new ArrayDeque<>(0);
-    private int usedCapacity;
     private boolean headBusy;
+
+    /** The revision of a progress response for the whole stream that follows the entries up to it, or 0. */
+    long progressRevision;
 
     SendQueue(int capacity, WatcherMemory memory) {
         this.capacity = capacity;
@@ -37,11 +36,10 @@ final class SendQueue implements Iterable<SendQueue.Entry> {
 
     /** Appends the response for a watcher's next revision, or returns false if the queue is full. */
     boolean offer(Watcher watcher) {
-        if (usedCapacity == capacity || !memory.tryAcquireQueueEntry(entries.size())) {
+        if (entries.size() == capacity || !memory.tryAcquireQueueEntry(entries.size())) {
             return false;
         }
         entries.add(new Entry(watcher, watcher.nextRevision(), watcher.noPrevKvRevision()));
-        usedCapacity++;
         return true;
     }
 
@@ -59,10 +57,19 @@ final class SendQueue implements Iterable<SendQueue.Entry> {
         return entries.peek();
     }
 
-    Entry remove(boolean victimsWaiting) {
+    /** Returns the revision of the first entry, or {@link Long#MAX_VALUE} if there is none. */
+    long firstRevision() {
+        return isEmpty() ? Long.MAX_VALUE : entries.getFirst().revision();
+    }
+
+    /** Returns the revision of the last entry, which must exist. */
+    long lastRevision() {
+        return entries.getLast().revision();
+    }
+
+    Entry remove() {
         Entry head = entries.remove();
         headBusy = false;
-        usedCapacity -= victimsWaiting ? 0 : 1;
         memory.releaseQueueEntries(1);
         if (entries.isEmpty()) {
             clear();
@@ -74,7 +81,7 @@ final class SendQueue implements Iterable<SendQueue.Entry> {
     void clear() {
         memory.releaseQueueEntries(entries.size());
         entries = new ArrayDeque<>(0);
-        usedCapacity = 0;
+        progressRevision = 0;
     }
 
     @Override

@@ -33,6 +33,13 @@ final class StreamState {
     final ChunkedSender.State chunked = new ChunkedSender.State();
     final ProgressNotifier.State progress;
 
+    /**
+     * A former victim that may write one response even if the stream has filled up while its history was being read.
+     * Otherwise the other watchers of a client that stays a little behind would starve it.
+     */
+    @Nullable
+    Watcher priorityWatcher;
+
     /** Watchers that are unsynced or victims. */
     int laggingWatchers;
 
@@ -94,6 +101,10 @@ final class StreamState {
         return sendQueue.isEmpty() && sink.isWritable();
     }
 
+    boolean isWritableFor(Watcher watcher) {
+        return isWritable() || (watcher == priorityWatcher && chunked.watcher == null);
+    }
+
     /** Returns whether responses or victims wait for the sink. */
     boolean hasBacklog() {
         return !sendQueue.isEmpty() || !victims.isEmpty();
@@ -122,6 +133,7 @@ final class StreamState {
             reservation.acquire(watcher.range().keys());
         }
         broadcastRevision = 0;
+        sendQueue.progressRevision = 0;
         progressWatchers += watcher.options.progressNotify() ? 1 : 0;
     }
 

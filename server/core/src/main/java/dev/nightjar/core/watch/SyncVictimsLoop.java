@@ -28,6 +28,7 @@ final class SyncVictimsLoop {
     private final WatcherStateMachine watchers;
     private final ResponseWriter writer;
     private final QueuedSender queuedSender;
+    private final ProgressNotifier progress;
     private final WatchHistory history;
     private final ShardScheduler scheduler;
     private final WatchObserver observer;
@@ -38,6 +39,7 @@ final class SyncVictimsLoop {
             WatcherStateMachine watchers,
             ResponseWriter writer,
             QueuedSender queuedSender,
+            ProgressNotifier progress,
             WatchHistory history,
             ShardScheduler scheduler,
             WatchObserver observer) {
@@ -45,6 +47,7 @@ final class SyncVictimsLoop {
         this.watchers = watchers;
         this.writer = writer;
         this.queuedSender = queuedSender;
+        this.progress = progress;
         this.history = history;
         this.scheduler = scheduler;
         this.observer = observer;
@@ -57,8 +60,11 @@ final class SyncVictimsLoop {
         int budget = MAX_VICTIMS_PER_STEP;
         while (budget > 0 && !streams.isEmpty()) {
             StreamState stream = streams.remove();
+            prioritizeFirstVictim(stream);
             for (; budget > 0 && QueuedSender.canSend(stream); budget--) {
-                queuedSender.sendNextRevision(stream);
+                if (!progress.trySendQueued(stream)) {
+                    queuedSender.sendNextRevision(stream);
+                }
                 if (scheduler.nanoTime() - start >= ShardScheduler.TIME_SLICE_NANOS) {
                     budget = 0;
                 }
@@ -77,6 +83,20 @@ final class SyncVictimsLoop {
             budget--;
         }
         return !streams.isEmpty();
+    }
+
+    /** Chooses the {@link StreamState#priorityWatcher}, which overtakes no queued response of an earlier revision. */
+    private void prioritizeFirstVictim(StreamState stream) {
+        Watcher first = stream.victims.peekOpen();
+        if (first != null
+                && stream.priorityWatcher == null
+                && stream.watchers.size() > 1
+                && first.nextRevision() <= stream.sendQueue.firstRevision()
+                && stream.sendQueue.progressRevision == 0
+                && stream.sink.isWritable()) {
+            stream.priorityWatcher = stream.victims.poll();
+            watchers.toUnsynced(first);
+        }
     }
 
     private static boolean canMoveVictim(StreamState stream) {

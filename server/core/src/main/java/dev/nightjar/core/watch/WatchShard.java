@@ -90,8 +90,9 @@ public final class WatchShard {
                 unsynced, victims, watchers, writer, history, scheduler, limits.revision(), this::onWritable);
         queuedSender = new QueuedSender(
                 watchers, writer, chunkedSender, history, scheduler, limits, hashSeed, this::onWritable);
-        syncVictims = new SyncVictimsLoop(victims, watchers, writer, queuedSender, history, scheduler, observer);
         progress = new ProgressNotifier(synced, streams, notifier, writer, scheduler, limits, environment.random());
+        syncVictims =
+                new SyncVictimsLoop(victims, watchers, writer, queuedSender, progress, history, scheduler, observer);
         stats = new StatsCollector(synced, watchers, streams, environment.eventLoop());
     }
 
@@ -256,6 +257,7 @@ public final class WatchShard {
             if (now - nextRetentionCheckNanos >= 0) {
                 nextRetentionCheckNanos = now + RETENTION_CHECK_NANOS;
                 history.releaseBelow(Math.min(dispatchedRevision + 1, watchers.oldestNeededRevision()));
+                history.releaseBetween(watchers.newestNeededRevision(), dispatchedRevision + 1);
             }
             if (history.hasRetained()) {
                 historyRelease.scheduleIn(nextRetentionCheckNanos - now);

@@ -21,7 +21,7 @@ public interface WatchSink {
 
     /**
      * Returns whether the stream accepts another response. After returning false, the sink must call
-     * {@link WatchStream#onWritable()} when that changes.
+     * {@link WatchStream#onWritable()} when that changes. A stream with several watchers may still get one more response.
      */
     boolean isWritable();
 

@@ -108,16 +108,13 @@ public final class WatchStream {
 
     /**
      * Returns the revision up to which a watcher's events have been passed to the sink, or 0 if there is no such
-     * watcher. Unlike a progress notification, this also covers a watcher that is lagging.
+     * watcher. Unlike a progress notification, this also covers a watcher that is lagging. Only for a sink that {@linkplain
+     * WatchSink#allowsBatching allows batching}, and so has no send queue.
      */
     public long deliveredRevision(long watchId) {
         Watcher watcher = stream.watchers.get(watchId);
         if (watcher == null) {
             return 0;
-        }
-        long queued = watcher.firstQueuedRevision();
-        if (queued != 0) {
-            return queued - 1;
         }
         boolean atCursor = watcher.state() == WatcherState.SYNCED && stream.pending.isEmpty();
         return Math.max(watcher.nextRevision() - 1, atCursor ? notifier.cursor() : 0);

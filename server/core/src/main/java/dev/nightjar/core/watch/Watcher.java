@@ -125,6 +125,12 @@ final class Watcher extends WatchedRange.Member<Watcher> {
         set(IDLE, false);
     }
 
+    void endPriority() {
+        if (stream.priorityWatcher == this) {
+            stream.priorityWatcher = null;
+        }
+    }
+
     void onSynced() {
         set(PROGRESS_DEFERRED | DENSE, false);
         if (!hasFutureStart()) {

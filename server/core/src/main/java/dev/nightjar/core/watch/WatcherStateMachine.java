@@ -7,7 +7,6 @@ package dev.nightjar.core.watch;
 import dev.nightjar.core.watch.history.WatchHistory;
 import dev.nightjar.core.watch.model.WatcherState;
 import java.lang.invoke.VarHandle;
-import java.util.Objects;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -146,7 +145,7 @@ final class WatcherStateMachine {
 
     /** Removes the head of an open stream's send queue, which has been written or is no longer needed. */
     void dequeue(StreamState stream) {
-        addQueuedResponses(stream.sendQueue.remove(!stream.victims.isEmpty()).watcher(), -1);
+        addQueuedResponses(stream.sendQueue.remove().watcher(), -1);
         if (stream.sendQueue.isEmpty()) {
             victims.removeQueued(stream);
             onUnblocked.accept(stream);
@@ -188,7 +187,7 @@ final class WatcherStateMachine {
         if (watcher.state() != WatcherState.UNSYNCED) {
             return false;
         }
-        if (!watcher.stream.isWritable()) {
+        if (!watcher.stream.isWritableFor(watcher)) {
             toVictim(watcher);
         } else if (synced.canJoin(watcher)) {
             toSynced(watcher);
@@ -218,6 +217,7 @@ final class WatcherStateMachine {
     void release(Watcher watcher) {
         watcher.stream.releaseQuota(watcher);
         setState(watcher, WatcherState.CLOSED);
+        watcher.dropKeys(); // which are no longer charged
         count--;
         deactivateIfEmpty();
     }
@@ -232,6 +232,9 @@ final class WatcherStateMachine {
         WatcherState from = watcher.recordedState();
         if (!isLegal(watcher, to)) {
             throw new IllegalStateException("watcher " + watcher.id + " cannot change from " + from + " to " + to);
+        }
+        if (to != WatcherState.UNSYNCED) {
+            watcher.endPriority();
         }
         if (from == WatcherState.SYNCED) {
             synced.remove(watcher);
@@ -305,13 +308,21 @@ final class WatcherStateMachine {
             }
         }
         for (StreamState stream : victims.queuedStreams()) {
-            oldest = minReadable(
-                    oldest, Objects.requireNonNull(stream.sendQueue.peek()).revision());
+            oldest = minReadable(oldest, stream.sendQueue.firstRevision());
             if (++visits > MAX_VISITS) {
                 return 0;
             }
         }
         return oldest;
+    }
+
+    /** Returns the highest revision at or below the cursor that may still be needed. */
+    long newestNeededRevision() {
+        return firstLagging != null || victims.queuedStreams().size() > MAX_VISITS
+                ? Long.MAX_VALUE
+                : victims.queuedStreams().stream()
+                        .mapToLong(stream -> stream.sendQueue.lastRevision())
+                        .reduce(0, Math::max);
     }
 
     private long minReadable(long oldest, long revision) {

@@ -162,7 +162,7 @@ final class VerifyingWatchClient implements WatchSink {
 
     @Override
     public void events(long watchId, long headerRevision, EventBatch batch, boolean fragment) {
-        assertThat(credits).isPositive();
+        assertThat(credits).as("at most one response beyond the credits").isNotNegative();
         credits -= credits == Integer.MAX_VALUE ? 0 : 1;
         assertThat(headerRevision).isBetween(batch.lastRevision(), store.publishedRevision());
         Watch watch = watchById(watchId);

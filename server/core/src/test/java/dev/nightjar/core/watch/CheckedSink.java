@@ -164,6 +164,7 @@ class CheckedSink implements WatchSink {
     @Override
     public void chunk(EventBatch batch, boolean last) {
         CheckedWatch watch = Objects.requireNonNull(chunkedWatch);
+        assertThat(acceptsChunk()).isTrue();
         consumeCapacity();
         chunks++;
         if (chunkedRevision == 0) {
@@ -272,7 +273,7 @@ class CheckedSink implements WatchSink {
     }
 
     private void consumeCapacity() {
-        assertThat(capacity).as("events and progress only while writable").isPositive();
+        assertThat(capacity).as("at most one response beyond the capacity").isNotNegative();
         capacity -= capacity == Transcript.UNLIMITED ? 0 : 1;
     }
 

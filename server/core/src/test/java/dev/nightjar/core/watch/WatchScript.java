@@ -183,7 +183,7 @@ final class WatchScript {
         }
     }
 
-    private void execute(String command) {
+    void execute(String command) {
         String[] words = command.split(" ", -1);
         switch (words[0]) {
             case "put" -> write(List.of(new MemoryStore.Op(words[1], words.length > 2 ? words[2] : "")));

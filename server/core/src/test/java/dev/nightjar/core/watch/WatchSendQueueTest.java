@@ -4,15 +4,22 @@
  */
 package dev.nightjar.core.watch;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.core.watch.history.WatchHistory;
+import dev.nightjar.core.watch.model.WatchCreate;
 import dev.nightjar.core.watch.model.WatchLimits;
+import dev.nightjar.core.watch.model.WatchOptions;
 import dev.nightjar.core.watch.model.WatcherState;
 import dev.nightjar.core.watch.stats.WatchStats;
+import java.lang.ref.WeakReference;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests that a client which pauses sees what it would see on etcd, whose responses wait in a channel. */
@@ -52,8 +59,8 @@ class WatchSendQueueTest {
                 > s allow all
                 s 1 @3 PUT b=3 c3 m3 v1
                 s 0 @4 PUT a=4 c2 m4 v2 was a=2 c2 m2 v1
+                s -1 progress @5
                 s 0 @6 PUT a=6 c2 m6 v3 was a=4 c2 m4 v2
-                s -1 progress @6
                 """);
     }
 
@@ -74,9 +81,10 @@ class WatchSendQueueTest {
                 """);
     }
 
-    @Test
-    void busy_queue_does_not_starve_a_watcher_that_catches_up() {
-        WatchScript script = withQueue(4, IN_MEMORY);
+    @ParameterizedTest
+    @CsvSource({"create old start=2, PUT old=2", "progress, -1 progress @4"})
+    void client_that_stays_a_little_behind_is_served_and_stays_synced(String request, String response) {
+        WatchScript script = withQueue(4, ON_DISK);
         script.check("""
                 > put old 2
                 > s create a
@@ -84,15 +92,67 @@ class WatchSendQueueTest {
                 > s allow 0
                 > put a 3
                 > put a 4
-                > s create old start=2
-                s 1 created @4
                 """);
-        for (int i = 0; i < 8; i++) { // the client reads as fast as the key is written
+        script.execute("s " + request);
+        script.run();
+        for (int i = 0; i < 20; i++) { // the client reads as fast as the key is written
             script.puts(1, _ -> "a");
             script.run();
             allow(script, "s", 1);
         }
-        assertThat(script.takeOutput()).anyMatch(line -> line.contains("PUT old=2"));
+
+        assertThat(script.takeOutput())
+                .anyMatch(line -> line.contains(response))
+                .noneMatch(line -> line.contains(";"));
+    }
+
+    @Test
+    void queued_progress_does_not_cover_a_later_watcher() {
+        withQueue(8, IN_MEMORY).check("""
+                > put old 2
+                > s create a
+                s 0 created @2
+                > s allow 0
+                > put a 3
+                > s progress
+                > put a 4
+                > s create old start=2
+                s 1 created @4
+                > s allow all
+                s 0 @3 PUT a=3 c3 m3 v1
+                s 0 @4 PUT a=4 c3 m4 v2
+                s 1 @4 PUT old=2 c2 m2 v1
+                s -1 progress @4
+                """);
+    }
+
+    @Test
+    void canceled_watcher_frees_its_key_although_it_is_still_queued() {
+        WatchScript script = withQueue(1, IN_MEMORY);
+        List<WeakReference<byte[]>> keys = Stream.of("a", "b")
+                .map(name -> name.getBytes(UTF_8))
+                .map(key -> {
+                    var options = new WatchOptions(false, false, false, false, false);
+                    script.stream("s").create(new WatchCreate(key, new byte[0], 0, 0, options));
+                    return new WeakReference<>(key);
+                })
+                .toList();
+
+        script.check("""
+                s 0 created @1
+                s 1 created @1
+                > s allow 0
+                > put a 2
+                > put b 3
+                > s cancel 0
+                s 0 canceled @3
+                > s cancel 1
+                s 1 canceled @3
+                """);
+        System.gc();
+
+        assertThat(keys).hasSize(2).allMatch(key -> key.refersTo(null));
+        script.check("> s allow all\n");
     }
 
     @Test
@@ -173,6 +233,25 @@ class WatchSendQueueTest {
     }
 
     @Test
+    void history_after_the_last_queued_response_is_not_retained() {
+        WatchScript script = withQueue(8, ON_DISK);
+        script.check("""
+                > s create a fragment
+                s 0 created @1
+                > s allow 0
+                > put a 2
+                > put other 3
+                > compact 3
+                > put other 4
+                > compact 4
+                > wait 2000
+                """);
+
+        assertThat(script.store().openReaders()).isEqualTo(1);
+        script.check("> s allow all\ns 0 @2 PUT a=2 c2 m2 v1\n");
+    }
+
+    @Test
     void number_of_retained_histories_is_bounded() {
         WatchScript script = withQueue(8, IN_MEMORY);
         script.check("""
@@ -182,7 +261,7 @@ class WatchSendQueueTest {
                 > put a 2
                 """);
         for (int revision = 3; revision < WatchHistory.MAX_RETAINED + 10; revision++) {
-            script.check("> put other\n> compact " + revision + "\n");
+            script.check("> put a\n> compact " + revision + "\n");
         }
         assertThat(script.store().openReaders()).isEqualTo(WatchHistory.MAX_RETAINED);
     }

@@ -9,6 +9,7 @@ import dev.nightjar.core.mvcc.ChangeHistory;
 import dev.nightjar.core.mvcc.ChangeSource;
 import dev.nightjar.core.mvcc.PreviousValues;
 import dev.nightjar.core.mvcc.RevisionChanges;
+import java.util.Iterator;
 import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -155,6 +156,17 @@ public final class WatchHistory implements PreviousValues {
         while (hasRetained()
                 && (retained.element().compactionRevision < neededRevision || retained.size() > MAX_RETAINED)) {
             retained.remove().history.close();
+        }
+    }
+
+    /** Releases the histories that are needed only for revisions between these two, exclusive. Event loop only. */
+    public void releaseBetween(long fromRevision, long toRevision) {
+        for (Iterator<Retained> entries = retained.iterator(); entries.hasNext(); ) {
+            Retained entry = entries.next();
+            if (entry.history.compactedRevision() > fromRevision && entry.compactionRevision < toRevision) {
+                entries.remove();
+                entry.history.close();
+            }
         }
     }
 

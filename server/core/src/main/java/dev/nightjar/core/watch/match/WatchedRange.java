@@ -6,6 +6,7 @@ package dev.nightjar.core.watch.match;
 
 import dev.nightjar.core.range.KeyRange;
 import dev.nightjar.core.range.KeyRangeSet;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -14,6 +15,8 @@ import org.jspecify.annotations.Nullable;
  * of referencing it saves an object per watcher.
  */
 public sealed class WatchedRange<M extends WatchedRange.Member<M>> extends KeyRange permits WatchedRangeSet {
+    private static final KeyRange SMALLEST = Objects.requireNonNull(KeyRange.of(new byte[0], new byte[0]));
+
     /**
      * A node of an intrusive doubly linked list, which takes two references per member and removes in constant time.
      */
@@ -33,6 +36,11 @@ public sealed class WatchedRange<M extends WatchedRange.Member<M>> extends KeyRa
         /** Returns the member's range, which is shared with other members once it has been added to an index. */
         public final WatchedRange<M> range() {
             return range;
+        }
+
+        /** Replaces the range of a member that has left its index for good with one that takes next to no memory. */
+        public final void dropKeys() {
+            range = new WatchedRange<>(SMALLEST);
         }
 
         public final @Nullable M next() {
