@@ -251,6 +251,8 @@ final class SlowSubscriberTest {
             long revision = delete ? member.deletePrefix("a") : member.put("a", "2");
             member.compact(first, true);
             member.defragment(); // moves the previous value, so that only the index finds it
+            // Until the history from before that compaction is released, it has the value at its old address.
+            Polling.await().until(() -> member.node.store().deletedBytes() == 0);
             member.compact(revision, true);
             member.defragment();
 
