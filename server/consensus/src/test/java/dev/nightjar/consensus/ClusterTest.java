@@ -18,7 +18,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
@@ -173,26 +172,16 @@ class ClusterTest {
             cluster.consensus(oldLeader).readBarrier(Duration.ofMinutes(1)).get(60, TimeUnit.SECONDS);
             cluster.network.isolate(oldLeader);
             List<CompletableFuture<Long>> barriers = new ArrayList<>();
-            while (cluster.consensus(oldLeader).status().isLeader()) {
+            do {
                 barriers.add(cluster.consensus(oldLeader).readBarrier(Duration.ofMinutes(1)));
                 cluster.changes.awaitAny(Duration.ofMillis(5));
-            }
-            MemberId leader = cluster.awaitLeader(oldLeader);
-            write(cluster, leader, "newer");
-            cluster.network.heal();
-            int failed = 0;
+            } while (cluster.consensus(oldLeader).status().isLeader());
+            write(cluster, cluster.awaitLeader(oldLeader), "newer");
+            // Checked before the partition ends, because a pending barrier would then go to the new leader and succeed.
             for (CompletableFuture<Long> barrier : barriers) {
-                try {
-                    // A round may span the end of the partition, but must then cover the newer write.
-                    long index = barrier.get(60, TimeUnit.SECONDS);
-                    assertThat(cluster.machine(oldLeader).commands()).contains("newer");
-                    assertThat(index).isPositive();
-                } catch (ExecutionException e) {
-                    assertThat(e).hasCauseInstanceOf(ConsensusException.class);
-                    failed++;
-                }
+                assertThatThrownBy(() -> barrier.get(60, TimeUnit.SECONDS))
+                        .hasCauseInstanceOf(ConsensusException.class);
             }
-            assertThat(failed).isPositive();
         }
     }
 
