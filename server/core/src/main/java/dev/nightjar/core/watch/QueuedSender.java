@@ -16,7 +16,7 @@ import java.util.Queue;
 import java.util.function.Consumer;
 
 /**
- * Sends the responses of {@link SendQueue}s. One scan reads a revision for all of a stream's entries that have it, on the
+ * Sends the responses of {@link SendQueue}s. One scan reads a revision for many of a stream's entries that have it, on the
  * event loop if it is in memory and otherwise on a history reader. A response that the scan cannot hold is left to the
  * {@link ChunkedSender}.
  */
@@ -79,6 +79,7 @@ final class QueuedSender {
             scheduler.readHistory(reads, scan::run, _ -> {
                 stream.sendQueue.setHeadBusy(false);
                 if (!deliver(stream, scan)) {
+                    stream.sendQueue.scanSize = 1;
                     chunkedSender.sendQueueHead(stream);
                 }
                 onReadEnd.accept(stream);
@@ -90,8 +91,9 @@ final class QueuedSender {
     private HistoryScan<SendQueue.Entry> newScan(StreamState stream, CatchUpPass.Mode mode) {
         long revision = stream.sendQueue.firstRevision();
         HistoryScan<SendQueue.Entry> scan = new HistoryScan<>(history, limits, hashSeed, revision, revision, mode);
+        int remaining = stream.sendQueue.scanSize;
         for (SendQueue.Entry entry : stream.sendQueue) {
-            if (entry.revision() != revision) {
+            if (entry.revision() != revision || remaining-- == 0) {
                 break;
             }
             scan.add(entry, entry.watcher().range().keys(), revision, entry.watcher().options);
@@ -101,14 +103,15 @@ final class QueuedSender {
 
     /** Writes what the stream accepts, and releases the scan. Returns false if the scan cannot serve the first entry. */
     private boolean deliver(StreamState stream, HistoryScan<SendQueue.Entry> scan) {
+        long deadlineNanos = scheduler.nanoTime() + ShardScheduler.TIME_SLICE_NANOS;
+        int sent = 0;
         try {
             Throwable failure = scan.failure();
             if (failure != null) {
                 writer.fail(stream, failure);
             }
-            boolean advanced = false;
             for (CatchUpPass.Entry<SendQueue.Entry> scanned : scan.entries()) {
-                if (!canSend(stream)) {
+                if (!canSend(stream) || (sent > 0 && scheduler.nanoTime() - deadlineNanos >= 0)) {
                     break;
                 }
                 SendQueue.Entry entry = scanned.watcher();
@@ -116,15 +119,19 @@ final class QueuedSender {
                 boolean done = entry.watcher().state() == WatcherState.CLOSED
                         || (scan.madeProgress() && (matches == null || writer.tryWriteQueued(entry, matches)));
                 if (!done) {
-                    return advanced;
+                    return sent > 0;
                 }
                 if (!stream.isClosed()) {
                     watchers.dequeue(stream);
                 }
-                advanced = true;
+                sent++;
             }
             return true;
         } finally {
+            if (sent > 0) {
+                SendQueue queue = stream.sendQueue;
+                queue.scanSize = sent < scan.entries().size() ? 2 * sent : Math.max(queue.scanSize, 2 * sent);
+            }
             scan.release();
         }
     }

@@ -25,6 +25,9 @@ final class SendQueue implements Iterable<SendQueue.Entry> {
     /** The revision of a progress response for the whole stream that follows the entries up to it, or 0. */
     long progressRevision;
 
+    /** The most entries that one scan reads for. Matching a large revision for many more than can be sent is quadratic. */
+    int scanSize = Integer.MAX_VALUE;
+
     SendQueue(int capacity, WatcherMemory memory) {
         this.capacity = capacity;
         this.memory = memory;
