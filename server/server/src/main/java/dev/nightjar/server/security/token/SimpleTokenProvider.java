@@ -7,7 +7,6 @@ package dev.nightjar.server.security.token;
 import dev.nightjar.core.auth.Caller;
 import java.security.SecureRandom;
 import java.time.Duration;
-import java.util.Comparator;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -24,8 +23,11 @@ import org.slf4j.LoggerFactory;
  * carry no auth revision, so they always authenticate at the current one. A restart drops all tokens.
  */
 final class SimpleTokenProvider implements TokenProvider {
-    /** About 10 MB. At the limit the least recently used token is evicted, and its client logs in again. */
+    /** About 10 MB. At the limit the least recently used tokens are evicted, and their clients log in again. */
     static final int MAX_TOKENS = 50_000;
+
+    /** Finding them takes milliseconds on the apply thread, which is too long for every login. */
+    static final int EVICTED_TOKENS = 500;
 
     private static final Logger LOG = LoggerFactory.getLogger(SimpleTokenProvider.class);
     private static final String LETTERS = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
@@ -77,8 +79,10 @@ final class SimpleTokenProvider implements TokenProvider {
         if (sessions.size() >= MAX_TOKENS) {
             long now = nanoTime.getAsLong();
             sessions.entrySet().stream()
-                    .max(Comparator.comparingLong(entry -> now - entry.getValue().lastUsedNanos))
-                    .ifPresent(oldest -> sessions.remove(oldest.getKey()));
+                    .map(entry -> Map.entry(entry.getKey(), entry.getValue().lastUsedNanos - now))
+                    .sorted(Map.Entry.comparingByValue())
+                    .limit(EVICTED_TOKENS)
+                    .forEach(oldest -> sessions.remove(oldest.getKey()));
         }
         sessions.put(token, new Session(user, nanoTime.getAsLong()));
     }

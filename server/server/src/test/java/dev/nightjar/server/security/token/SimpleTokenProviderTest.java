@@ -73,7 +73,7 @@ class SimpleTokenProviderTest {
     }
 
     @Test
-    void least_recently_used_token_is_evicted_at_the_limit() {
+    void least_recently_used_tokens_are_evicted_at_the_limit() {
         for (int i = 0; i < SimpleTokenProvider.MAX_TOKENS; i++) {
             tokens.onLogin("u", "t." + i);
             clock.advance(Duration.ofNanos(1));
@@ -82,7 +82,9 @@ class SimpleTokenProviderTest {
         tokens.onLogin("u", "t.more");
         assertThat(tokens.verify("t.0", 1)).isNotNull();
         assertThat(tokens.verify("t.1", 1)).isNull();
-        assertThat(tokens.verify("t.2", 1)).isNotNull();
+        assertThat(tokens.verify("t." + SimpleTokenProvider.EVICTED_TOKENS, 1)).isNull();
+        assertThat(tokens.verify("t." + (SimpleTokenProvider.EVICTED_TOKENS + 1), 1))
+                .isNotNull();
         assertThat(tokens.verify("t.more", 1)).isNotNull();
     }
 }
