@@ -387,27 +387,44 @@ tests:
   - name: a new rejection alerts, but old ones do not
     interval: 1m
     input_series:
-      - series: nightjar_request_budget_rejections_total{job="nightjar", instance="m1"}
+      - series: nightjar_resource_rejections_total{job="nightjar", use="calls", instance="m1"}
         values: 0x9 1x20
-      - series: nightjar_request_budget_rejections_total{job="nightjar", instance="m2"}
+      - series: nightjar_resource_rejections_total{job="nightjar", use="calls", instance="m2"}
         values: 7x30
     alert_rule_test:
-      - { alertname: NightjarRequestBudgetExhausted, eval_time: 9m, exp_alerts: [] }
-      - alertname: NightjarRequestBudgetExhausted
+      - { alertname: NightjarResourceExhausted, eval_time: 9m, exp_alerts: [] }
+      - alertname: NightjarResourceExhausted
         eval_time: 10m
         exp_alerts:
           - exp_labels: { job: nightjar, instance: m1, severity: warning }
             exp_annotations:
-              summary: m1 rejects requests for lack of memory.
+              summary: m1 rejects requests for lack of memory or file descriptors.
               runbook: docs/operating/runbook.md#requests-fail-or-are-rejected
 
-  - name: using more than 80% of the file descriptors alerts
+  - name: long-lived uses above 80% of their limit alert, but requests do not
+    interval: 1m
+    input_series:
+      - { series: 'nightjar_resource_used{job="nightjar", instance="m1", resource="heap", use="state"}', values: 50x30 }
+      - { series: 'nightjar_resource_used{job="nightjar", instance="m1", resource="heap", use="streams"}', values: 40x30 }
+      - { series: 'nightjar_resource_used{job="nightjar", instance="m2", resource="heap", use="requests"}', values: 90x30 }
+      - { series: 'nightjar_resource_long_lived_limit{job="nightjar", instance="m1", resource="heap"}', values: 100x30 }
+      - { series: 'nightjar_resource_long_lived_limit{job="nightjar", instance="m2", resource="heap"}', values: 100x30 }
+    alert_rule_test:
+      - alertname: NightjarMemoryLow
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: { job: nightjar, instance: m1, resource: heap, severity: warning }
+            exp_annotations:
+              summary: Clients and data take more than 80% of the heap that m1 has for them.
+              runbook: docs/operating/runbook.md#requests-fail-or-are-rejected
+
+  - name: using more than 60% of the file descriptors alerts
     interval: 1m
     input_series:
       - series: process_open_fds{job="nightjar", instance="m1"}
         values: 900x30
       - series: process_open_fds{job="nightjar", instance="m2"}
-        values: 700x30
+        values: 500x30
       - series: process_max_fds{job="nightjar", instance="m1"}
         values: 1024x30
       - series: process_max_fds{job="nightjar", instance="m2"}

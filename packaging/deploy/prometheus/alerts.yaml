@@ -186,18 +186,27 @@ groups:
           summary: More than 1% of the requests to {{ $labels.instance }} fail with a server-side error.
           runbook: docs/operating/runbook.md#requests-fail-or-are-rejected
 
-      - alert: NightjarRequestBudgetExhausted
-        expr: increase(nightjar_request_budget_rejections_total{job=~".*nightjar.*"}[10m]) > 0
+      - alert: NightjarResourceExhausted
+        expr: sum by (job, instance) (increase(nightjar_resource_rejections_total{job=~".*nightjar.*"}[10m])) > 0
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} rejects requests for lack of memory."
+          summary: "{{ $labels.instance }} rejects requests for lack of memory or file descriptors."
+          runbook: docs/operating/runbook.md#requests-fail-or-are-rejected
+
+      - alert: NightjarMemoryLow
+        expr: |
+          sum without (use) (nightjar_resource_used{job=~".*nightjar.*", resource!="descriptors", use=~"connections|streams|state"})
+          / nightjar_resource_long_lived_limit > 0.8
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: Clients and data take more than 80% of the {{ $labels.resource }} that {{ $labels.instance }} has for them.
           runbook: docs/operating/runbook.md#requests-fail-or-are-rejected
 
       - alert: NightjarFileDescriptorsLow
-        expr: |
-          process_open_fds{job=~".*nightjar.*"} / process_max_fds{job=~".*nightjar.*"} > 0.8
-          or increase(nightjar_connection_evictions_total{job=~".*nightjar.*"}[10m]) > 0
+        expr: process_open_fds{job=~".*nightjar.*"} / process_max_fds{job=~".*nightjar.*"} > 0.6
         for: 10m
         labels:
           severity: warning

@@ -1,5 +1,5 @@
-# Sourced by launch.sh. Divides the memory of the container or machine between the JVM itself, the heap, network buffers and
-# the key index. The JVM's own options cannot do that: they give the heap a percentage, and ignore the fixed costs.
+# Sourced by launch.sh. Divides the memory of the container or machine between the JVM itself, the heap, and the off-heap
+# memory that network buffers and the key index share. The JVM's own options cannot do that: they give the heap a percentage, and ignore the fixed costs.
 
 min_memory_mib=176 # leaves a heap that can hold concurrent requests of the default maximum size
 initial_heap_mib=32 # G1 fills whatever heap it has with garbage, and adds more when collections become frequent
@@ -50,8 +50,8 @@ size_memory() {
   reserved_mib=$((limit_mib < 384 ? limit_mib * 3 / 8 : 144))
   heap_mib=$(((limit_mib - reserved_mib) / 2))
   min_heap_mib=$((limit_mib < 384 ? heap_mib : initial_heap_mib)) # the serial collector grows only by full collections
-  memory_options="$memory_options -Xms${min_heap_mib}m -Xmx${heap_mib}m -XX:MaxDirectMemorySize=$((heap_mib / 2))m"
-  memory_options="$memory_options -Dnightjar.maxIndexBytes=$((heap_mib / 2 * 1048576))"
+  memory_options="$memory_options -Xms${min_heap_mib}m -Xmx${heap_mib}m -XX:MaxDirectMemorySize=${heap_mib}m"
+  memory_options="$memory_options -Dnightjar.maxOffHeapBytes=$((heap_mib * 1048576))"
 }
 
 is_heap_size_given() {

@@ -40,6 +40,11 @@ public enum ApiError {
     PERMISSION_DENIED(7, "etcdserver: permission denied"),
     NO_SPACE(8, "etcdserver: mvcc: database space exceeded"),
     TOO_MANY_REQUESTS(8, "etcdserver: too many requests"),
+    NO_MEMORY_FOR_LEASES(
+            8, "nightjar: not enough memory for more leases, leased keys or long keys; remove some or add memory"),
+    NO_MEMORY_FOR_KEYS(8, "nightjar: not enough memory for the key index; compact, delete keys or add memory"),
+    NO_MEMORY_FOR_CONNECTION(8, "nightjar: the member has no memory or file descriptor for another client"),
+    NO_MEMORY_FOR_STREAM(14, "nightjar: the member has no memory for more streams or watchers"),
     LEASE_EXISTS(9, "etcdserver: lease already exists"),
     ROOT_USER_NOT_EXIST(9, "etcdserver: root user does not exist"),
     ROOT_ROLE_NOT_EXIST(9, "etcdserver: root user does not have root role"),

@@ -6,10 +6,12 @@ package dev.nightjar.launcher;
 
 import dev.nightjar.cli.ProgressBar;
 import dev.nightjar.core.backup.SnapshotFile;
+import dev.nightjar.core.backup.StateSize;
 import dev.nightjar.core.backup.StoreRestore;
 import dev.nightjar.core.bbolt.Database;
 import dev.nightjar.launcher.log.Logging;
 import dev.nightjar.server.bootstrap.Bootstrap;
+import dev.nightjar.server.budget.ResourceBudget;
 import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.InitialCluster;
 import dev.nightjar.server.config.LogLevel;
@@ -116,6 +118,12 @@ final class RestoreCommand extends Subcommand {
         try (Arena arena = Arena.ofConfined()) {
             MemorySegment file = MappedFiles.map(snapshot, arena);
             MemorySegment database = skipHashCheck ? file : verifyChecksum(file);
+            StateSize size = StateSize.estimate(Database.open(database, _ -> {}));
+            String shortage =
+                    ResourceBudget.of(0).checkRestore(size, bootstrap.members().size());
+            if (shortage != null) {
+                throw new IOException("the snapshot cannot be restored: " + shortage);
+            }
             MemberInitializer.Restored restored;
             try (ProgressBar progress = ProgressBar.ofBytes(err, "Restoring", database.byteSize())) {
                 restored = member.restore(

@@ -58,7 +58,8 @@ import dev.nightjar.server.trace.Tracing;
 import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.HttpHandler;
 import dev.nightjar.wire.RawHandler;
-import dev.nightjar.wire.server.ConnectionLimit;
+import dev.nightjar.wire.memory.Resource;
+import dev.nightjar.wire.memory.ResourcePool;
 import dev.nightjar.wire.server.WireServer;
 import dev.nightjar.wire.server.WireServer.ListenException;
 import java.security.SecureRandom;
@@ -130,19 +131,19 @@ final class ServerStartup {
         rollback.push(connections::close);
         Node node = startNode(bootstrap, loops, connections, addresses, tokens);
         var maxConnections = ResourceBudget.Connections.ofFreeDescriptors();
-        var clientLimit = new ConnectionLimit(maxConnections.clients());
-        var peerLimit = new ConnectionLimit(maxConnections.peers());
-        metrics.connectionEvictions.bind(() -> clientLimit.evictions() + peerLimit.evictions());
-        PeerListener peers = servePeers(node, peerLoop, connections, peerLimit);
+        ResourcePool pool = node.pool();
+        ResourcePool peerPool = config.budget().newPeerPool();
+        pool.setLimit(Resource.DESCRIPTORS, maxConnections.clients());
+        peerPool.setLimit(Resource.DESCRIPTORS, maxConnections.peers());
+        PeerListener peers = servePeers(node, peerLoop, connections, peerPool);
 
         // Serve metrics and health checks while waiting for a quorum.
         NodeMetrics.bind(metrics, node, config.features());
         InFlightCalls calls = new InFlightCalls(new GrpcMetrics(
                 metrics, ClientServices.methods(), config.monitoring().extensiveMetrics()));
         MonitoringHandler monitoring = new MonitoringHandler(new NodeHealth(node), metrics, node.metricsExecutor());
-        var budget = new ClientListener.Budget(ClientListener.newBudget(config, metrics), clientLimit);
         WireServer metricsListener = ClientListener.openMetrics(
-                config, loops, budget, AccessController.sameOriginOnly(config, new CleanPathHandler(monitoring)));
+                config, loops, pool, AccessController.sameOriginOnly(config, new CleanPathHandler(monitoring)));
         rollback.push(metricsListener::stopListening);
         publish(node, config.client().advertiseUrls());
         addresses.enableConnections(node.handshake());
@@ -159,7 +160,7 @@ final class ServerStartup {
                 (method, handler) -> decorate(method, handler, tracing),
                 environment.rootToken());
         HttpHandler http = clientHandler(node, monitoring, services.gateway());
-        ClientListener clients = ClientListener.open(config, loops, budget, services, http);
+        ClientListener clients = ClientListener.open(config, loops, pool, services, http);
         maybeDefragment(node);
         NightjarServer server =
                 new NightjarServer(config, loops, node, connections, peers, clients, metricsListener, tracing);
@@ -231,13 +232,11 @@ final class ServerStartup {
         ServerConfig.Requests requests = config.requests();
         WatchLimits.Stream stream = WatchLimits.Stream.DEFAULT;
         WatchLimits watch = new WatchLimits(
-                Math.min(WatchLimits.DEFAULT.historyBytes(), config.budget().historyBytes()),
+                config.budget().historyBytes(),
                 WatchLimits.Dispatch.DEFAULT,
                 WatchLimits.CatchUp.DEFAULT,
                 WatchLimits.Revision.DEFAULT,
                 new WatchLimits.Stream(
-                        stream.watchersPerStream(),
-                        stream.watchersPerConnection(),
                         stream.responseBytes(),
                         requests.maxMessageBytes(),
                         stream.compactedIds(),
@@ -261,7 +260,8 @@ final class ServerStartup {
                 new NodeSettings.ReadReplicas(
                         config.cluster().readReplica(),
                         config.cluster().reconfig().maxReadReplicas()),
-                config.budget());
+                config.budget(),
+                config.budget().newClientPool(config.client().grpc().maxUnreadBytes()));
     }
 
     private static CompactionSettings compaction(ServerConfig.Compaction settings, Duration maxThrottleDelay) {
@@ -277,7 +277,7 @@ final class ServerStartup {
     }
 
     /** Opens the peer listener and starts the version and corruption checks, which query the other members. */
-    private PeerListener servePeers(Node node, EventLoops loops, PeerConnections connections, ConnectionLimit limit)
+    private PeerListener servePeers(Node node, EventLoops loops, PeerConnections connections, ResourcePool pool)
             throws StartupException, ConfigException, ListenException {
         // Both register their request handlers on construction, which must precede the first peer request.
         VersionMonitor versions = new VersionMonitor(node, Version.ETCD);
@@ -290,7 +290,7 @@ final class ServerStartup {
                 node.registries().version()::withPatch);
         HttpHandler http = new HashKvHandler(clusterId, node.store()::publishedRevision, corruption::hash, members);
         PeerListener listener = PeerListener.open(
-                config, loops, AccessController.sameOriginOnly(config, new CleanPathHandler(http)), connections, limit);
+                config, loops, AccessController.sameOriginOnly(config, new CleanPathHandler(http)), connections, pool);
         rollback.push(listener::close);
 
         ServerConfig.Checks checks = config.cluster().checks();

@@ -4,11 +4,10 @@
  */
 package dev.nightjar.wire;
 
+import dev.nightjar.wire.memory.CallAccount;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.EventLoop;
-import io.netty.util.AttributeKey;
 import java.net.SocketAddress;
-import java.util.function.Supplier;
 import javax.net.ssl.SSLSession;
 import org.jspecify.annotations.Nullable;
 
@@ -29,20 +28,6 @@ public interface CallConnection {
         return null;
     }
 
-    /** Returns whether {@link #markAuthenticated} was called on this connection. */
-    boolean isAuthenticated();
-
-    /**
-     * Records that the client has presented valid credentials, or needs none. Until then the connection is limited to a
-     * small part of the {@link RequestBudget}. This grants no permission.
-     *
-     * @param user to whom the connection counts when connections are evicted; may be empty
-     */
-    void markAuthenticated(String user);
-
-    /** Returns a value that all calls on this connection share, creating it on first use. */
-    <T> T connectionAttribute(AttributeKey<T> key, Supplier<T> factory);
-
     /** Allocates a buffer for outbound data; it is direct if the call has a socket. */
     ByteBuf buffer(int initialCapacity);
 
@@ -53,18 +38,16 @@ public interface CallConnection {
     boolean isWritable();
 
     /**
-     * Runs a task that produces the response, either immediately or once the client has read enough of the earlier
-     * responses on this connection. The task does not run if the call ends first. If too many calls are waiting, the
-     * call fails.
+     * Runs a task that produces a large response, either immediately or once the client has read enough of the earlier
+     * responses on this connection. The task does not run if the call ends first.
      *
-     * @param expectedBytes the capacity to reserve until the response is sent, or 0 if the response is small or is
-     *     streamed under the control of {@link #isWritable}
+     * @param expectedBytes the capacity to reserve until the response is sent; a task with 0 runs at once
      */
     void reserveResponse(long expectedBytes, Runnable task);
 
     /** Returns the number of bytes that are queued but not yet written to the socket. */
     long queuedBytes();
 
-    /** Returns the account that must be asked before a large response is built. Thread-safe, unlike the account. */
-    ResponsePool.Account memory();
+    /** Returns the call's account, which must be asked before memory is used. Thread-safe, unlike the account. */
+    CallAccount memory();
 }

@@ -20,12 +20,8 @@ public interface HttpCall extends CallConnection {
     /** Requests more content, the end of the request, or both. The client is subject to backpressure until then. */
     void read();
 
-    /**
-     * Returns an empty reservation for request data that the listener buffers. The caller must release it.
-     *
-     * @param onEvicted runs on the event loop if the {@link RequestBudget} evicts the reservation
-     */
-    RequestBudget.Reservation reserve(Runnable onEvicted);
+    /** Sets whether reading waits for memory, so that the client neither counts as stalled nor sends more than it must. */
+    default void setWaitingForMemory(boolean waiting) {}
 
     /** Sends the response headers. The body may have any length unless {@code headers} has a content-length. */
     void sendHeaders(int status, String contentType, Map<String, String> headers);
@@ -63,8 +59,8 @@ public interface HttpCall extends CallConnection {
         void onEnd();
 
         /**
-         * Called if the remainder of the request cannot be read, because it is malformed or cut short or the
-         * {@link RequestBudget} is exhausted. An HTTP/1.1 connection closes after the response.
+         * Called if the remainder of the request cannot be read, because it is malformed or cut short, or there is
+         * no memory for it. An HTTP/1.1 connection closes after the response.
          *
          * @param status the error to report to the client
          */

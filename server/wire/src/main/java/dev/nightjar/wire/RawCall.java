@@ -84,17 +84,6 @@ public interface RawCall extends CallConnection {
     void finish(Status status, Metadata trailers);
 
     /**
-     * Sets how much the {@link RequestBudget} charges for the most recent request until the call is finished. The
-     * default is the size of the message; a handler that retains more must call this.
-     *
-     * @return false if the budget is exhausted, in which case the handler must finish the call
-     */
-    boolean tryRetain(long bytes);
-
-    /** Lets the request budget evict the retained request at once, because the call now waits indefinitely. */
-    default void markWaiting() {}
-
-    /**
      * Pauses (false) or resumes (true) the delivery of request messages. Undelivered messages count against the
      * flow-control window.
      */

@@ -12,7 +12,6 @@ import java.time.Duration;
  * @param maxMessageBytes maximum size of a request message after decompression
  * @param maxHeaderListBytes maximum total size of the request headers
  * @param maxConcurrentStreams maximum number of concurrent calls per connection
- * @param maxConnections maximum number of connections; a further one replaces another
  * @param keepaliveMinTime minimum interval between client pings
  * @param keepaliveInterval idle time after which the server sends a ping; zero disables pings
  * @param keepaliveTimeout how long the server waits for the acknowledgement of a ping
@@ -22,7 +21,6 @@ public record WireLimits(
         int maxMessageBytes,
         int maxHeaderListBytes,
         long maxConcurrentStreams,
-        int maxConnections,
         Duration keepaliveMinTime,
         Duration keepaliveInterval,
         Duration keepaliveTimeout,
@@ -42,7 +40,6 @@ public record WireLimits(
                 2 * 1024 * 1024,
                 MAX_HEADER_LIST_BYTES,
                 0xffff_ffffL,
-                20_000,
                 Duration.ofSeconds(5),
                 Duration.ofHours(2),
                 Duration.ofSeconds(20),

@@ -8,6 +8,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.wire.inprocess.InProcessChannel;
 import dev.nightjar.wire.inprocess.InProcessResponses;
+import dev.nightjar.wire.memory.Resource;
+import dev.nightjar.wire.memory.ResourcePool;
+import dev.nightjar.wire.memory.Use;
 import dev.nightjar.wire.server.TestServer;
 import dev.nightjar.wire.testing.Bytes;
 import dev.nightjar.wire.testing.H2Client;
@@ -20,7 +23,7 @@ import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** Tests how each transport ends a call that the {@link ResponsePool} evicts. */
+/** Tests how each transport ends a call that the {@link ResourcePool} evicts. */
 class ResponseEvictionTest {
     private static final int INITIAL_WINDOW = 4; // SETTINGS_INITIAL_WINDOW_SIZE
     private static final int LARGE_WINDOW = 1 << 30;
@@ -30,8 +33,8 @@ class ResponseEvictionTest {
 
     private static final byte[] FLOOD = Bytes.of(Integer.toString(FLOOD_BYTES));
 
-    private final ResponsePool pool = new ResponsePool(3 << 20, () -> System.nanoTime() * 10);
-    private final TestServer port = TestServer.open(builder -> builder.responses(pool));
+    private final ResourcePool pool = new ResourcePool(1 << 30, 1 << 30, 3 << 20, () -> System.nanoTime() * 10);
+    private final TestServer port = TestServer.open(builder -> builder.pool(pool));
 
     @AfterEach
     void close() throws IOException {
@@ -41,16 +44,23 @@ class ResponseEvictionTest {
     /** Lets another call of the same client wait for memory, until the stalled one has released all of its own. */
     private void awaitEviction(Callable<?> startCall) throws Exception {
         var _ = port.echo.calls.take();
-        Awaitility.await().atMost(1, TimeUnit.MINUTES).until(() -> pool.usedBytes() > 0);
+        Awaitility.await().atMost(1, TimeUnit.MINUTES).until(() -> responseBytes() > 0);
         var _ = startCall.call();
         RawCall waiter = port.echo.calls.take();
         assertThat(waiter.eventLoop()
-                        .submit(() -> waiter.memory().hasMemoryFor(FLOOD_BYTES))
+                        .submit(() -> {
+                            waiter.memory().connection().markAuthenticated("");
+                            return waiter.memory().hasMemoryFor(FLOOD_BYTES);
+                        })
                         .get())
                 .isFalse();
         assertThat(port.echo.cancels.take().getCode()).isEqualTo(Status.Code.UNAVAILABLE);
-        Awaitility.await().atMost(1, TimeUnit.MINUTES).until(() -> pool.usedBytes() == 0);
-        assertThat(pool.evictions()).isOne();
+        Awaitility.await().atMost(1, TimeUnit.MINUTES).until(() -> responseBytes() == 0);
+        assertThat(pool.evictions(Use.RESPONSES)).isOne();
+    }
+
+    private long responseBytes() {
+        return pool.used(Resource.OFF_HEAP, Use.RESPONSES) + pool.used(Resource.HEAP, Use.RESPONSES);
     }
 
     private void awaitEviction() throws Exception {
@@ -93,13 +103,12 @@ class ResponseEvictionTest {
                 Map.of("flood", port.echo::flood, "hang", port.echo::hang),
                 port.loops,
                 new WireObserver() {},
-                RequestBudget.unlimited(),
                 pool,
                 FLOOD_BYTES,
                 FLOOD_BYTES);
         InProcessResponses stalled = channel.call("flood", Map.of(), FLOOD);
         awaitEviction(() -> channel.call("hang", Map.of(), FLOOD));
-        assertThat(stalled.status()).isEqualTo(ResponsePool.EVICTED);
+        assertThat(stalled.status()).isEqualTo(ResourcePool.UNREAD_RESPONSES);
         assertThat(stalled.poll()).isNull();
         channel.close();
     }

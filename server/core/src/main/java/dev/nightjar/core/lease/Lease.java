@@ -19,6 +19,10 @@ import org.jspecify.annotations.Nullable;
  * <p>The representation is compact, because there may be a million leases, most with at most one key.
  */
 public final class Lease {
+    /** The heap of the skip list nodes for a key. */
+    static final int NODE_BYTES = 36;
+
+    private static final int EMPTY_SET_BYTES = 144;
     private static final VarHandle DEADLINE;
 
     static {
@@ -128,6 +132,11 @@ public final class Lease {
         };
     }
 
+    /** Returns the heap of the set of keys, without the keys. */
+    long keySetBytes() {
+        return keys instanceof ConcurrentSkipListSet<?> set ? EMPTY_SET_BYTES + (long) NODE_BYTES * set.size() : 0;
+    }
+
     @SuppressWarnings("unchecked")
     void attach(byte[] key) {
         switch (keys) {
@@ -153,7 +162,11 @@ public final class Lease {
                     keys = null;
                 }
             }
-            case Object set -> ((ConcurrentSkipListSet<byte[]>) set).remove(key);
+            case Object many -> {
+                var set = (ConcurrentSkipListSet<byte[]>) many;
+                set.remove(key);
+                keys = set.isEmpty() ? null : set;
+            }
         }
     }
 }

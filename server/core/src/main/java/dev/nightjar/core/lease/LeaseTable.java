@@ -29,22 +29,32 @@ import org.jspecify.annotations.Nullable;
  */
 public final class LeaseTable implements RowTable {
     /** A lease, its boxed id and its map entry. */
-    private static final int LEASE_BYTES = 120;
+    public static final int LEASE_BYTES = 104;
 
-    /** The array header and the skip list nodes of an attached key. */
-    private static final int KEY_OVERHEAD_BYTES = 56;
+    /** The header and padding of a key's array. */
+    private static final int ARRAY_BYTES = 20;
+
+    /** What a key takes besides its bytes, if its lease has many. */
+    public static final int KEY_OVERHEAD_BYTES = ARRAY_BYTES + Lease.NODE_BYTES;
 
     private final ConcurrentHashMap<Long, Lease> leases = new ConcurrentHashMap<>();
     private final AtomicLong attachedBytes = new AtomicLong();
 
+    /** Returns the least heap that this many leases and attached keys take, without the bytes of the keys. */
+    public static long minHeapBytes(long leases, long keys) {
+        return leases * LEASE_BYTES + keys * ARRAY_BYTES + Math.max(0, keys - leases) * Lease.NODE_BYTES;
+    }
+
     void attach(Lease lease, byte[] key) {
+        long before = lease.keySetBytes();
         lease.attach(key);
-        attachedBytes.addAndGet(KEY_OVERHEAD_BYTES + (long) key.length);
+        attachedBytes.addAndGet(lease.keySetBytes() - before + ARRAY_BYTES + key.length);
     }
 
     void detach(Lease lease, byte[] key) {
+        long before = lease.keySetBytes();
         lease.detach(key);
-        attachedBytes.addAndGet(-KEY_OVERHEAD_BYTES - (long) key.length);
+        attachedBytes.addAndGet(lease.keySetBytes() - before - ARRAY_BYTES - key.length);
     }
 
     long heapBytes() {

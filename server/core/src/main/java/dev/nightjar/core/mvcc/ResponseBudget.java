@@ -5,6 +5,7 @@
 package dev.nightjar.core.mvcc;
 
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.LongSupplier;
 
 /**
  * The server-wide limit on heap used to build responses. Thread-safe.
@@ -21,16 +22,21 @@ public final class ResponseBudget {
     /** For reads that are known to be small. */
     public static final ResponseBudget UNLIMITED = new ResponseBudget(Long.MAX_VALUE);
 
-    private final long limitBytes;
+    private final LongSupplier limitBytes;
     private final AtomicLong usedBytes = new AtomicLong();
 
     public ResponseBudget(long limitBytes) {
+        this(() -> limitBytes);
+    }
+
+    /** @param limitBytes may change at any time */
+    public ResponseBudget(LongSupplier limitBytes) {
         this.limitBytes = limitBytes;
     }
 
     /** Acquires all of the bytes, or none and returns false. */
     public boolean tryAcquire(long bytes) {
-        if (usedBytes.addAndGet(bytes) > limitBytes) {
+        if (usedBytes.addAndGet(bytes) > limitBytes()) {
             usedBytes.addAndGet(-bytes);
             return false;
         }
@@ -42,7 +48,7 @@ public final class ResponseBudget {
     }
 
     public long limitBytes() {
-        return limitBytes;
+        return limitBytes.getAsLong();
     }
 
     public long usedBytes() {

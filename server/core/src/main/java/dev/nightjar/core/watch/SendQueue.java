@@ -14,6 +14,11 @@ import org.jspecify.annotations.Nullable;
  * are read from history when it is sent.
  */
 final class SendQueue implements Iterable<SendQueue.Entry> {
+    private static final int ENTRY_BYTES = 40;
+
+    /** A little more than etcd queues for a stream. */
+    private static final int ETCD_ENTRIES = 144;
+
     /** @param noPrevKvRevision see {@link Watcher#noPrevKvRevision} */
     record Entry(Watcher watcher, long revision, long noPrevKvRevision) {}
 
@@ -39,7 +44,7 @@ final class SendQueue implements Iterable<SendQueue.Entry> {
 
     /** Appends the response for a watcher's next revision, or returns false if the queue is full. */
     boolean offer(Watcher watcher) {
-        if (entries.size() == capacity || !memory.tryAcquireQueueEntry(entries.size())) {
+        if (entries.size() == capacity || !memory.tryAddQueued(ENTRY_BYTES, entries.size() >= ETCD_ENTRIES)) {
             return false;
         }
         entries.add(new Entry(watcher, watcher.nextRevision(), watcher.noPrevKvRevision()));
@@ -73,7 +78,7 @@ final class SendQueue implements Iterable<SendQueue.Entry> {
     Entry remove() {
         Entry head = entries.remove();
         headBusy = false;
-        memory.releaseQueueEntries(1);
+        release(1);
         if (entries.isEmpty()) {
             clear();
         }
@@ -82,9 +87,13 @@ final class SendQueue implements Iterable<SendQueue.Entry> {
 
     /** Also frees the array. */
     void clear() {
-        memory.releaseQueueEntries(entries.size());
+        release(entries.size());
         entries = new ArrayDeque<>(0);
         progressRevision = 0;
+    }
+
+    private void release(int count) {
+        var _ = memory.tryAddQueued((long) -ENTRY_BYTES * count, false);
     }
 
     @Override

@@ -4,7 +4,6 @@
  */
 package dev.nightjar.core.watch;
 
-import dev.nightjar.core.range.KeyRangeSet;
 import dev.nightjar.core.watch.match.OpenHashTable;
 import dev.nightjar.core.watch.model.WatchLimits;
 import dev.nightjar.core.watch.model.WatcherState;
@@ -71,9 +70,7 @@ final class StreamState {
 
     private final long number;
 
-    /** Null if the owner of the stream holds the reservation. */
-    private final @Nullable WatcherReservation reservation;
-
+    private final WatcherMemory memory;
     private final WatchLimits.Stream limits;
 
     /** IDs canceled by compaction, oldest first. Clients cancel them again and expect a response. Allocated lazily. */
@@ -82,14 +79,13 @@ final class StreamState {
     StreamState(
             long number,
             WatchSink sink,
-            @Nullable WatcherReservation reservation,
             WatchLimits.Stream limits,
             WatcherMemory memory,
             long hashSeed,
             ProgressNotifier.State progress) {
         this.number = number;
         this.sink = sink;
-        this.reservation = reservation;
+        this.memory = memory;
         this.limits = limits;
         this.progress = progress;
         watchers = new WatcherTable(hashSeed);
@@ -114,24 +110,9 @@ final class StreamState {
         return registryIndex < 0;
     }
 
-    /** Makes space for another watcher and returns null, or returns the error message for the client. */
-    @Nullable
-    String admit(KeyRangeSet keys) {
-        if (watchers.size() >= limits.watchersPerStream()) {
-            return "etcdserver: too many watchers on the stream";
-        }
-        return reservation == null ? null : reservation.admit(keys);
-    }
-
-    boolean isEvicted() {
-        return reservation != null && reservation.isEvicted();
-    }
-
     void add(Watcher watcher) {
         watchers.add(watcher);
-        if (reservation != null) {
-            reservation.acquire(watcher.range().keys());
-        }
+        memory.addWatchers(WatcherMemory.bytesOf(watcher.range().keys()));
         broadcastRevision = 0;
         sendQueue.progressRevision = 0;
         progressWatchers += watcher.options.progressNotify() ? 1 : 0;
@@ -143,10 +124,8 @@ final class StreamState {
         watcher.setFutureStart(false);
     }
 
-    void releaseQuota(Watcher watcher) {
-        if (reservation != null) {
-            reservation.release(watcher.range().keys());
-        }
+    void releaseMemory(Watcher watcher) {
+        memory.addWatchers(-WatcherMemory.bytesOf(watcher.range().keys()));
     }
 
     void addCompactedId(long id) {

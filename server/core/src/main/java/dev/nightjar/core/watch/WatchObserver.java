@@ -5,7 +5,6 @@
 package dev.nightjar.core.watch;
 
 import dev.nightjar.core.watch.model.WatcherState;
-import dev.nightjar.core.watch.stats.ClientInfo;
 import dev.nightjar.core.watch.stats.WatchStats.StalledStream;
 import org.jspecify.annotations.Nullable;
 
@@ -36,9 +35,6 @@ public interface WatchObserver {
      * @param longest the stream that has been stalled longest, or null
      */
     default void streamsStalled(int change, @Nullable StalledStream longest) {}
-
-    /** Called when a stream is ended to free watcher memory. */
-    default void streamEvicted(ClientInfo client) {}
 
     /** Called when a stream is ended with an error. */
     default void streamFailed(Throwable cause) {}

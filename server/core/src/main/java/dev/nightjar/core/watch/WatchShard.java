@@ -8,15 +8,12 @@ import dev.nightjar.core.mvcc.ChangeHistory;
 import dev.nightjar.core.mvcc.Retention;
 import dev.nightjar.core.watch.history.WatchHistory;
 import dev.nightjar.core.watch.model.WatchLimits;
-import dev.nightjar.core.watch.stats.ClientInfo;
 import dev.nightjar.core.watch.stats.WatchStats;
 import java.lang.invoke.VarHandle;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
-import java.util.function.Supplier;
-import org.jspecify.annotations.Nullable;
 
 /**
  * The watch streams of one event loop. Confined to that event loop unless a method states otherwise.
@@ -31,7 +28,6 @@ public final class WatchShard {
 
     private final ShardScheduler scheduler;
     private final WatchHistory history;
-    private final WatcherReservation.Context reservations;
     private final WatchLimits limits;
     private final LongSupplier streamNumbers;
     private final long hashSeed;
@@ -63,12 +59,10 @@ public final class WatchShard {
     WatchShard(
             WatchEnvironment environment,
             WatchHistory history,
-            WatcherMemory memory,
             WatchLimits limits,
             WatchObserver observer,
             LongSupplier streamNumbers) {
         this.history = history;
-        this.reservations = new WatcherReservation.Context(memory, environment.eventLoop(), observer);
         this.limits = limits;
         this.streamNumbers = streamNumbers;
         hashSeed = environment.random().nextLong();
@@ -97,41 +91,16 @@ public final class WatchShard {
     }
 
     /**
-     * Opens a stream whose responses go to {@code sink} and whose watchers count against the connection's
-     * {@code quota}.
+     * Opens a stream whose responses go to {@code sink}.
      *
      * @throws IllegalStateException if the shard is closed
      */
-    public WatchStream openStream(WatchSink sink, WatcherQuota quota) {
-        return open(sink, newReservation(quota, sink::client, sink::evicted));
-    }
-
-    /**
-     * Returns an empty reservation, for an owner that must be able to close its watcher and create it again.
-     *
-     * @param onEvicted must end the call with a retryable error; may also run after the call has ended
-     */
-    public WatcherReservation newReservation(WatcherQuota quota, Supplier<ClientInfo> client, Runnable onEvicted) {
-        return new WatcherReservation(reservations, quota, client, onEvicted);
-    }
-
-    /** Opens a stream for a watcher that has been {@linkplain #newReservation reserved}, and is not counted again. */
-    public WatchStream openReservedStream(WatchSink sink) {
-        return open(sink, null);
-    }
-
-    private WatchStream open(WatchSink sink, @Nullable WatcherReservation reservation) {
+    public WatchStream openStream(WatchSink sink, WatcherMemory memory) {
         if (scheduler.isStopped()) {
             throw new IllegalStateException("shard is closed");
         }
         StreamState stream = new StreamState(
-                streamNumbers.getAsLong(),
-                sink,
-                reservation,
-                limits.stream(),
-                reservations.memory(),
-                hashSeed,
-                progress.newStream());
+                streamNumbers.getAsLong(), sink, limits.stream(), memory, hashSeed, progress.newStream());
         streams.add(stream);
         return new WatchStream(stream, watchers, streams, notifier, progress, history, this::onWritable);
     }

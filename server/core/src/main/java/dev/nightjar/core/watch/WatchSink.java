@@ -104,11 +104,6 @@ public interface WatchSink {
     /** Sends the next chunk of the current response. */
     void chunk(EventBatch batch, boolean last);
 
-    /** Ends the call with a retryable error and closes the stream, whose watchers hold the most memory. */
-    default void evicted() {
-        fail(new IllegalStateException(WatcherReservation.EVICTED));
-    }
-
     /** Flushes the responses written so far. */
     void flush();
 

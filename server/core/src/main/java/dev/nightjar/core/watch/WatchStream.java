@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  * The requests of one client stream; etcd's {@code watchStream}. Responses go to the stream's {@link WatchSink}.
  *
  * <p>All methods must be called on the shard's event loop, in the order in which the requests arrived. The caller
- * checks permissions, and applies backpressure by submitting requests only while the sink is writable. After
+ * checks permissions and memory, and applies backpressure by submitting requests only while the sink is writable. After
  * {@link #close}, all methods do nothing.
  */
 public final class WatchStream {
@@ -50,7 +50,7 @@ public final class WatchStream {
         sink = stream.sink;
     }
 
-    /** Creates a watcher. Unless the stream is evicted, sends one {@code created} response, which may reject it. */
+    /** Creates a watcher. Sends one {@code created} response, which may reject it. */
     public void create(WatchCreate request) {
         notifier.expedite(stream);
         if (isClosed()) {
@@ -65,7 +65,7 @@ public final class WatchStream {
         String error = validate(request);
         if (error == null) {
             accept(request, compacted, published);
-        } else if (!stream.isEvicted()) {
+        } else {
             sink.rejected(error, published);
         }
         watchers.deactivateIfEmpty();
@@ -74,7 +74,7 @@ public final class WatchStream {
 
     /** Sends the response to a create request that the caller has rejected. */
     public void reject(String reason) {
-        if (!isClosed() && !stream.isEvicted()) {
+        if (!isClosed()) {
             sink.rejected(reason, history.publishedRevision());
             sink.flush();
         }
@@ -125,6 +125,10 @@ public final class WatchStream {
         return stream.chunked.retention();
     }
 
+    public boolean isEmpty() {
+        return stream.watchers.size() == 0;
+    }
+
     /** Returns whether all watchers of the stream are synced. */
     public boolean isSynced() {
         return stream.laggingWatchers == 0;
@@ -158,7 +162,7 @@ public final class WatchStream {
         if (request.watchId() != 0 && stream.watchers.get(request.watchId()) != null) {
             return "mvcc: duplicate watch ID provided on the WatchStream";
         }
-        return stream.admit(request.ranges());
+        return null;
     }
 
     private void accept(WatchCreate request, long compacted, long published) {

@@ -31,33 +31,26 @@ public final class WatchableStore {
     private final WatchLimits limits;
     private final WatchObserver observer;
     private final EventHistory recent;
-    private final WatcherMemory memory;
     private final List<WatchShard> shards = new CopyOnWriteArrayList<>();
     private final AtomicLong streamNumbers = new AtomicLong();
 
-    /** @param watcherBytes the memory for all watchers */
-    public WatchableStore(ChangeSource store, WatchLimits limits, WatchObserver observer, long watcherBytes) {
-        this(
-                store,
-                limits,
-                observer,
-                new EventHistory(limits.historyBytes(), store.publishedRevision()),
-                new WatcherMemory(watcherBytes));
+    private volatile long maxHistoryBytes = Long.MAX_VALUE;
+
+    public WatchableStore(ChangeSource store, WatchLimits limits, WatchObserver observer) {
+        this(store, limits, observer, new EventHistory(limits.historyBytes(), store.publishedRevision()));
     }
 
-    WatchableStore(
-            ChangeSource store, WatchLimits limits, WatchObserver observer, EventHistory recent, WatcherMemory memory) {
+    WatchableStore(ChangeSource store, WatchLimits limits, WatchObserver observer, EventHistory recent) {
         this.store = store;
         this.limits = limits;
         this.observer = observer;
         this.recent = recent;
-        this.memory = memory;
     }
 
     /** Creates the shard of one event loop. Thread-safe. */
     public WatchShard openShard(WatchEnvironment environment) {
         WatchShard shard = new WatchShard(
-                environment, new WatchHistory(store, recent), memory, limits, observer, streamNumbers::incrementAndGet);
+                environment, new WatchHistory(store, recent), limits, observer, streamNumbers::incrementAndGet);
         shards.add(shard);
         return shard;
     }
@@ -71,8 +64,14 @@ public final class WatchableStore {
         for (WatchShard shard : shards) {
             neededRevision = Math.min(neededRevision, shard.neededRevision());
         }
-        recent.trim(neededRevision);
+        recent.trim(recent.bytes() > maxHistoryBytes ? Long.MAX_VALUE : neededRevision);
         recent.append(changes);
+    }
+
+    /** Returns the size of the recent changes, and drops them with the next write if it exceeds a limit. Thread-safe. */
+    public long limitHistory(long maxBytes) {
+        maxHistoryBytes = maxBytes;
+        return recent.bytes();
     }
 
     /** Signals that new revisions are published. Queues at most one task per shard. Apply thread only. */

@@ -215,7 +215,7 @@ final class WatcherStateMachine {
 
     /** Releases what a watcher holds in the shard. A queue that contains it skips it later. */
     void release(Watcher watcher) {
-        watcher.stream.releaseQuota(watcher);
+        watcher.stream.releaseMemory(watcher);
         setState(watcher, WatcherState.CLOSED);
         watcher.dropKeys(); // which are no longer charged
         count--;

@@ -13,7 +13,7 @@ import dev.nightjar.api.mvccpb.KeyValue;
 import dev.nightjar.core.mvcc.Change;
 import dev.nightjar.core.storage.FaultyFileSystem;
 import dev.nightjar.core.watch.WatchShard;
-import dev.nightjar.core.watch.WatcherQuota;
+import dev.nightjar.core.watch.WatcherMemory;
 import dev.nightjar.core.watch.model.WatchOptions;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -106,7 +106,7 @@ class SnapshotWatchTest {
         void run() throws IOException {
             for (int i = 0; i < 3; i++) {
                 VerifyingWatchClient client = new VerifyingWatchClient(history, follower.store);
-                client.open(shard.openStream(client, new WatcherQuota(1000)));
+                client.open(shard.openStream(client, WatcherMemory.UNMETERED));
                 clients.add(client);
             }
             for (int i = 0; i < STEPS; i++) {

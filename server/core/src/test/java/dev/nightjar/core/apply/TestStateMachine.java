@@ -70,7 +70,7 @@ final class TestStateMachine implements AutoCloseable {
         this.members = registries.members();
         this.alarms = registries.alarms();
         this.lessor = registries.lessor();
-        this.watches = new WatchableStore(store.changes(), WatchLimits.DEFAULT, WatchObserver.NONE, Long.MAX_VALUE);
+        this.watches = new WatchableStore(store.changes(), WatchLimits.DEFAULT, WatchObserver.NONE);
         this.applier = new Applier(store, watches, registries, budget, ApplyObserver.NONE, growthLimit);
     }
 

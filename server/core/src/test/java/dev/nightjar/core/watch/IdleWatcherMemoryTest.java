@@ -26,8 +26,7 @@ class IdleWatcherMemoryTest {
     private static final long MAX_BYTES_PER_WATCHER = 260;
 
     private final TaskQueue loop = new TaskQueue();
-    private final WatchShard shard = new WatchableStore(
-                    new SequenceStore(), WatchLimits.DEFAULT, WatchObserver.NONE, Long.MAX_VALUE)
+    private final WatchShard shard = new WatchableStore(new SequenceStore(), WatchLimits.DEFAULT, WatchObserver.NONE)
             .openShard(new WatchEnvironment(loop, loop, (task, delay) -> {}, System::nanoTime, new Random(1)));
     private final CountingSink sink = new CountingSink();
 
@@ -51,8 +50,7 @@ class IdleWatcherMemoryTest {
     }
 
     private List<WatchStream> createWatchers() {
-        WatcherQuota quota = new WatcherQuota(Integer.MAX_VALUE);
-        List<WatchStream> streams = Stream.generate(() -> shard.openStream(sink, quota))
+        List<WatchStream> streams = Stream.generate(() -> shard.openStream(sink, WatcherMemory.UNMETERED))
                 .limit(STREAMS)
                 .toList();
         for (int i = 0; i < WATCHERS; i++) {

@@ -18,7 +18,6 @@ final class ModelServer {
     final InterceptingHistory history;
     final WatchableStore watchable;
     private final Counters counters = new Counters();
-    private final WatcherQuota quota = new WatcherQuota(1000);
     private final WatchShard shard;
     private final boolean queuesEverything;
 
@@ -27,7 +26,7 @@ final class ModelServer {
         queuesEverything = limits.stream().queuedResponses() == Short.MAX_VALUE;
         long trimmedBytes = random.nextBoolean() ? 0 : random.nextLong(limits.historyBytes());
         history = new InterceptingHistory(limits.historyBytes(), trimmedBytes, store.publishedRevision());
-        watchable = new WatchableStore(store, limits, counters, history, new WatcherMemory(Long.MAX_VALUE));
+        watchable = new WatchableStore(store, limits, counters, history);
         shard = watchable.openShard(new WatchEnvironment(loop, reader, timer, timer::now, random));
     }
 
@@ -40,7 +39,7 @@ final class ModelServer {
                 new WatchLimits.Dispatch(small.upTo(10), small.upTo(200), small.upTo(5)),
                 new WatchLimits.CatchUp(small.upTo(10), small.upTo(200), small.upTo(5), random.nextInt(6)),
                 new WatchLimits.Revision(small.upTo(2000), small.upTo(3000), small.upTo(80), small.upTo(4)),
-                new WatchLimits.Stream(1000, 1000, small.upTo(200), small.upTo(120), small.upTo(10), queuedResponses),
+                new WatchLimits.Stream(small.upTo(200), small.upTo(120), small.upTo(10), queuedResponses),
                 Duration.ofMillis(10),
                 WatchLimits.DEFAULT.maxThrottleDelay());
     }
@@ -53,7 +52,7 @@ final class ModelServer {
 
     WatchStream openStream(CheckedSink sink, boolean batching) {
         sink.setShape(batching, queuesEverything && !batching);
-        return shard.openStream(sink, quota);
+        return shard.openStream(sink, WatcherMemory.UNMETERED);
     }
 
     void evictRetainedHistory() {

@@ -133,7 +133,7 @@ class WatchLimitsTest {
 
     @Test
     void response_ends_with_the_revision_that_reaches_the_byte_limit() {
-        WatchScript script = new WatchScript(stream(new WatchLimits.Stream(10, 10, 20, LARGE, 10, 0)), LARGE);
+        WatchScript script = new WatchScript(stream(new WatchLimits.Stream(20, LARGE, 10, 0)), LARGE);
         script.check("""
                 > s batch
                 > s create a
@@ -154,7 +154,7 @@ class WatchLimitsTest {
 
     @Test
     void stream_that_fills_between_two_responses_resumes_with_the_second() {
-        new WatchScript(stream(new WatchLimits.Stream(10, 10, 1, LARGE, 10, 0)), LARGE).check("""
+        new WatchScript(stream(new WatchLimits.Stream(1, LARGE, 10, 0)), LARGE).check("""
                 > s create a
                 s 0 created @1
                 > s allow 1
@@ -170,7 +170,7 @@ class WatchLimitsTest {
 
     @Test
     void large_response_is_split_into_contiguous_fragments_if_allowed() {
-        new WatchScript(stream(new WatchLimits.Stream(10, 10, LARGE, 40, 10, 0)), LARGE).check("""
+        new WatchScript(stream(new WatchLimits.Stream(LARGE, 40, 10, 0)), LARGE).check("""
                 > s create a to=z fragment
                 s 0 created @1
                 > s create a to=z
@@ -195,56 +195,8 @@ class WatchLimitsTest {
     }
 
     @Test
-    void watcher_limits_apply_per_stream_and_per_connection() {
-        new WatchScript(stream(new WatchLimits.Stream(2, 3, LARGE, LARGE, 10, 0)), LARGE).check("""
-                > s create a
-                s 0 created @1
-                > s create a
-                s 1 created @1
-                > s create a
-                s -1 created canceled @1 "etcdserver: too many watchers on the stream"
-                > t create a
-                t 0 created @1
-                > t create a
-                t -1 created canceled @1 "etcdserver: too many watchers on the connection"
-                > s cancel 0
-                s 0 canceled @1
-                > t create a
-                t 1 created @1
-                > t close
-                > s create a
-                s 2 created @1
-                > u create a
-                u 0 created @1
-                > u create a
-                u -1 created canceled @1 "etcdserver: too many watchers on the connection"
-                """);
-    }
-
-    @Test
-    void largest_stream_cannot_grow_beyond_the_memory_limit() {
-        String key = "k".repeat(WatchScript.KEY_BYTES / 2 - 1);
-        new WatchScript(WatchLimits.DEFAULT, LARGE).check("""
-                > s create KEY
-                s 0 created @1
-                > s create a to=KEY
-                s 1 created @1
-                > s create ab
-                s -1 created canceled @1 "etcdserver: the keys of all watchers take too much memory"
-                > s cancel 0
-                s 0 canceled @1
-                > t create a
-                t 0 created @1
-                > t close
-                > s close
-                > u create KEY
-                u 0 created @1
-                """.replace("KEY", key));
-    }
-
-    @Test
     void oldest_id_canceled_by_compaction_is_forgotten() {
-        new WatchScript(stream(new WatchLimits.Stream(10, 10, LARGE, LARGE, 2, 0)), LARGE).check("""
+        new WatchScript(stream(new WatchLimits.Stream(LARGE, LARGE, 2, 0)), LARGE).check("""
                 > put a 2
                 > put a 3
                 > compact 3

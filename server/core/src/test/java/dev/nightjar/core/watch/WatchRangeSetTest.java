@@ -6,11 +6,9 @@ package dev.nightjar.core.watch;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.core.range.KeyRangeSet;
 import dev.nightjar.core.watch.model.WatchCreate;
 import dev.nightjar.core.watch.model.WatchLimits;
 import dev.nightjar.core.watch.model.WatchOptions;
-import dev.nightjar.core.watch.stats.ClientInfo;
 import dev.nightjar.core.watch.stats.WatchStats;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
@@ -110,32 +108,14 @@ class WatchRangeSetTest {
     }
 
     @Test
-    void each_range_counts_against_the_quota_of_the_connection() {
-        script(
-                        WatchLimits.CatchUp.DEFAULT,
-                        WatchLimits.Revision.DEFAULT,
-                        new WatchLimits.Stream(4, 4, LARGE, LARGE, 1, 0))
-                .check("""
-                > s create a,c,e
-                s 0 created @1
-                > t create a,c
-                t -1 created canceled @1 "etcdserver: too many watchers on the connection"
-                > s close
-                > t create a,c,e,g
-                t 0 created @1
-                """);
-    }
+    void each_range_is_charged_until_its_watcher_is_gone() {
+        WatchScript script = new WatchScript();
+        script.check("> s create a,c,e\ns 0 created @1\n> s create g\ns 1 created @1\n> s allow 0\n> put a 2\n");
+        assertThat(script.memory.watcherBytes).isEqualTo(4 * (WatcherMemory.WATCHER_BYTES + 1));
 
-    @Test
-    void each_range_counts_against_the_memory_limit() {
-        WatcherMemory memory = new WatcherMemory(303, 0, 100);
-        var account = memory.open(ClientInfo.INTERNAL, new WatcherQuota(10), () -> {});
-        KeyRangeSet two = RangeSets.parse("a,c");
-        memory.acquire(account, two);
-        assertThat(memory.tryAdmit(account, RangeSets.parse("e"))).isTrue();
-        assertThat(memory.tryAdmit(account, RangeSets.parse("ee"))).isFalse();
-        memory.release(account, two);
-        assertThat(memory.tryAdmit(account, RangeSets.parse("a,c,e"))).isTrue();
+        script.check("> s cancel 1\ns 1 canceled @2\n> s close\n");
+
+        assertThat(script.memory.watcherBytes).isZero();
     }
 
     @Test

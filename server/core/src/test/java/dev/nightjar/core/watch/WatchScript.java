@@ -43,8 +43,27 @@ import org.jspecify.annotations.Nullable;
  * </pre>
  */
 final class WatchScript {
-    /** The memory limit for the keys of all watchers. */
-    static final int KEY_BYTES = 1 << 19;
+    /** What the streams have charged. Queues have a limit, of which optional entries get half. */
+    static final class Memory implements WatcherMemory {
+        private static final int MAX_QUEUED_BYTES = 1 << 16;
+
+        long watcherBytes;
+        long queuedBytes;
+
+        @Override
+        public void addWatchers(long bytes) {
+            watcherBytes += bytes;
+        }
+
+        @Override
+        public boolean tryAddQueued(long bytes, boolean optional) {
+            boolean fits = bytes <= 0 || queuedBytes + bytes <= MAX_QUEUED_BYTES / (optional ? 2 : 1);
+            queuedBytes += fits ? bytes : 0;
+            return fits;
+        }
+    }
+
+    final Memory memory = new Memory();
 
     private final MemoryStore store = new MemoryStore();
     private final TaskQueue loop = new TaskQueue();
@@ -54,7 +73,6 @@ final class WatchScript {
     private final InterceptingHistory history;
     private final WatchableStore watchable;
     private final WatchShard shard;
-    private final WatcherQuota quota;
     private final Map<String, WatchStream> streams = new HashMap<>();
     private final Map<String, Transcript> sinks = new HashMap<>();
     private final List<String> output = new ArrayList<>();
@@ -77,18 +95,12 @@ final class WatchScript {
                 base.catchUp(),
                 base.revision(),
                 new WatchLimits.Stream(
-                        stream.watchersPerStream(),
-                        stream.watchersPerConnection(),
-                        stream.responseBytes(),
-                        stream.fragmentBytes(),
-                        stream.compactedIds(),
-                        queuedResponses),
+                        stream.responseBytes(), stream.fragmentBytes(), stream.compactedIds(), queuedResponses),
                 base.progressInterval(),
                 base.maxThrottleDelay());
         history = new InterceptingHistory(historyBytes, EventHistory.TRIMMED_BYTES, store.publishedRevision());
-        watchable = new WatchableStore(store, limits, counters, history, new WatcherMemory(KEY_BYTES, KEY_BYTES, 0));
+        watchable = new WatchableStore(store, limits, counters, history);
         shard = watchable.openShard(new WatchEnvironment(loop, reader, timer, timer::now, new Random(1)));
-        quota = new WatcherQuota(limits.stream().watchersPerConnection());
     }
 
     /** Runs a script and asserts that it produces the responses that it lists. */
@@ -150,7 +162,7 @@ final class WatchScript {
         return streams.computeIfAbsent(name, missing -> {
             Transcript sink = new Transcript(name, output::add);
             sinks.put(name, sink);
-            return shard.openStream(sink, quota);
+            return shard.openStream(sink, memory);
         });
     }
 

@@ -286,6 +286,7 @@ class WatchSendQueueTest {
         allow(script, "long", Transcript.UNLIMITED);
         assertThat(script.takeOutput()).hasSizeBetween(144, 900);
         assertThat(script.counters().events).isEqualTo(1130);
+        assertThat(script.memory.queuedBytes).isZero();
     }
 
     @Test

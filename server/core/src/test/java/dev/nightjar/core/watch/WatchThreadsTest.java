@@ -90,7 +90,7 @@ class WatchThreadsTest {
             this.random = random;
             this.speed = speed;
             this.done = done;
-            stream = shard.openStream(this, new WatcherQuota(1000));
+            stream = shard.openStream(this, WatcherMemory.UNMETERED);
         }
 
         void watch(long key) {
@@ -231,11 +231,7 @@ class WatchThreadsTest {
         int perShard = Speed.values().length;
         CountDownLatch done = new CountDownLatch(loops.size() * perShard * (SequenceStore.KEYS - 1));
         WatchableStore watchable = new WatchableStore(
-                store,
-                WatchLimits.DEFAULT,
-                WatchObserver.NONE,
-                new EventHistory(HISTORY_BYTES, HISTORY_BYTES / 8, 1),
-                new WatcherMemory(Long.MAX_VALUE));
+                store, WatchLimits.DEFAULT, WatchObserver.NONE, new EventHistory(HISTORY_BYTES, HISTORY_BYTES / 8, 1));
         List<Client> clients = new ArrayList<>();
         List<Runnable> evictions = new ArrayList<>();
         CountDownLatch ready = new CountDownLatch(loops.size());

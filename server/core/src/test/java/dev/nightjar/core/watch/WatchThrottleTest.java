@@ -21,7 +21,7 @@ class WatchThrottleTest {
             WatchLimits.Dispatch.DEFAULT,
             new WatchLimits.CatchUp(1000, 1 << 20, 100, 0),
             WatchLimits.Revision.DEFAULT,
-            new WatchLimits.Stream(100, 100, 1, 1 << 20, 100, 0),
+            new WatchLimits.Stream(1, 1 << 20, 100, 0),
             WatchLimits.DEFAULT.progressInterval(),
             Duration.ofMillis(20));
 

@@ -83,9 +83,8 @@ class WatcherStateMachineTest {
         var stream = new StreamState(
                 1,
                 new Transcript("a", _ -> {}),
-                null,
                 LIMITS.stream(),
-                new WatcherMemory(0),
+                WatcherMemory.UNMETERED,
                 0,
                 new ProgressNotifier.State(1, 0));
         var keys = KeyRangeSet.of(Objects.requireNonNull(KeyRange.of(new byte[] {'k'}, new byte[0])));

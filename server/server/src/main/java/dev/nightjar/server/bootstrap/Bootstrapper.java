@@ -55,6 +55,7 @@ public final class Bootstrapper {
                 config.member().dataDir(),
                 config.member().walDir(),
                 restoreFlags(config),
+                config.budget(),
                 (clusterId, peers) -> runsEtcd(config, clusterId, peers));
     }
 

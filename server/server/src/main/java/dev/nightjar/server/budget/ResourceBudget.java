@@ -5,79 +5,43 @@
 package dev.nightjar.server.budget;
 
 import com.sun.management.UnixOperatingSystemMXBean;
-import dev.nightjar.wire.RequestBudget;
-import dev.nightjar.wire.ResponsePool;
-import dev.nightjar.wire.server.ConnectionLimit;
+import dev.nightjar.core.backup.StateSize;
+import dev.nightjar.wire.memory.Resource;
+import dev.nightjar.wire.memory.ResourcePool;
 import io.netty.util.internal.PlatformDependent;
 import java.lang.management.ManagementFactory;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Divides the memory and the file descriptors of a server among their uses. No other class asks the JVM for its limits.
- * The sizes affect what a member admits and caches, but never the result of a committed command.
+ * The memory and the file descriptors of a server. It sets aside what the cluster needs to stay alive; clients and the
+ * replicated state share the rest in one {@link ResourcePool}. No other class asks the JVM for its limits. The sizes affect
+ * what a member admits and caches, but never the result of a committed command.
  *
- * @param heapBytes the total of all {@linkplain Share shares}
- * @param maxDirectBytes lowers the direct memory that the JVM allows
- * @param indexBytes the off-heap memory for the key index
+ * @param offHeapBytes the limit on network buffers, native TLS and the key index together; {@link Long#MAX_VALUE} if only
+ *     the JVM's limit on direct memory applies
  */
-public record ResourceBudget(long heapBytes, long maxDirectBytes, long indexBytes) {
-    /** Leaves about 10 MiB to divide after the fixed parts of the shares. */
+public record ResourceBudget(long heapBytes, long offHeapBytes) {
+    /** Leaves about 15 MiB for clients. */
     static final long MIN_HEAP_BYTES = 40L << 20;
 
-    /** Limits the key index, in bytes. The start script derives it from the memory limit. */
-    private static final String MAX_INDEX_BYTES_PROPERTY = "nightjar.maxIndexBytes";
+    /** Sets {@link #offHeapBytes}. The start script derives it from the memory limit. */
+    private static final String OFF_HEAP_PROPERTY = "nightjar.maxOffHeapBytes";
 
-    private static final long MIN_RESPONSE_POOL_BYTES = 4 << 20;
+    /** The objects of an idle server. */
+    private static final long BASE_BYTES = 12 << 20;
 
-    private static final int UNCAPPED = Integer.MAX_VALUE;
+    /** The garbage collector needs this fraction (1/n) of the heap to be free. */
+    private static final int GARBAGE_DIVISOR = 8;
 
-    /** A JSON request can be twice the size of its message, and is then converted into that message. */
-    private static final int REQUEST_COPIES = 3;
+    /** The most off-heap memory that is kept for the log, the store and the peers. */
+    private static final long MAX_OWN_BUFFER_BYTES = 16 << 20;
 
-    /** The HTTP endpoints of the peer port have small requests and responses. */
-    private static final int PEER_HTTP_BYTES = 256 << 10;
-
-    /** A use of the heap. It gets a fixed part and a percentage of what all fixed parts leave, up to a useful size. */
-    public enum Share {
-        /** The objects of an idle server, and transient ones. */
-        BASE(12, 1, UNCAPPED),
-        /** Authenticated connections and their open calls. */
-        CALLS(0, 20, UNCAPPED),
-        UNAUTHENTICATED_CALLS(1, 4, 512),
-        /** Requests until they are processed, including pending writes. The fixed part fits the default maximum. */
-        REQUESTS(6, 10, 768),
-        UNAUTHENTICATED_REQUESTS(6, 2, 192),
-        /** Reads that wait for a quorum, whose calls may have been cancelled. */
-        WAITING_READS(0, 1, UNCAPPED),
-        /** The same for logins and calls that are not authorized yet. The cap also bounds their retries. */
-        WAITING_LOGINS(0, 2, 64),
-        /** Responses that are being built. A gRPC message is smaller than 2 GiB. */
-        RESPONSES(0, 10, 2047),
-        WATCHERS(0, 20, UNCAPPED),
-        /** Recent changes, and those of the batch that is being applied. */
-        WATCH_HISTORY(0, 4, 64),
-        /** Leases, leased keys and long keys. */
-        STATE(0, 15, UNCAPPED),
-        /** Log entries that are in flight or not applied yet. */
-        REPLICATION(0, 6, 512),
-        PEER_CALLS(3, 2, 128),
-        PEER_REQUESTS(2, 3, 256);
-
-        private final long fixedBytes;
-        private final int percent;
-        private final long maxBytes;
-
-        Share(long fixedMib, int percent, long maxMib) {
-            this.fixedBytes = fixedMib << 20;
-            this.percent = percent;
-            this.maxBytes = maxMib << 20;
-        }
-    }
+    private static final long MIN_RESPONSE_BYTES = 4 << 20;
 
     /**
      * Returns the budget of a server in this JVM.
      *
-     * @param requestedBytes the heap that it may use, which also limits direct memory and the index to half as much
-     *     each; 0 for all that the JVM has
+     * @param requestedBytes the heap that it may use, and as much again off the heap; 0 for all that the JVM has
      * @throws IllegalArgumentException if that is too little, or more than the JVM has
      */
     public static ResourceBudget of(long requestedBytes) {
@@ -91,17 +55,16 @@ public record ResourceBudget(long heapBytes, long maxDirectBytes, long indexByte
             throw new IllegalArgumentException("--memory-budget-bytes must be from " + MIN_HEAP_BYTES
                     + " to the maximum heap size of " + jvmBytes + " (set to " + requestedBytes + ")");
         }
-        long offHeapBytes = requestedBytes == 0 ? Long.MAX_VALUE : requestedBytes / 2;
-        return new ResourceBudget(
-                heapBytes,
-                offHeapBytes,
-                Math.min(offHeapBytes, Long.getLong(MAX_INDEX_BYTES_PROPERTY, Long.MAX_VALUE)));
+        long offHeapBytes = requestedBytes == 0 ? Long.MAX_VALUE : requestedBytes;
+        return new ResourceBudget(heapBytes, Math.min(offHeapBytes, Long.getLong(OFF_HEAP_PROPERTY, Long.MAX_VALUE)));
     }
 
     /** The limits on inbound connections: for the client, HTTP and metrics ports together, and for the peer port. */
     public record Connections(int clients, int peers) {
         /** For files that are opened later, also by the JVM. */
         private static final int MIN_FILES = 64;
+
+        private static final int MAX_FILES = 1024;
 
         /** A peer needs six connections in each direction. The range covers 6 to 170 peers. */
         private static final int MIN_PEERS = 40;
@@ -111,14 +74,14 @@ public record ResourceBudget(long heapBytes, long maxDirectBytes, long indexByte
         /** Keeps a server reachable whose limit is too low for all of the above. */
         private static final int MIN_CLIENTS = 16;
 
-        /** Divides the descriptors that are free now: an eighth each for files, inbound and outbound peer traffic. */
+        /** Divides the descriptors that are free now. Some are kept for files, and for peer traffic in both directions. */
         public static Connections ofFreeDescriptors() {
             int free = descriptorLimit();
             if (ManagementFactory.getOperatingSystemMXBean() instanceof UnixOperatingSystemMXBean os) {
                 free -= Math.toIntExact(os.getOpenFileDescriptorCount());
             }
-            int peers = Math.clamp(free / 8, MIN_PEERS, MAX_PEERS);
-            int clients = free - Math.max(MIN_FILES, free / 8) - 2 * peers - 2 * ConnectionLimit.OVERDRAFT;
+            int peers = Math.clamp(free / 32, MIN_PEERS, MAX_PEERS);
+            int clients = free - Math.clamp(free / 8, MIN_FILES, MAX_FILES) - 2 * peers;
             return new Connections(Math.max(MIN_CLIENTS, clients), peers);
         }
     }
@@ -137,70 +100,94 @@ public record ResourceBudget(long heapBytes, long maxDirectBytes, long indexByte
 
     /** Returns the direct memory for network buffers. Initializes Netty, so logging must be set up first. */
     private long directBytes() {
-        return Math.min(maxDirectBytes, PlatformDependent.maxDirectMemory());
+        return Math.min(offHeapBytes, PlatformDependent.maxDirectMemory());
     }
 
-    public long bytes(Share share) {
-        long remainingBytes = heapBytes;
-        for (Share other : Share.values()) {
-            remainingBytes -= other.fixedBytes;
-        }
-        return Math.min(share.maxBytes, share.fixedBytes + remainingBytes / 100 * share.percent);
-    }
-
-    /** Returns a new budget for the client, HTTP and metrics ports together. */
-    public RequestBudget newClientRequestBudget(int maxMessageBytes) {
-        long oneRequestBytes = (long) REQUEST_COPIES * maxMessageBytes;
-        return new RequestBudget(
-                new RequestBudget.Limits(bytes(Share.CALLS), bytes(Share.REQUESTS), oneRequestBytes),
-                new RequestBudget.Limits(
-                        bytes(Share.UNAUTHENTICATED_CALLS), bytes(Share.UNAUTHENTICATED_REQUESTS), oneRequestBytes),
-                System::nanoTime);
+    /** Returns whether the key index counts against the off-heap memory; otherwise it has no limit. */
+    public boolean limitsIndex() {
+        return offHeapBytes != Long.MAX_VALUE;
     }
 
     /**
-     * Returns a new budget for the peer port. A member must take the entries that a larger one has admitted, so their
-     * messages may exceed the share, up to the size whose copies would fill the heap.
-     */
-    public RequestBudget newPeerRequestBudget(int maxMessageBytes) {
-        long callBytes = bytes(Share.PEER_CALLS);
-        long requestBytes = bytes(Share.PEER_REQUESTS);
-        return new RequestBudget(
-                new RequestBudget.Limits(
-                        callBytes / 3 * 2, requestBytes / 4, Math.min(2L * maxMessageBytes, heapBytes / 4)),
-                new RequestBudget.Limits(callBytes / 3, requestBytes / 4, PEER_HTTP_BYTES),
-                System::nanoTime);
-    }
-
-    /**
-     * Returns a new pool for the responses to clients. The rest of the direct memory is for requests, peers and the
-     * allocator's fragmentation.
+     * Returns a new pool for the client, HTTP and metrics ports and the replicated state.
      *
-     * @param maxBytes caps its size, or 0
+     * @param maxUnreadBytes caps the responses, or 0
      */
-    public ResponsePool newResponsePool(long maxBytes) {
-        long bytes = directBytes() / 8 * 3;
-        return new ResponsePool(maxBytes == 0 ? bytes : Math.min(bytes, Math.max(maxBytes, MIN_RESPONSE_POOL_BYTES)));
+    public ResourcePool newClientPool(long maxUnreadBytes) {
+        long heap = heapBytes - heapBytes / GARBAGE_DIVISOR - BASE_BYTES - 2 * backlogBytes() - peerPortBytes();
+        long offHeap = limitsIndex() ? offHeapBytes : directBytes();
+        long responses = maxUnreadBytes == 0 ? Long.MAX_VALUE : Math.max(maxUnreadBytes, MIN_RESPONSE_BYTES);
+        return new ResourcePool(
+                heap,
+                offHeap - Math.min(offHeap / 8, MAX_OWN_BUFFER_BYTES),
+                Math.min(responses, directBytes() / 2),
+                System::nanoTime);
     }
 
-    /** Returns the limit on the unread bytes of one connection; a little more than its client gets for transfers. */
-    public long connectionQueueBytes() {
-        return directBytes() / 32 * 9;
+    /**
+     * Returns the size to which the replicated state may grow. That is half of the pool at most, because a member holds the
+     * old and the new state while it installs a snapshot. Only the index of a single member may take more; any user can
+     * fill the heap with leases, which must leave room for clients.
+     */
+    public static long stateLimit(ResourcePool pool, Resource resource, int members) {
+        boolean whole = resource == Resource.OFF_HEAP && members == 1;
+        return Math.min(pool.stateLimit(resource), pool.limit(resource) / (whole ? 1 : 2));
+    }
+
+    /** Returns why a member of a cluster of this size could not take writes after an import, or null if it could. */
+    public @Nullable String checkImport(StateSize state, int members) {
+        return checkState(state, members, 0.875, 0.7); // index pages are about that full
+    }
+
+    /** Like {@link #checkImport}, but accepts a little more than writes may create, as in a backup of a full cluster. */
+    public @Nullable String checkRestore(StateSize state, int members) {
+        return checkState(state, members, 1.125, 1.125);
+    }
+
+    /** The factors apply to the limits for writes. */
+    private @Nullable String checkState(StateSize state, int members, double heapFactor, double indexFactor) {
+        ResourcePool pool = newClientPool(0);
+        long heapLimit = (long) (heapFactor * stateLimit(pool, Resource.HEAP, members));
+        long indexLimit =
+                limitsIndex() ? (long) (indexFactor * stateLimit(pool, Resource.OFF_HEAP, members)) : Long.MAX_VALUE;
+        String format = "there is not enough memory: its %s about %d MiB, and %d MiB are available for that."
+                + " Raise the memory limit, or delete and compact what is not needed";
+        if (state.heapBytes() > heapLimit) {
+            return format.formatted(
+                    "leases and leased keys need", Math.ceilDiv(state.heapBytes(), 1 << 20), heapLimit >> 20);
+        }
+        return state.indexBytes() > indexLimit
+                ? format.formatted("key index needs", Math.ceilDiv(state.indexBytes(), 1 << 20), indexLimit >> 20)
+                : null;
+    }
+
+    /** Returns a new pool for the peer port, so that clients cannot starve replication. */
+    public ResourcePool newPeerPool() {
+        return new ResourcePool(peerPortBytes(), directBytes() / 4, Long.MAX_VALUE, System::nanoTime);
+    }
+
+    private long peerPortBytes() {
+        return Math.min((3 << 20) + heapBytes / 32, 128 << 20);
+    }
+
+    /** Returns the limit on the log entries that are in flight, and separately on those that are not applied yet. */
+    public long backlogBytes() {
+        return Math.min(heapBytes / 40, 256 << 20);
     }
 
     /** Returns the size of the requests in progress at which a peer stream stops reading. */
     public long peerStreamBytes() {
-        return bytes(Share.PEER_REQUESTS) / 2;
+        return Math.min((1 << 20) + heapBytes / 80, 128 << 20);
     }
 
-    /** Returns the limit on pending writes, which stay charged to {@link Share#REQUESTS}. */
-    public long pendingWriteBytes() {
-        return bytes(Share.REQUESTS) / 4 * 3;
+    /** Returns the limit on the incomplete messages of peers. A member must take what a larger one has admitted. */
+    public long peerMessageBytes() {
+        return heapBytes / 4;
     }
 
     /** Returns the limit on recent changes, and separately on those of one batch. */
     public long historyBytes() {
-        return bytes(Share.WATCH_HISTORY) / 2;
+        return Math.min(heapBytes / 50, 32 << 20);
     }
 
     /** Returns the largest in-process response. Its caller holds it three times: serialized, parsed and converted. */

@@ -326,9 +326,8 @@ final class Flags {
                     + " --log-level=debug.");
 
     static final Flag<Long> MEMORY_BUDGET_BYTES = define(LIMITS, "memory-budget-bytes", UINT, "0")
-            .help(
-                    "Heap that the server divides among its memory limits; at least 40 MiB. Network buffers and the key"
-                            + " index each get half as much outside the heap. 0 means all memory of the JVM. Not an etcd flag.");
+            .help("Heap that the server may use; at least 40 MiB. Network buffers and the key index share as much again"
+                    + " outside the heap. 0 means all memory of the JVM. Not an etcd flag.");
     static final Flag<Long> MAX_REQUEST_BYTES =
             define(LIMITS, "max-request-bytes", UINT, "1572864").help("Maximum size of a client request, in bytes.");
     static final Flag<Long> MAX_TXN_OPS =
@@ -337,7 +336,7 @@ final class Flags {
             .help("Maximum number of concurrent streams per client connection.");
     static final Flag<Long> MAX_UNREAD_BYTES = define(LIMITS, "max-unread-bytes", UINT, "0")
             .help("Maximum memory for responses that clients have not read yet, across all connections; at "
-                    + "least 4 MiB. 0 means the most that is allowed, 3/8 of the direct memory. When it is full, "
+                    + "least 4 MiB. 0 means the most that is allowed, half of the free off-heap memory. When it is full, "
                     + "calls wait and stalled readers are evicted. Not an etcd flag.");
     static final Flag<Duration> WATCH_PROGRESS_NOTIFY_INTERVAL = define(
                     LIMITS, "watch-progress-notify-interval", DURATION, "0s")

@@ -21,6 +21,7 @@ import java.util.Map;
 import java.util.concurrent.Executor;
 import java.util.function.BiFunction;
 import java.util.function.BooleanSupplier;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -28,6 +29,8 @@ import org.jspecify.annotations.Nullable;
  * handler. Immutable; called on event loops.
  */
 public final class Gateway implements HttpHandler {
+
+    private static final Pattern LENGTH = Pattern.compile("[0-9]{1,9}");
 
     private static final String PREFIX = "/v3/";
 
@@ -145,7 +148,11 @@ public final class Gateway implements HttpHandler {
             if (authEnabled.getAsBoolean()) {
                 call.startBeforeParsing();
             } else {
-                call.markAuthenticated("");
+                call.memory().connection().markAuthenticated("");
+            }
+            String length = exchange.header("content-length");
+            if (length != null && LENGTH.matcher(length).matches() && !exchange.isWebSocketUpgrade()) {
+                call.setContentLength(Long.parseLong(length));
             }
             if (timeout != null) {
                 call.setTimeout(nanos);

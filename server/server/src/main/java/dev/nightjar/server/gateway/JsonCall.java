@@ -10,16 +10,16 @@ import com.google.protobuf.Message;
 import dev.nightjar.common.Supervisor;
 import dev.nightjar.wire.HttpCall;
 import dev.nightjar.wire.RawCall;
-import dev.nightjar.wire.RequestBudget;
-import dev.nightjar.wire.ResponsePool;
 import dev.nightjar.wire.TimeSlicedQueue;
+import dev.nightjar.wire.memory.CallAccount;
+import dev.nightjar.wire.memory.RequestReservation;
+import dev.nightjar.wire.memory.ResourcePool;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.EventLoop;
 import io.netty.handler.codec.http2.Http2Headers;
-import io.netty.util.AttributeKey;
 import java.net.SocketAddress;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
@@ -61,7 +61,7 @@ final class JsonCall implements RawCall, HttpCall.Listener, JsonRequestReader.Si
     private final JsonResponseWriter writer;
 
     /** Charges the last delivered request, which the handler may retain until it finishes the call. */
-    private final RequestBudget.Reservation delivered;
+    private final RequestReservation delivered;
 
     private final long startNanos = System.nanoTime();
 
@@ -76,13 +76,18 @@ final class JsonCall implements RawCall, HttpCall.Listener, JsonRequestReader.Si
         this.headers = headers;
         reader = new JsonRequestReader(http, route, this::offload, this);
         writer = new JsonResponseWriter(http, route, format, this::offload, this::onDrained);
-        delivered = http.reserve(() -> fail(RequestBudget.TOO_MANY_BYTES));
+        delivered = http.memory().request();
         http.read();
     }
 
     /** Sets the deadline of the call, relative to now. */
     void setTimeout(long nanos) {
         deadline = http.eventLoop().schedule(() -> fail(DEADLINE_EXCEEDED), nanos, TimeUnit.NANOSECONDS);
+    }
+
+    /** Sets the length of the body, so that no more memory than that is reserved for a request. */
+    void setContentLength(long bytes) {
+        reader.setContentLength(bytes);
     }
 
     /** Starts the handler on the first bytes of the body, so that it can reject the call before they are parsed. */
@@ -155,8 +160,8 @@ final class JsonCall implements RawCall, HttpCall.Listener, JsonRequestReader.Si
     public void onRequest(ByteBuf message) {
         startHandler();
         try {
-            if (state == State.OPEN && !delivered.tryRetain(message.readableBytes())) {
-                fail(RequestBudget.TOO_MANY_BYTES);
+            if (state == State.OPEN && !delivered.tryDeliver(message.readableBytes())) {
+                fail(ResourcePool.TOO_MANY_BYTES);
             } else if (state == State.OPEN) {
                 route.observer().messageReceived(route.name(), message.readableBytes());
                 notifyListener(open -> open.onMessage(message));
@@ -235,16 +240,6 @@ final class JsonCall implements RawCall, HttpCall.Listener, JsonRequestReader.Si
     }
 
     // ---- RawCall
-
-    @Override
-    public boolean tryRetain(long bytes) {
-        return state == State.OPEN && delivered.tryRetain(bytes);
-    }
-
-    @Override
-    public void markWaiting() {
-        delivered.markWaiting();
-    }
 
     @Override
     public void setAutoRead(boolean enabled) {
@@ -344,16 +339,6 @@ final class JsonCall implements RawCall, HttpCall.Listener, JsonRequestReader.Si
     }
 
     @Override
-    public boolean isAuthenticated() {
-        return http.isAuthenticated();
-    }
-
-    @Override
-    public void markAuthenticated(String user) {
-        http.markAuthenticated(user);
-    }
-
-    @Override
     public EventLoop eventLoop() {
         return http.eventLoop();
     }
@@ -361,11 +346,6 @@ final class JsonCall implements RawCall, HttpCall.Listener, JsonRequestReader.Si
     @Override
     public SocketAddress remoteAddress() {
         return http.remoteAddress();
-    }
-
-    @Override
-    public <T> T connectionAttribute(AttributeKey<T> key, Supplier<T> factory) {
-        return http.connectionAttribute(key, factory);
     }
 
     @Override
@@ -379,7 +359,7 @@ final class JsonCall implements RawCall, HttpCall.Listener, JsonRequestReader.Si
     }
 
     @Override
-    public ResponsePool.Account memory() {
+    public CallAccount memory() {
         return http.memory();
     }
 }

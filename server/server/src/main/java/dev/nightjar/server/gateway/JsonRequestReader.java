@@ -11,7 +11,10 @@ import com.google.protobuf.CodedOutputStream;
 import com.google.protobuf.Message;
 import com.google.protobuf.util.JsonFormat;
 import dev.nightjar.wire.HttpCall;
-import dev.nightjar.wire.RequestBudget;
+import dev.nightjar.wire.memory.BufferReservation;
+import dev.nightjar.wire.memory.RequestReservation;
+import dev.nightjar.wire.memory.Resource;
+import dev.nightjar.wire.memory.ResourcePool;
 import io.grpc.Status;
 import io.grpc.StatusException;
 import io.netty.buffer.ByteBuf;
@@ -30,9 +33,9 @@ import org.jspecify.annotations.Nullable;
  * while the handler has paused reading. Not thread-safe; confined to the event loop.
  *
  * <p>Requests of up to {@link #MAX_INLINE_BYTES} are parsed on the event loop. Larger ones can take about 50 ms and are
- * offloaded.
+ * offloaded. Reading them pauses until there is memory for the whole request.
  */
-final class JsonRequestReader {
+final class JsonRequestReader implements RequestReservation.Receiver {
 
     private static final JsonFormat.Parser PARSER = JsonFormat.parser().ignoringUnknownFields();
 
@@ -43,6 +46,9 @@ final class JsonRequestReader {
 
     /** The estimated heap size of one value in the parse tree and the resulting message. */
     private static final int VALUE_BYTES = 128;
+
+    /** The text of a request, its strings and its message. */
+    private static final int REQUEST_COPIES = 3;
 
     /** Truncates parser errors, which can quote the input. */
     private static final int MAX_REASON_LENGTH = 200;
@@ -64,10 +70,16 @@ final class JsonRequestReader {
     private final HttpCall http;
     private final Route route;
     private final JsonObjectSplitter splitter;
-    private final RequestBudget.Reservation reservation;
+    private final BufferReservation buffered;
+    private final RequestReservation request;
+    private long maxObjectBytes;
 
-    /** The memory of the offloaded request, or 0. It stays charged even if the call ends during parsing. */
-    private long parsingBytes;
+    /** Whether {@link #request} is for the object that is being received or parsed. */
+    private boolean reserved;
+
+    private boolean awaitingMemory;
+
+    private boolean parsing;
 
     /** The result of offloaded parsing, which is delivered next. */
     private @Nullable ByteBuf parsed;
@@ -86,11 +98,39 @@ final class JsonRequestReader {
         this.http = http;
         this.route = route;
         splitter = new JsonObjectSplitter(route.maxJsonBytes(), http::buffer);
-        reservation = http.reserve(() -> sink.fail(RequestBudget.TOO_MANY_BYTES));
+        maxObjectBytes = route.maxJsonBytes();
+        buffered = http.memory().connection().newBuffer(Resource.OFF_HEAP, this::onRequestEvicted);
+        request = http.memory().request();
+    }
+
+    void setContentLength(long bytes) {
+        maxObjectBytes = Math.min(maxObjectBytes, bytes);
+    }
+
+    @Override
+    public void onRequestMemory() {
+        setAwaitingMemory(false);
+        deliver();
+    }
+
+    @Override
+    public void onRequestEvicted() {
+        sink.fail(ResourcePool.TOO_MANY_BYTES);
+    }
+
+    private void setAwaitingMemory(boolean waiting) {
+        if (awaitingMemory != waiting) {
+            awaitingMemory = waiting;
+            buffered.setWaitingForServer(waiting);
+            http.setWaitingForMemory(waiting);
+        }
     }
 
     void onBody(ByteBuf chunk) {
         if (!done) {
+            if (reserved) {
+                request.onReceived(chunk.readableBytes());
+            }
             splitter.add(chunk);
         }
         deliver();
@@ -121,7 +161,7 @@ final class JsonRequestReader {
             parsed.release();
             parsed = null;
         }
-        var _ = reservation.tryResize(parsingBytes); // shrinking cannot fail
+        buffered.release();
     }
 
     /** Delivers all complete requests, unless reading is paused. */
@@ -134,7 +174,7 @@ final class JsonRequestReader {
             while (canDeliver() && deliverNext()) {
                 // each iteration delivers or offloads one request
             }
-            charge(parsingBytes);
+            charge();
             if (bodyEnded && canDeliver()) {
                 deliverEnd();
             }
@@ -143,13 +183,13 @@ final class JsonRequestReader {
         } finally {
             delivering = false;
         }
-        if (!bodyEnded && parsingBytes == 0 && (autoRead || done)) {
+        if (!bodyEnded && !parsing && ((autoRead && !awaitingMemory) || done)) {
             http.read();
         }
     }
 
     private boolean canDeliver() {
-        return autoRead && !done && parsingBytes == 0;
+        return autoRead && !done && !parsing && !awaitingMemory;
     }
 
     private boolean deliverNext() throws StatusException {
@@ -161,17 +201,21 @@ final class JsonRequestReader {
         }
         ByteBuf json = splitter.next();
         if (json == null) {
+            reserveIfLarge();
             return false;
         }
-        reservation.markProgress();
+        buffered.markProgress();
         try {
             if (json.readableBytes() <= MAX_INLINE_BYTES) {
                 deliver(toProtobuf(json));
             } else {
                 long bytes = json.readableBytes() + (long) VALUE_BYTES * splitter.lastValueCount();
-                charge(bytes);
+                if (!request.tryRetain(Math.max(bytes, (long) REQUEST_COPIES * json.readableBytes()))) {
+                    throw ResourcePool.TOO_MANY_BYTES.asException();
+                }
                 ByteBuf retained = json.retain();
-                parsingBytes = bytes;
+                request.addTasks(1);
+                parsing = true;
                 offloader.accept(() -> parseOffloaded(retained));
             }
         } finally {
@@ -180,9 +224,20 @@ final class JsonRequestReader {
         return true;
     }
 
-    private void charge(long offloadedBytes) throws StatusException {
-        if (!reservation.tryResize(offloadedBytes + splitter.capacity() + (parsed == null ? 0 : parsed.capacity()))) {
-            throw RequestBudget.TOO_MANY_BYTES.asException();
+    private void reserveIfLarge() {
+        if (!reserved && splitter.bufferedBytes() > MAX_INLINE_BYTES && !bodyEnded) {
+            reserved = request.tryReserve(REQUEST_COPIES * maxObjectBytes, this);
+            setAwaitingMemory(!reserved);
+            if (reserved) {
+                request.onReceived(0);
+            }
+        }
+    }
+
+    private void charge() throws StatusException {
+        long bytes = (long) splitter.capacity() + (parsed == null ? 0 : parsed.capacity());
+        if (!buffered.tryResize(request.uncoveredBytes(bytes))) {
+            throw ResourcePool.TOO_MANY_BYTES.asException();
         }
     }
 
@@ -196,8 +251,8 @@ final class JsonRequestReader {
             return () -> onParsed(message);
         } catch (StatusException e) {
             return () -> {
-                endParsing();
                 sink.fail(e.getStatus());
+                endParsing();
             };
         } finally {
             json.release();
@@ -206,9 +261,12 @@ final class JsonRequestReader {
 
     /** Called when offloaded parsing has finished, successfully or not. */
     void endParsing() {
-        parsingBytes = 0;
-        if (done) {
-            reservation.release();
+        if (parsing) {
+            parsing = false;
+            request.addTasks(-1);
+            if (done) {
+                request.release();
+            }
         }
     }
 
@@ -235,7 +293,10 @@ final class JsonRequestReader {
     }
 
     private void deliver(ByteBuf message) {
-        reservation.release(); // the sink charges the message; the remaining input is charged again afterwards
+        // The sink charges the message; the remaining input is charged again afterwards.
+        reserved = false;
+        buffered.release();
+        var _ = request.tryRetain(RequestReservation.arrayBytes(message.readableBytes()));
         sink.onRequest(message);
         if (route.hasUnaryRequest()) {
             close(); // like etcd, ignore anything after the first object

@@ -9,13 +9,11 @@ import dev.nightjar.common.ThreadTracker;
 import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerUrl;
-import dev.nightjar.server.metrics.Metrics;
 import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.HttpHandler;
-import dev.nightjar.wire.RequestBudget;
 import dev.nightjar.wire.WireLimits;
 import dev.nightjar.wire.inprocess.InProcessChannel;
-import dev.nightjar.wire.server.ConnectionLimit;
+import dev.nightjar.wire.memory.ResourcePool;
 import dev.nightjar.wire.server.WireServer;
 import dev.nightjar.wire.server.WireServer.ListenException;
 import io.netty.handler.ssl.OpenSsl;
@@ -68,36 +66,19 @@ public final class ClientListener {
         }
     }
 
-    /** The limits that the client, HTTP and metrics listeners share. */
-    public record Budget(RequestBudget requests, ConnectionLimit connections) {}
-
-    /** Returns the memory budget that the client and metrics listeners share, and exports its metrics. */
-    public static RequestBudget newBudget(ServerConfig config, Metrics metrics) {
-        RequestBudget budget =
-                config.budget().newClientRequestBudget(config.requests().maxMessageBytes());
-        metrics.requestBudgetUsed.bind(budget::usedBytes);
-        metrics.requestBudgetLimit.bind(budget::limitBytes);
-        metrics.requestBudgetRejections.bind(budget::rejections);
-        return budget;
-    }
-
     /** Binds the client URLs. On failure no socket is left open. */
     public static ClientListener open(
-            ServerConfig config, EventLoops loops, Budget budget, ClientServices services, HttpHandler handler)
+            ServerConfig config, EventLoops loops, ResourcePool pool, ClientServices services, HttpHandler handler)
             throws ListenException, ConfigException {
         List<ServerUrl> httpUrls = config.http().listenUrls();
-        WireServer.Builder grpc = builder(config, loops, budget, config.client().listenUrls())
-                .responses(services.responses())
+        WireServer.Builder grpc = builder(config, loops, pool, config.client().listenUrls())
                 .http(httpUrls.isEmpty() ? handler : GRPC_ONLY);
         // Where gRPC shares a TLS port with HTTP, etcd serves it through Go's HTTP server, which has no ping policy.
         grpc.tlsPingPolicy(!httpUrls.isEmpty());
         services.register(grpc);
-        WireServer http = builder(config, loops, budget, httpUrls)
-                .responses(services.responses())
-                .http(handler)
-                .start();
+        WireServer http = builder(config, loops, pool, httpUrls).http(handler).start();
         try {
-            InProcessChannel inProcess = services.newInProcessChannel(loops, budget.requests);
+            InProcessChannel inProcess = services.newInProcessChannel(loops, pool);
             var listener = new ClientListener(grpc.start(), http, inProcess, services.calls());
             services.onListening();
             return listener;
@@ -108,20 +89,18 @@ public final class ClientListener {
     }
 
     /** Binds {@code --listen-metrics-urls}, if any, with the TLS settings and limits of the client listeners. */
-    public static WireServer openMetrics(ServerConfig config, EventLoops loops, Budget budget, HttpHandler handler)
+    public static WireServer openMetrics(ServerConfig config, EventLoops loops, ResourcePool pool, HttpHandler handler)
             throws ListenException, ConfigException {
-        return builder(config, loops, budget, config.http().metricsUrls())
+        return builder(config, loops, pool, config.http().metricsUrls())
                 .http(handler)
                 .start();
     }
 
     private static WireServer.Builder builder(
-            ServerConfig config, EventLoops loops, Budget budget, List<ServerUrl> urls) throws ConfigException {
+            ServerConfig config, EventLoops loops, ResourcePool pool, List<ServerUrl> urls) throws ConfigException {
         WireServer.Builder builder = WireServer.builder(loops)
-                .connectionLimit(budget.connections)
-                .limits(limits(config, budget.connections.maxConnections()))
-                .budget(budget.requests)
-                .connectionQueueBytes(config.budget().connectionQueueBytes())
+                .limits(limits(config))
+                .pool(pool)
                 .reusePort(config.reusePort())
                 .tlsPingPolicy(false);
         ListenUrls.toAddresses(urls).forEach(builder::listen);
@@ -131,14 +110,13 @@ public final class ClientListener {
         return builder;
     }
 
-    private static WireLimits limits(ServerConfig config, int maxConnections) {
+    private static WireLimits limits(ServerConfig config) {
         WireLimits defaults = WireLimits.defaults();
         ServerConfig.Grpc grpc = config.client().grpc();
         return new WireLimits(
                 config.requests().maxMessageBytes(),
                 defaults.maxHeaderListBytes(),
                 grpc.maxConcurrentStreams(),
-                maxConnections,
                 grpc.keepaliveMinTime(),
                 grpc.keepaliveInterval(),
                 grpc.keepaliveTimeout(),

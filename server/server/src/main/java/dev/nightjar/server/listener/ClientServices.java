@@ -50,9 +50,8 @@ import dev.nightjar.server.security.token.TokenProvider;
 import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.HttpHandler;
 import dev.nightjar.wire.RawHandler;
-import dev.nightjar.wire.RequestBudget;
-import dev.nightjar.wire.ResponsePool;
 import dev.nightjar.wire.inprocess.InProcessChannel;
+import dev.nightjar.wire.memory.ResourcePool;
 import dev.nightjar.wire.server.WireServer;
 import io.grpc.MethodDescriptor;
 import io.grpc.ServerMethodDefinition;
@@ -87,7 +86,6 @@ public final class ClientServices {
             ReflectionService.METHODS.getLast());
 
     private final ServerConfig config;
-    private final ResponsePool responses;
     private final InFlightCalls calls;
     private final Map<String, RawHandler> handlers;
     private final HealthService health;
@@ -108,10 +106,6 @@ public final class ClientServices {
             BiFunction<String, RawHandler, RawHandler> decorator,
             @Nullable String rootToken) {
         this.config = config;
-        responses = config.budget().newResponsePool(config.client().grpc().maxUnreadBytes());
-        metrics.responsePoolUsed.bind(responses::usedBytes);
-        metrics.responsePoolLimit.bind(responses::limitBytes);
-        metrics.responsePoolEvictions.bind(responses::evictions);
         this.calls = calls;
         long memberId = node.identity().memberId().value();
         ServerConfig.Requests requests = config.requests();
@@ -127,12 +121,11 @@ public final class ClientServices {
                 node,
                 reads.barrier(),
                 node.retentionLimiter(),
-                node.budget(),
                 tokens,
                 config.client().tls().verification().certAuth(),
                 rootToken);
-        PasswordHasher passwords =
-                new PasswordHasher(config.client().auth().bcryptCost(), SecureRandom::new, node.passwordExecutor());
+        var passwords = new AuthServer.Passwords(
+                new PasswordHasher(config.client().auth().bcryptCost(), SecureRandom::new), node.passwordExecutor());
         RequestSizeLimit sizeLimit = new RequestSizeLimit(memberId, requests.maxRequestBytes());
         Duration electionTimeout = config.raft().electionTimeout();
         Duration maxDelay = config.maxThrottleDelay();
@@ -164,7 +157,8 @@ public final class ClientServices {
                         InstantSource.system(),
                         observer))
                 .add(new WatcherListServer(memberId, node::watchStats, node.metricsExecutor()))
-                .add(new UsageServer(memberId, node.store(), node.reportedQuotaBytes(), reads.executor(), maxDelay))
+                .add(new UsageServer(
+                        memberId, node.store(), node.pool(), node.reportedQuotaBytes(), reads.executor(), maxDelay))
                 .handlers();
         handlers.replaceAll(decorator);
         health = new HealthService(node::isOrdinaryLearner, () -> node.storageFault() == null);
@@ -222,17 +216,12 @@ public final class ClientServices {
         }
     }
 
-    ResponsePool responses() {
-        return responses;
-    }
-
-    InProcessChannel newInProcessChannel(EventLoops loops, RequestBudget budget) {
+    InProcessChannel newInProcessChannel(EventLoops loops, ResourcePool pool) {
         return new InProcessChannel(
                 handlers,
                 loops,
                 calls,
-                budget,
-                responses,
+                pool,
                 config.requests().maxMessageBytes(),
                 config.budget().inProcessResponseBytes());
     }

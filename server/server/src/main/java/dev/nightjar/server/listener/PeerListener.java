@@ -5,7 +5,6 @@
 package dev.nightjar.server.listener;
 
 import dev.nightjar.common.Supervisor;
-import dev.nightjar.consensus.Transport;
 import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerUrl;
@@ -18,7 +17,7 @@ import dev.nightjar.server.peer.PeerConnections;
 import dev.nightjar.server.security.tls.TlsEndpoint;
 import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.HttpHandler;
-import dev.nightjar.wire.server.ConnectionLimit;
+import dev.nightjar.wire.memory.ResourcePool;
 import dev.nightjar.wire.server.WireServer;
 import dev.nightjar.wire.server.WireServer.ListenException;
 import io.netty.handler.ssl.SslContext;
@@ -52,7 +51,9 @@ public final class PeerListener implements AutoCloseable {
                 addresses,
                 loops,
                 new PeerConnections.Limits(
-                        config.peer().outbound().readTimeout(), config.budget().peerStreamBytes()),
+                        config.peer().outbound().readTimeout(),
+                        config.budget().peerStreamBytes(),
+                        config.budget().peerMessageBytes()),
                 loops::runBlocking,
                 new LazyClientTls(config.peer().outbound()),
                 new PeerMetrics(metrics, identity.memberId(), addresses));
@@ -60,19 +61,13 @@ public final class PeerListener implements AutoCloseable {
 
     /** Binds the peer URLs. On failure no socket is left open. */
     public static PeerListener open(
-            ServerConfig config,
-            EventLoops loops,
-            HttpHandler handler,
-            PeerConnections connections,
-            ConnectionLimit limit)
+            ServerConfig config, EventLoops loops, HttpHandler handler, PeerConnections connections, ResourcePool pool)
             throws ConfigException, ListenException {
         List<ServerUrl> urls = config.peer().listenUrls();
         try {
             WireServer.Builder builder = connections
-                    .register(WireServer.builder(loops), limit.maxConnections())
-                    .connectionLimit(limit)
-                    .budget(config.budget().newPeerRequestBudget(Transport.MAX_MESSAGE_BYTES))
-                    .connectionQueueBytes(config.budget().connectionQueueBytes())
+                    .register(WireServer.builder(loops))
+                    .pool(pool)
                     .http(handler)
                     .reusePort(config.reusePort());
             ListenUrls.toAddresses(urls).forEach(builder::listen);

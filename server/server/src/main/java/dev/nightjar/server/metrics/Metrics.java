@@ -192,8 +192,6 @@ public final class Metrics {
             "quantile");
     final CallbackMetric watchQueuedBytes =
             registry.callbackGauge("nightjar_watch_queued_bytes", "Bytes queued on watch streams.");
-    final CallbackMetric watchEvictions = registry.callbackCounter(
-            "nightjar_watch_evictions_total", "Watch streams and subscriptions ended because watcher memory was full.");
     final CallbackMetric stalledStreams = registry.callbackGauge(
             "nightjar_watch_stalled_streams",
             "Watch streams with pending events that have not been read for 30 seconds.");
@@ -227,24 +225,19 @@ public final class Metrics {
             "etcd_server_apply_duration_seconds", "Apply latency.", 0.0001, 20, "op", "success", "version");
     final Histogram rangeDuration =
             registry.histogram("etcd_server_range_duration_seconds", "Range read latency.", 0.0001, 20, "success");
-    public final CallbackMetric connectionEvictions = registry.callbackCounter(
-            "nightjar_connection_evictions_total",
-            "Connections closed for new ones because file descriptors were short.");
-    public final CallbackMetric requestBudgetUsed = registry.callbackGauge(
-            "nightjar_request_budget_used_bytes", "Memory reserved for client connections, calls and requests.");
-    public final CallbackMetric requestBudgetLimit = registry.callbackGauge(
-            "nightjar_request_budget_limit_bytes", "Memory limit for client connections, calls and requests.");
-    public final CallbackMetric requestBudgetRejections = registry.callbackCounter(
-            "nightjar_request_budget_rejections_total",
-            "Connections, calls and requests rejected or evicted because the memory limit was reached.");
-    public final CallbackMetric responsePoolUsed = registry.callbackGauge(
-            "nightjar_response_pool_used_bytes", "Memory of responses that are being built or have not been read.");
-    public final CallbackMetric responsePoolLimit = registry.callbackGauge(
-            "nightjar_response_pool_limit_bytes",
-            "Memory limit for responses that are being built or have not been read.");
-    public final CallbackMetric responsePoolEvictions = registry.callbackCounter(
-            "nightjar_response_pool_evictions_total",
-            "Calls ended because their clients had stopped reading while others waited for memory.");
+    final CallbackMetric resourceUsed = registry.callbackGauge(
+            "nightjar_resource_used",
+            "Bytes of heap or off-heap memory, or file descriptors, that clients and the replicated state hold.",
+            "resource",
+            "use");
+    final CallbackMetric resourceLimit =
+            registry.callbackGauge("nightjar_resource_limit", "The limit on all uses of a resource.", "resource");
+    final CallbackMetric resourceLongLivedLimit = registry.callbackGauge(
+            "nightjar_resource_long_lived_limit", "The limit on connections, streams and state together.", "resource");
+    final CallbackMetric resourceRejections = registry.callbackCounter(
+            "nightjar_resource_rejections_total", "Calls and watchers rejected for lack of a resource.", "use");
+    final CallbackMetric resourceEvictions = registry.callbackCounter(
+            "nightjar_resource_evictions_total", "Calls and connections ended because they stalled or hogged.", "use");
     private final Counter clientRequests = registry.counter(
             "etcd_server_client_requests_total", "Accepted calls by client version.", "client_api_version", "type");
     private final Map<String, ClientRequests> requestsByVersion = new ConcurrentHashMap<>();

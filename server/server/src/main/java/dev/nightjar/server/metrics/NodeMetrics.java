@@ -10,6 +10,9 @@ import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.server.config.FeatureGates;
 import dev.nightjar.server.node.Node;
 import dev.nightjar.server.node.Watchdog.StorageFault;
+import dev.nightjar.wire.memory.Resource;
+import dev.nightjar.wire.memory.ResourcePool;
+import dev.nightjar.wire.memory.Use;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Predicate;
@@ -56,6 +59,7 @@ public final class NodeMetrics {
                         metrics.features.labelValues(name, stage).set(features.isEnabled(name) ? 1 : 0));
         bindStore(metrics, node.store());
         bindCounts(metrics, node.counts());
+        bindPool(metrics, node.pool());
         new WatchLagMetrics(() -> node.watchStats(0), WatchLagMetrics.COLLECT_TIMEOUT).bind(metrics);
     }
 
@@ -69,6 +73,20 @@ public final class NodeMetrics {
         metrics.compactRevision.bind(store::compactedRevision);
         metrics.compactedKeys.bind(() -> store.compaction().droppedRecords());
         metrics.openReads.bind(store::pinnedRevisions);
+    }
+
+    private static void bindPool(Metrics metrics, ResourcePool pool) {
+        for (Resource resource : Resource.values()) {
+            metrics.resourceLimit.bind(() -> pool.limit(resource), resource.label());
+            metrics.resourceLongLivedLimit.bind(() -> pool.longLivedLimit(resource), resource.label());
+            for (Use use : Use.values()) {
+                metrics.resourceUsed.bind(() -> pool.used(resource, use), resource.label(), use.label());
+            }
+        }
+        for (Use use : Use.values()) {
+            metrics.resourceRejections.bind(() -> pool.rejections(use), use.label());
+            metrics.resourceEvictions.bind(() -> pool.evictions(use), use.label());
+        }
     }
 
     private static void bindCounts(Metrics metrics, OperationCounts counts) {

@@ -7,10 +7,8 @@ package dev.nightjar.server.metrics;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.nightjar.core.watch.WatchObserver;
 import dev.nightjar.core.watch.model.WatcherState;
-import dev.nightjar.core.watch.stats.ClientInfo;
 import dev.nightjar.core.watch.stats.WatchStats.StalledStream;
 import dev.nightjar.core.watch.stats.WatchStats.StreamInfo;
-import dev.nightjar.server.logging.LogRateLimiter;
 import io.prometheus.metrics.core.datapoints.CounterDataPoint;
 import java.time.Duration;
 import java.util.EnumMap;
@@ -31,8 +29,6 @@ public final class WatchMetrics implements WatchObserver {
     private final LongAdder scans = new LongAdder();
     private final LongAdder scannedChanges = new LongAdder();
     private final LongAdder stalled = new LongAdder();
-    private final LongAdder evictions = new LongAdder();
-    private final LogRateLimiter evictionLog = new LogRateLimiter(System::nanoTime);
     private final CounterDataPoint failures;
     private final EnumMap<WatcherState, LongAdder> watchers = new EnumMap<>(WatcherState.class);
 
@@ -56,7 +52,6 @@ public final class WatchMetrics implements WatchObserver {
         metrics.watcherStates.bind(() -> count(WatcherState.VICTIM), "victim");
         metrics.catchUpScans.bind(scans::sum);
         metrics.catchUpChanges.bind(scannedChanges::sum);
-        metrics.watchEvictions.bind(evictions::sum);
         metrics.stalledStreams.bind(stalled::sum);
         failures = metrics.streamFailures.labelValues("watch", "send");
     }
@@ -121,17 +116,6 @@ public final class WatchMetrics implements WatchObserver {
         warned = true;
         warnedNanos = nowNanos;
         return true;
-    }
-
-    @Override
-    public void streamEvicted(ClientInfo client) {
-        evictions.increment();
-        if (evictionLog.tryAcquire(client.user())) {
-            LOG.atWarn()
-                    .addKeyValue("remote-addr", client.address())
-                    .addKeyValue("user", client.user())
-                    .log("watcher memory is full; ending streams of the largest holder");
-        }
     }
 
     @Override

@@ -35,7 +35,6 @@ import dev.nightjar.core.watch.WatchObserver;
 import dev.nightjar.core.watch.WatchableStore;
 import dev.nightjar.core.watch.stats.WatchStats;
 import dev.nightjar.server.budget.ResourceBudget;
-import dev.nightjar.server.budget.ResourceBudget.Share;
 import dev.nightjar.server.node.Watchdog.StorageFault;
 import dev.nightjar.server.node.datadir.Corruption;
 import dev.nightjar.server.node.datadir.DataDirectory;
@@ -52,6 +51,8 @@ import dev.nightjar.server.node.maintenance.QuotaUsage;
 import dev.nightjar.server.node.maintenance.RetentionLimiter;
 import dev.nightjar.server.node.maintenance.SnapshotTrigger;
 import dev.nightjar.server.node.maintenance.SpaceReclaimer;
+import dev.nightjar.server.node.maintenance.StateGrowth;
+import dev.nightjar.server.node.maintenance.StateLimit;
 import dev.nightjar.server.node.maintenance.StoreMaintenance;
 import dev.nightjar.server.node.maintenance.StoreMaintenance.CompactionWaiter;
 import dev.nightjar.server.node.maintenance.StoreQuota;
@@ -71,6 +72,9 @@ import dev.nightjar.server.peer.Handshake;
 import dev.nightjar.server.peer.PeerNetwork;
 import dev.nightjar.server.peer.PeerQueries;
 import dev.nightjar.server.peer.RaftTransport;
+import dev.nightjar.wire.memory.Resource;
+import dev.nightjar.wire.memory.ResourcePool;
+import dev.nightjar.wire.memory.Use;
 import io.netty.channel.EventLoop;
 import java.time.Duration;
 import java.util.List;
@@ -129,6 +133,7 @@ public final class Node implements WritePath, RaftStatus, ClusterAdmin, MemberAd
     private final Watchdog watchdog;
     private final CommitMonitor commits;
     private final ReadBarrier readBarrier;
+    private final StateLimit stateLimit;
     private final StoreQuota quota;
     private final RetentionLimiter retentionLimiter;
     private final Proposer proposer;
@@ -202,7 +207,7 @@ public final class Node implements WritePath, RaftStatus, ClusterAdmin, MemberAd
                 directory.wal(),
                 directory.snapshots(),
                 settings.timing(),
-                ConsensusConfig.Limits.withBacklog(settings.budget().bytes(Share.REPLICATION) / 2),
+                ConsensusConfig.Limits.withBacklog(settings.budget().backlogBytes()),
                 settings.fsync(),
                 new ConsensusConfig.Environment(System::nanoTime, observers.log(), disk));
     }
@@ -210,7 +215,8 @@ public final class Node implements WritePath, RaftStatus, ClusterAdmin, MemberAd
     private Node(NodeSettings settings, NodeFiles files, NodeThreads threads, PeerNetwork network, Observers observers)
             throws UnusableFilesException {
         this.settings = settings;
-        this.responseBudget = new ResponseBudget(budget().bytes(Share.RESPONSES));
+        this.responseBudget = new ResponseBudget(
+                () -> pool().used(Resource.HEAP, Use.CURSORS) + Math.max(0, pool().free(Resource.HEAP)) / 2);
         this.files = files;
         this.threads = threads;
         this.network = network;
@@ -230,9 +236,8 @@ public final class Node implements WritePath, RaftStatus, ClusterAdmin, MemberAd
         retentionLimiter = new RetentionLimiter(maintenance::hasCompactionWaiters);
         events = new NodeEvents(
                 self, lessor, maintenance, start -> files.peerIdentities().onTermStarted(start), stopped);
-        watches = newWatchableStore(observers.watch());
-        watchShards =
-                new WatchShards(watches, settings.watchLimits(), threads.history, retentionLimiter, events::onError);
+        watches = new WatchableStore(store.changes(), settings.watchLimits(), observers.watch());
+        watchShards = new WatchShards(watches, threads.history, retentionLimiter, events::onError);
         Applier applier = new Applier(store, watches, registries, responseBudget, observers.apply());
         counts = applier.counts();
         var pending = new PendingProposals(self, ThreadLocalRandom.current().nextLong(), responseBudget);
@@ -256,9 +261,10 @@ public final class Node implements WritePath, RaftStatus, ClusterAdmin, MemberAd
         watchdog = new Watchdog(self, consensus, queries, files.reserve()::isFull, election);
 
         // Reads and writes.
-        readBarrier = newReadBarrier();
+        readBarrier = new ReadBarrier(consensus, tasks, stopped::isDone, settings.requestTimeout());
+        stateLimit = new StateLimit(self, store, registries, pool(), budget().limitsIndex(), queries);
         quota = newQuota();
-        var limits = new Proposer.Limits(timeouts, budget().pendingWriteBytes());
+        var limits = new Proposer.Limits(timeouts, budget().backlogBytes());
         proposer = new Proposer(pending, consensus, lessor::timestamp, network, tasks, ticker, limits, quota);
         leaseExpirer = new LeaseExpirer(lessor, System::nanoTime, proposer::submitAsLeader, ticker);
         renewals = new RenewalRouter(lessor, consensus, proposer, queries, tasks, election);
@@ -273,20 +279,6 @@ public final class Node implements WritePath, RaftStatus, ClusterAdmin, MemberAd
         lifecycle = new MemberLifecycle(identity(), consensus, members, network, proposer, ticker, stopped::complete);
         replicaRole = new ReplicaRole(self, settings.replicas().requested(), members, membership, ticker);
         memberStatuses = new MemberStatusCollector(self, members::all, queries, this::localStatus, System::nanoTime);
-    }
-
-    private WatchableStore newWatchableStore(WatchObserver watchObserver) {
-        return new WatchableStore(
-                store().changes(), settings.watchLimits(), watchObserver, budget().bytes(Share.WATCHERS));
-    }
-
-    private ReadBarrier newReadBarrier() {
-        return new ReadBarrier(
-                consensus,
-                threads.tasks,
-                stopped::isDone,
-                settings.requestTimeout(),
-                budget().bytes(Share.WAITING_READS));
     }
 
     private StoreMaintenance newMaintenance() {
@@ -311,7 +303,7 @@ public final class Node implements WritePath, RaftStatus, ClusterAdmin, MemberAd
                 this::submit,
                 watchdog::isClusterOutOfSpace,
                 threads.tasks,
-                new NodeFiles.StoreLimits(quotaBytes(), budget()));
+                new StoreQuota.Limits(quotaBytes(), stateLimit));
     }
 
     private void startBackgroundTasks() {
@@ -356,7 +348,7 @@ public final class Node implements WritePath, RaftStatus, ClusterAdmin, MemberAd
                 ticker,
                 watchdogMillis,
                 () -> quota.checkAdditions(counts.puts.sum() + counts.leasesGranted.sum(), ticker));
-        repeat(ticker, TICK_MILLIS, () -> quota.checkMemory(ticker));
+        repeat(ticker, TICK_MILLIS, this::updateMemoryUse);
         repeat(ticker, TICK_MILLIS, () -> quota.checkReaders(retentionLimiter));
         repeat(ticker, TIMEOUT_CHECK_MILLIS, proposer::expirePending);
         repeat(ticker, TICK_MILLIS, proposer::retryPending);
@@ -377,6 +369,14 @@ public final class Node implements WritePath, RaftStatus, ClusterAdmin, MemberAd
                     ticker);
             repeat(ticker, AutoDisarm.TICK_MILLIS, () -> autoDisarm.tick(store.compactedRevision()));
         }
+    }
+
+    /** Tells the pool what the server holds. The recent changes give way first, when they exceed what is free. */
+    private void updateMemoryUse() {
+        stateLimit.tick();
+        long unreservedBytes = Math.max(0, responseBudget.usedBytes() - pool().used(Resource.HEAP, Use.CURSORS));
+        pool().setServerUse(
+                        Resource.HEAP, Use.CACHES, watches.limitHistory(pool().free(Resource.HEAP)) + unreservedBytes);
     }
 
     /** Stops only this member, because a {@code CORRUPT} alarm would block writes on the healthy members too. */
@@ -452,8 +452,17 @@ public final class Node implements WritePath, RaftStatus, ClusterAdmin, MemberAd
     }
 
     @Override
-    public void submit(PendingWrite write) {
-        proposer.submitForClient(write);
+    public void submit(PendingWrite write, StateGrowth growth) {
+        ApiError error = stateLimit.admit(write, growth);
+        if (error == null) {
+            proposer.submitForClient(write);
+        } else {
+            write.fail(error);
+        }
+    }
+
+    public ResourcePool pool() {
+        return settings.pool();
     }
 
     /** Proposes a command of this member; calls back on the ticker. */
@@ -626,7 +635,7 @@ public final class Node implements WritePath, RaftStatus, ClusterAdmin, MemberAd
 
     /** Returns why this member cannot write, or null if it can. */
     public @Nullable StorageFault storageFault() {
-        return quota.isReplicaOutOfMemory() ? REPLICA_OUT_OF_MEMORY : watchdog.fault();
+        return stateLimit.isReplicaOutOfMemory() ? REPLICA_OUT_OF_MEMORY : watchdog.fault();
     }
 
     /** Completes with an error text if writes are pending and none is being committed, and otherwise with null. */
@@ -673,7 +682,7 @@ public final class Node implements WritePath, RaftStatus, ClusterAdmin, MemberAd
         return readBarrier.retryCount();
     }
 
-    // ---- Executors. See NodeThreads for their limits; a full queue throws RejectedExecutionException.
+    // ---- Executors. See NodeThreads for their limits.
 
     @Override
     public Executor hashExecutor() {

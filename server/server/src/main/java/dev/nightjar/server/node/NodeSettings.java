@@ -11,6 +11,7 @@ import dev.nightjar.core.watch.model.WatchLimits;
 import dev.nightjar.server.budget.ResourceBudget;
 import dev.nightjar.server.node.datadir.Identity;
 import dev.nightjar.server.node.maintenance.CompactionSettings;
+import dev.nightjar.wire.memory.ResourcePool;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -26,6 +27,7 @@ import org.jspecify.annotations.Nullable;
  * @param quotaBytes the store size at which writes are rejected
  * @param autoDisarm whether the member disarms {@code NOSPACE} once space has been freed
  * @param snapshotCount the log entries between Raft snapshots
+ * @param pool the memory that the replicated state and the caches share with clients
  * @param fsync whether log entries are synced before they are acknowledged
  */
 public record NodeSettings(
@@ -42,7 +44,8 @@ public record NodeSettings(
         boolean fsync,
         CompactionSettings compaction,
         ReadReplicas replicas,
-        ResourceBudget budget) {
+        ResourceBudget budget,
+        ResourcePool pool) {
 
     /**
      * The settings for read replicas.

@@ -20,7 +20,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The thread pools of a member, apart from the event loops and JRaft's threads. Each kind of work has its own pool, so
- * that a backlog of one cannot starve another.
+ * that a backlog of one cannot starve another. The queues for calls need no limit, because a task stays charged to its call.
  */
 final class NodeThreads implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(NodeThreads.class);
@@ -34,12 +34,7 @@ final class NodeThreads implements AutoCloseable {
     private static final int CPU_BOUND_THREADS =
             Math.max(1, Runtime.getRuntime().availableProcessors() / 2);
 
-    static final int MAX_QUEUED_READS = 10_000;
-    static final int MAX_QUEUED_SCRAPES = 16;
-    static final int MAX_QUEUED_HASHES = 64;
-
-    /** A thread checks about twenty passwords per second, so a login waits a few seconds at most. */
-    private static final int MAX_QUEUED_PASSWORDS = 100 * CPU_BOUND_THREADS;
+    static final int MAX_QUEUED_SCRAPES = 64;
 
     private static final long SHUTDOWN_TIMEOUT_SECONDS = 10;
 
@@ -49,22 +44,23 @@ final class NodeThreads implements AutoCloseable {
     final TaskRunner tasks = new TaskRunner(tracker, "nightjar-node");
 
     /** Runs the long reads of clients. */
-    final ExecutorService readers = new ReaderPool(READER_THREADS, MAX_QUEUED_READS, named("nightjar-reader"));
+    final ExecutorService readers = new ReaderPool(READER_THREADS, named("nightjar-reader"));
 
     /** Runs the small ranges that have missed the page cache on an event loop, and signs tokens. */
-    final ExecutorService coldReaders = new ReaderPool(READER_THREADS, MAX_QUEUED_READS, named("nightjar-cold-reader"));
+    final ExecutorService coldReaders = new ReaderPool(READER_THREADS, named("nightjar-cold-reader"));
 
     /** Collects metrics. */
     final ExecutorService scrapes = bounded(1, MAX_QUEUED_SCRAPES, "nightjar-scrape");
 
     /** Hashes the store, one request at a time. */
-    final ExecutorService hashes = bounded(1, MAX_QUEUED_HASHES, "nightjar-hash");
+    final ExecutorService hashes = bounded(1, Integer.MAX_VALUE, "nightjar-hash");
 
-    /** Hashes and verifies passwords. */
-    final ExecutorService passwords = bounded(CPU_BOUND_THREADS, MAX_QUEUED_PASSWORDS, "nightjar-password");
+    /** Hashes and verifies passwords. After a restart, all clients wait for it. */
+    final ExecutorService passwords =
+            bounded(Runtime.getRuntime().availableProcessors(), Integer.MAX_VALUE, "nightjar-password");
 
     /** Runs the history scans of unsynced watchers. The watch shards bound how many are queued. */
-    final ExecutorService history = new ReaderPool(HISTORY_THREADS, Integer.MAX_VALUE, named("nightjar-history"));
+    final ExecutorService history = new ReaderPool(HISTORY_THREADS, named("nightjar-history"));
 
     /** Converts large messages to and from JSON. The queue needs no bound, as a call has at most two tasks in it. */
     final ExecutorService json = bounded(CPU_BOUND_THREADS, Integer.MAX_VALUE, "nightjar-json");

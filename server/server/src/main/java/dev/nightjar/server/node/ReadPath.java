@@ -11,7 +11,7 @@ import java.util.concurrent.ExecutorService;
 
 /**
  * What serves a client's read. A linearizable read waits at the barrier; all reads then use the store's published
- * state. The executors reject tasks when their queues are full.
+ * state.
  *
  * @param executor runs reads that are too long for an event loop
  * @param coldExecutor runs small reads that are known to need the disk, whose backlog must not delay long reads

@@ -19,8 +19,8 @@ final class ReaderPool extends WorkerPool {
     /** Added threads stay for reuse, so the number of threads does not limit the running tasks. */
     private final Semaphore permits;
 
-    ReaderPool(int threads, int maxQueued, ThreadFactory factory) {
-        super(threads, threads + MAX_COLD_TASKS, maxQueued, factory);
+    ReaderPool(int threads, ThreadFactory factory) {
+        super(threads, threads + MAX_COLD_TASKS, Integer.MAX_VALUE, factory);
         permits = new Semaphore(threads, true);
     }
 

@@ -7,7 +7,6 @@ package dev.nightjar.server.node;
 import dev.nightjar.core.watch.WatchEnvironment;
 import dev.nightjar.core.watch.WatchShard;
 import dev.nightjar.core.watch.WatchableStore;
-import dev.nightjar.core.watch.model.WatchLimits;
 import dev.nightjar.server.node.maintenance.RetentionLimiter;
 import io.netty.channel.EventLoop;
 import java.util.IdentityHashMap;
@@ -28,7 +27,6 @@ public final class WatchShards {
             new RetentionLimiter.Client("lagging watchers", "", "etcdserverpb.Watch/Watch");
 
     private final WatchableStore watches;
-    private final WatchLimits limits;
     private final Executor history;
     private final RetentionLimiter retentionLimiter;
     private final Consumer<Throwable> onFailure;
@@ -41,12 +39,10 @@ public final class WatchShards {
      */
     WatchShards(
             WatchableStore watches,
-            WatchLimits limits,
             Executor history,
             RetentionLimiter retentionLimiter,
             Consumer<Throwable> onFailure) {
         this.watches = watches;
-        this.limits = limits;
         this.history = history;
         this.retentionLimiter = retentionLimiter;
         this.onFailure = onFailure;
@@ -70,10 +66,6 @@ public final class WatchShards {
             shard.evictRetainedHistory();
             limitRetention(eventLoop, shard);
         });
-    }
-
-    public int watchersPerConnection() {
-        return limits.stream().watchersPerConnection();
     }
 
     /** Returns the shard that is confined to the given event loop. */

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.node;
 
+import dev.nightjar.server.node.maintenance.StateGrowth;
 import dev.nightjar.server.node.maintenance.StoreMaintenance;
 import dev.nightjar.server.node.maintenance.StoreMaintenance.CompactionWaiter;
 import dev.nightjar.server.node.maintenance.StoreQuota;
@@ -17,7 +18,12 @@ public interface WritePath {
     StoreQuota.@Nullable SpaceRequest requestSpace(long costBytes);
 
     /** Proposes a write. Must be called on the write's event loop. */
-    void submit(PendingWrite write);
+    default void submit(PendingWrite write) {
+        submit(write, StateGrowth.NONE);
+    }
+
+    /** Proposes a write, or fails it if the members have no memory for what it may add. */
+    void submit(PendingWrite write, StateGrowth growth);
 
     /** See {@link StoreMaintenance#newCompactionWaiter}. */
     @Nullable

@@ -22,6 +22,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -39,6 +40,10 @@ final class ChannelService implements RawHandler {
 
     private final long clusterId;
     private final long maxPendingBytes;
+
+    /** The memory that is left for incomplete messages, which all channels share. */
+    private final AtomicLong freeChunkBytes;
+
     private final MemberId self;
     private final PeerChannel channel;
     private final AddressBook addressBook;
@@ -57,7 +62,9 @@ final class ChannelService implements RawHandler {
             AddressBook addressBook,
             PeerObserver observer,
             Function<MemberId, PeerLink> links,
-            long maxPendingBytes) {
+            long maxPendingBytes,
+            AtomicLong freeChunkBytes) {
+        this.freeChunkBytes = freeChunkBytes;
         this.maxPendingBytes = maxPendingBytes;
         this.links = links;
         this.clusterId = clusterId;
@@ -91,7 +98,8 @@ final class ChannelService implements RawHandler {
                 throw new RejectedException(PeerProtocol.MEMBER_STARTING);
             }
             CompletableFuture<Void> verified = verify(handshake, call, peer, PeerProtocol.readHello(headers));
-            call.markAuthenticated("");
+            call.memory().connection().markAuthenticated("");
+            call.memory().connection().admit();
             addressBook.recordAdvertisedUrls(peer, PeerProtocol.readUrls(headers));
             var stream = new InboundStream(call, peer, links.apply(peer));
             InboundStream previous = streams.put(peer, stream);
@@ -204,6 +212,8 @@ final class ChannelService implements RawHandler {
         /** Null for a Unix socket. */
         private final @Nullable InetAddress remoteAddress;
 
+        private long retainedBytes;
+
         InboundStream(RawCall call, MemberId peer, PeerLink link) {
             super(
                     peer,
@@ -244,7 +254,9 @@ final class ChannelService implements RawHandler {
 
         @Override
         boolean tryRetain(long bytes) {
-            return call.tryRetain(bytes);
+            long freeBytes = freeChunkBytes.addAndGet(retainedBytes - bytes);
+            retainedBytes = bytes;
+            return bytes == 0 || freeBytes >= 0;
         }
 
         @Override
@@ -264,12 +276,14 @@ final class ChannelService implements RawHandler {
         @Override
         void markClosed() {
             super.markClosed();
+            var _ = tryRetain(0);
             streams.remove(peer, this);
             link.onAcceptedClosed(this);
         }
 
         @Override
         public void onMessage(ByteBuf message) {
+            call.memory().request().release(); // the stream limits what it keeps
             if (addressBook.isRemoved(peer)) {
                 abort(PeerProtocol.MEMBER_REMOVED);
             } else {

@@ -23,6 +23,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 
@@ -77,8 +78,9 @@ public final class PeerConnections implements PeerNetwork {
      *
      * @param deadPeerTimeout how long a peer may be silent before its connection is considered dead
      * @param maxPendingBytes the size of the requests in progress at which reading pauses
+     * @param maxIncompleteBytes the size of the incomplete messages on all inbound streams together
      */
-    public record Limits(Duration deadPeerTimeout, long maxPendingBytes) {}
+    public record Limits(Duration deadPeerTimeout, long maxPendingBytes, long maxIncompleteBytes) {}
 
     /**
      * Creates the network and starts connecting to the members in {@code addressBook}.
@@ -104,6 +106,7 @@ public final class PeerConnections implements PeerNetwork {
         this.addressBook = addressBook;
         this.eventLoop = eventLoops.all().getFirst();
         this.observer = observer;
+        AtomicLong freeChunkBytes = new AtomicLong(limits.maxIncompleteBytes());
         Duration deadPeerTimeout = limits.deadPeerTimeout();
         // Duration.dividedBy initializes BigDecimal, which would add 30 ms to startup.
         this.pingInterval = Duration.ofMillis(deadPeerTimeout.toMillis() / 2);
@@ -124,7 +127,8 @@ public final class PeerConnections implements PeerNetwork {
                             addressBook,
                             observer,
                             peer -> link(peer, channel),
-                            limits.maxPendingBytes()));
+                            limits.maxPendingBytes(),
+                            freeChunkBytes));
         }
         dialer = new PeerDialer(
                 new PeerProtocol.Sender(clusterId, self),
@@ -136,18 +140,13 @@ public final class PeerConnections implements PeerNetwork {
         tickTask = eventLoop.scheduleWithFixedDelay(this::tick, 0, RemotePeer.TICK_MILLIS, TimeUnit.MILLISECONDS);
     }
 
-    /**
-     * Registers the channels on a peer port and sets its limits.
-     *
-     * @param maxConnections the limit on inbound connections, from members and HTTP clients together
-     */
-    public WireServer.Builder register(WireServer.Builder port, int maxConnections) {
+    /** Registers the channels on a peer port and sets its limits. */
+    public WireServer.Builder register(WireServer.Builder port) {
         WireLimits defaults = WireLimits.defaults();
         port.limits(new WireLimits(
                 PeerProtocol.MAX_MESSAGE_BYTES,
                 defaults.maxHeaderListBytes(),
                 MAX_CALLS_PER_CONNECTION,
-                Math.min(maxConnections, defaults.maxConnections()),
                 Duration.ZERO,
                 pingInterval,
                 pingInterval,

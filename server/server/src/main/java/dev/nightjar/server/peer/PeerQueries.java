@@ -49,7 +49,9 @@ public final class PeerQueries {
         /** A learner's request to become a read replica. */
         REPLICA_CONVERSION(12),
         /** Whether writes are pending and none is being committed. */
-        COMMIT_STALL(20);
+        COMMIT_STALL(20),
+        /** The size to which the replicated state may grow in the member's memory. */
+        STATE_LIMIT(21);
 
         private final int number;
 

@@ -99,7 +99,7 @@ abstract class PeerStream {
 
     abstract void setAutoRead(boolean enabled);
 
-    /** Charges an incomplete message to the port's memory budget, if there is one. Returns false if that is exhausted. */
+    /** Sets the size of the incomplete message. Returns false if there is no memory for it. */
     boolean tryRetain(long bytes) {
         return true;
     }
@@ -164,7 +164,7 @@ abstract class PeerStream {
         } else {
             dispatch(message);
         }
-        if (chunkBytes > 0 && !closed && !tryRetain(chunkBytes)) {
+        if (!closed && !tryRetain(chunkBytes)) {
             fail("not enough memory for the request");
         }
     }

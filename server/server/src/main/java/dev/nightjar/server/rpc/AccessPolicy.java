@@ -43,6 +43,10 @@ public enum AccessPolicy {
         return requirement == Requirement.IGNORED;
     }
 
+    boolean isForUsers() {
+        return requirement == Requirement.USER;
+    }
+
     Freshness freshness() {
         return freshness;
     }

@@ -9,8 +9,6 @@ import dev.nightjar.core.apply.Registries;
 import dev.nightjar.core.auth.AuthView;
 import dev.nightjar.core.auth.Caller;
 import dev.nightjar.core.auth.RequestPermissions;
-import dev.nightjar.server.budget.ResourceBudget;
-import dev.nightjar.server.budget.ResourceBudget.Share;
 import dev.nightjar.server.node.RaftStatus;
 import dev.nightjar.server.node.maintenance.RetentionLimiter;
 import dev.nightjar.server.node.proposal.ReadBarrier;
@@ -21,7 +19,6 @@ import dev.nightjar.wire.RawCall;
 import io.netty.handler.codec.http2.Http2Headers;
 import java.time.Duration;
 import java.util.concurrent.Executor;
-import java.util.concurrent.Semaphore;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -35,10 +32,22 @@ public final class Authenticator {
     /** Added by gRPC gateways to the requests that they forward. */
     private static final String GATEWAY_HEADER = "grpcgateway-accept";
 
+    /** Longer than a healthy cluster needs, shorter than the timeouts of clients. */
+    private static final Duration BRIEF_TIMEOUT = Duration.ofSeconds(2);
+
+    /** How long a call waits for a read barrier. */
+    enum Wait {
+        /** For calls that can be decided without a quorum; fails at once if there is no leader. */
+        BRIEF,
+        /** Up to the request timeout, also during an election. */
+        FULL
+    }
+
     private final Registries registries;
     private final RetentionLimiter retentionLimiter;
     private final LongSupplier appliedIndex;
-    private final AuthBarrier barrier;
+    private final RaftStatus raft;
+    private final ReadBarrier readBarrier;
     private final TokenProvider tokens;
     private final boolean certificateAuth;
     private final @Nullable String rootToken;
@@ -52,14 +61,14 @@ public final class Authenticator {
             RaftStatus raft,
             ReadBarrier readBarrier,
             RetentionLimiter retentionLimiter,
-            ResourceBudget budget,
             TokenProvider tokens,
             boolean certificateAuth,
             @Nullable String rootToken) {
         this.registries = registries;
         this.appliedIndex = () -> raft.status().appliedIndex();
         this.retentionLimiter = retentionLimiter;
-        this.barrier = AuthBarrier.of(readBarrier, raft, budget);
+        this.raft = raft;
+        this.readBarrier = readBarrier;
         this.tokens = tokens;
         this.certificateAuth = certificateAuth;
         this.rootToken = rootToken;
@@ -102,8 +111,18 @@ public final class Authenticator {
         return registries.permissions(view, caller);
     }
 
-    AuthBarrier barrier() {
-        return barrier;
+    /**
+     * Waits for a read barrier, for a call whose authorization depends on entries that this member may not have applied.
+     * Calls back on the event loop, possibly before returning, with null or the reason why the barrier failed.
+     */
+    void awaitBarrier(Executor eventLoop, Wait wait, Consumer<@Nullable ApiError> callback) {
+        if (wait == Wait.FULL) {
+            readBarrier.await(eventLoop, callback);
+        } else if (raft.hasLeader()) {
+            readBarrier.await(eventLoop, BRIEF_TIMEOUT, callback);
+        } else {
+            callback.accept(ApiError.NO_LEADER);
+        }
     }
 
     /**
@@ -177,88 +196,6 @@ public final class Authenticator {
                 LOG.atWarn()
                         .addKeyValue("token-fingerprint", AuthHeaders.fingerprint(token))
                         .log("invalid auth token");
-            }
-        }
-
-        int tokenLength() {
-            return token == null ? 0 : token.length();
-        }
-    }
-
-    /**
-     * Read barriers for calls whose authorization depends on entries that this member may not have applied.
-     * Thread-safe.
-     *
-     * <p>Concurrent barriers share one round trip to the leader, so the wait does not depend on the index in a token.
-     * Callers that have not been authorized yet wait within a limit on their number and on the size of their requests.
-     */
-    static final class AuthBarrier {
-        /** Longer than a healthy cluster needs, shorter than the timeouts of clients. */
-        private static final Duration BRIEF_TIMEOUT = Duration.ofSeconds(2);
-
-        /** Estimated heap use of a waiting call with a small request. */
-        private static final int CALL_BYTES = 2048;
-
-        enum Wait {
-            /** For calls that can be decided without a quorum; fails at once if there is no leader. */
-            BRIEF,
-            /** Up to the request timeout, also during an election. */
-            FULL
-        }
-
-        /** Provides read barriers, see {@link #await}. */
-        @FunctionalInterface
-        interface Source {
-            void await(Executor eventLoop, Wait wait, Consumer<@Nullable ApiError> callback);
-        }
-
-        private final Source source;
-        private final int limitBytes;
-        private final Semaphore calls;
-
-        /** A separate limit, so that a few large requests cannot displace the small ones. */
-        private final Semaphore largeRequestBytes;
-
-        /** @param limitBytes the heap for waiting calls; their large requests get the same amount again */
-        AuthBarrier(Source source, int limitBytes) {
-            this.source = source;
-            this.limitBytes = limitBytes;
-            this.calls = new Semaphore(limitBytes / CALL_BYTES);
-            this.largeRequestBytes = new Semaphore(limitBytes);
-        }
-
-        static AuthBarrier of(ReadBarrier readBarrier, RaftStatus raft, ResourceBudget budget) {
-            Source source = (eventLoop, wait, callback) -> {
-                if (wait == Wait.FULL) {
-                    readBarrier.await(eventLoop, callback);
-                } else if (raft.hasLeader()) {
-                    readBarrier.await(eventLoop, BRIEF_TIMEOUT, callback);
-                } else {
-                    callback.accept(ApiError.NO_LEADER);
-                }
-            };
-            return new AuthBarrier(source, Math.toIntExact(budget.bytes(Share.WAITING_LOGINS) / 2));
-        }
-
-        /** Calls back on the event loop, possibly before returning, with null or the reason why the barrier failed. */
-        void await(Executor eventLoop, Wait wait, Consumer<@Nullable ApiError> callback) {
-            source.await(eventLoop, wait, callback);
-        }
-
-        /** Like {@link #await}, for a caller that is not authorized yet and whose call holds the given bytes. */
-        void awaitLimited(Executor eventLoop, Wait wait, int heldBytes, Consumer<@Nullable ApiError> callback) {
-            int bytes = heldBytes > CALL_BYTES ? Math.min(heldBytes, limitBytes) : 0;
-            if (!calls.tryAcquire()) {
-                callback.accept(ApiError.TOO_MANY_REQUESTS);
-            } else if (!largeRequestBytes.tryAcquire(bytes)) {
-                calls.release();
-                callback.accept(ApiError.TOO_MANY_REQUESTS);
-            } else {
-                await(eventLoop, wait, error -> {
-                    calls.release();
-                    largeRequestBytes.release(bytes);
-                    callback.accept(error);
-                });
             }
         }
     }

@@ -10,6 +10,7 @@ import dev.nightjar.core.auth.RequestPermissions;
 import dev.nightjar.core.mvcc.Retention;
 import dev.nightjar.server.node.maintenance.RetentionLimiter.Registration;
 import dev.nightjar.wire.RawCall;
+import dev.nightjar.wire.memory.StreamReservation.Admission;
 import io.grpc.Status;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -51,6 +52,12 @@ public interface Authorization {
      * @return false if the denial is final
      */
     boolean retryAfterBarrier(boolean needsQuorum);
+
+    /**
+     * Asks for long-lived memory, which the handler then adds to the call's {@code StreamReservation}. After {@link
+     * Admission#WAITING} the current message is delivered again, so the handler must not have acted on it.
+     */
+    Admission admitWatcher(long bytes);
 
     /** Returns the status that the method reports for an error of {@link #check}. */
     Status status(ApiError error);

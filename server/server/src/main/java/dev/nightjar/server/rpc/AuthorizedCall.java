@@ -12,12 +12,17 @@ import dev.nightjar.core.mvcc.Retention;
 import dev.nightjar.server.node.maintenance.RetentionLimiter;
 import dev.nightjar.server.node.maintenance.RetentionLimiter.Registration;
 import dev.nightjar.server.rpc.AccessPolicy.Freshness;
-import dev.nightjar.server.rpc.Authenticator.AuthBarrier.Wait;
 import dev.nightjar.server.rpc.Authenticator.CallCredentials;
+import dev.nightjar.server.rpc.Authenticator.Wait;
 import dev.nightjar.server.rpc.Authorization.Handler;
 import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.RawHandler;
+import dev.nightjar.wire.memory.ConnectionAccount;
+import dev.nightjar.wire.memory.RequestReservation;
+import dev.nightjar.wire.memory.ResourcePool;
+import dev.nightjar.wire.memory.StreamReservation.Admission;
 import io.grpc.Metadata;
+import io.grpc.MethodDescriptor;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
@@ -25,6 +30,7 @@ import io.netty.buffer.Unpooled;
 import io.netty.handler.codec.http2.Http2Headers;
 import io.netty.util.NetUtil;
 import java.net.InetSocketAddress;
+import java.util.Set;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -45,12 +51,51 @@ import org.slf4j.LoggerFactory;
  * <p>Reading is paused meanwhile, so a call holds at most one message. Calls with a single request are also checked
  * when their headers arrive, which rejects most unauthenticated callers before their message is assembled.
  * Bidirectional streams are never rejected here: their handlers report errors per message, as etcd does.
+ *
+ * <p>An authorized message may also wait for its connection or stream to be admitted to the server's memory.
  */
 final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, Authorization {
     private static final Logger LOG = LoggerFactory.getLogger(AuthorizedCall.class);
 
+    /** With the methods for root and for anyone, these keep leases alive and let an operator repair a full member. */
+    private static final Set<String> ESSENTIAL_METHODS = Set.of(
+            "Authenticate",
+            "LeaseKeepAlive",
+            "LeaseRevoke",
+            "LeaseLeases",
+            "LeaseTimeToLive",
+            "Unlock",
+            "Resign",
+            "Range",
+            "RangeStream",
+            "DeleteRange",
+            "Compact",
+            "Status",
+            "MemberList",
+            "Alarm");
+
+    /**
+     * A method and its calls.
+     *
+     * @param longLived whether a call may last until its client ends it
+     * @param essential whether it is served even if its connection cannot be admitted
+     */
+    record Method(String name, AccessPolicy policy, boolean bidirectional, boolean longLived, boolean essential) {
+        static Method of(MethodDescriptor<?, ?> method, AccessPolicy policy) {
+            boolean streaming =
+                    !method.getType().serverSendsOneMessage() && !"RangeStream".equals(method.getBareMethodName());
+            return new Method(
+                    method.getFullMethodName(),
+                    policy,
+                    !method.getType().clientSendsOneMessage(),
+                    streaming || policy == AccessPolicy.LOCK_WITH_LEASE,
+                    !policy.isForUsers() || ESSENTIAL_METHODS.contains(method.getBareMethodName()));
+        }
+    }
+
     private final RawCall transport;
-    private final String method;
+    private final ConnectionAccount connection;
+    private final Method method;
     private final Authenticator authenticator;
     private final CallCredentials credentials;
     private final AccessPolicy policy;
@@ -67,8 +112,11 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
     /** The message that waits for the barrier; a heap copy, so that it pins no network buffer. */
     private byte @Nullable [] pendingMessage;
 
+    private boolean admitted;
+    private boolean awaitingMemory;
     private boolean paused;
     private boolean delivering;
+    private boolean resuming;
     private boolean redeliver;
     private boolean handlerReads = true;
     private boolean halfClosePending;
@@ -82,43 +130,32 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
     }
 
     private AuthorizedCall(
-            RawCall call,
-            Http2Headers headers,
-            String method,
-            Authenticator authenticator,
-            AccessPolicy policy,
-            boolean bidirectional,
-            Handler handler) {
+            RawCall call, Http2Headers headers, Method method, Authenticator authenticator, Handler handler) {
         super(call);
         this.transport = call;
+        this.connection = call.memory().connection();
         this.method = method;
         this.authenticator = authenticator;
+        this.policy = method.policy;
         this.credentials = authenticator.credentials(call, headers, policy);
-        this.policy = policy;
-        this.bidirectional = bidirectional;
+        this.bidirectional = method.bidirectional;
         this.handler = handler;
     }
 
-    /** Wraps the handler of a method with one request message. The handler starts once the request is authorized. */
-    static RawHandler singleRequest(String method, Authenticator authenticator, AccessPolicy policy, Handler handler) {
+    /**
+     * Wraps the handler of a method. That of a bidirectional stream starts at once and must {@link #check} each message; any
+     * other starts once its request is authorized.
+     */
+    static RawHandler wrap(Method method, Authenticator authenticator, Handler handler) {
         return (call, headers) -> {
-            AuthorizedCall authorized =
-                    new AuthorizedCall(call, headers, method, authenticator, policy, false, handler);
-            authorized.checkHeaders();
-            return authorized;
-        };
-    }
-
-    /** Wraps the handler of a bidirectional stream. The handler starts at once and must {@link #check} each message. */
-    static RawHandler bidirectional(String method, Authenticator authenticator, Handler handler) {
-        return (call, headers) -> {
-            AuthorizedCall authorized =
-                    new AuthorizedCall(call, headers, method, authenticator, AccessPolicy.USER, true, handler);
-            if (!call.isAuthenticated()) {
+            AuthorizedCall authorized = new AuthorizedCall(call, headers, method, authenticator, handler);
+            if (method.bidirectional) {
                 AuthView view = authenticator.view();
                 authorized.markConnection(view, authorized.credentials.caller(view));
+                var _ = authorized.listener();
+            } else {
+                authorized.checkHeaders();
             }
-            var _ = authorized.listener();
             return authorized;
         };
     }
@@ -142,13 +179,12 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
             return ApiError.INVALID_AUTH_TOKEN;
         }
         caller = current;
-        if (!isAuthenticated()) {
+        if (!connection.isAuthenticatedAs(current.user())) {
             markConnection(view, current);
         }
         if (!view.enabled()) {
             return null;
         }
-        memory().setUser(current.user());
         ApiError error = policy.check(view, current);
         return error == null ? check.apply(authenticator.permissions(view, current)) : error;
     }
@@ -162,13 +198,13 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
         String address = remoteAddress() instanceof InetSocketAddress inet
                 ? NetUtil.toSocketAddressString(inet)
                 : remoteAddress().toString();
-        return new RetentionLimiter.Client(address, caller.user(), method);
+        return new RetentionLimiter.Client(address, caller.user(), method.name);
     }
 
-    /** Gives the connection its full share of the request budget if the caller is a valid user or auth is disabled. */
+    /** Charges the connection to the caller if that is a valid user or auth is disabled. */
     private void markConnection(AuthView view, @Nullable Caller current) {
         if (current != null && view.checkUser(current) == null && view.checkNotRevoked(current) == null) {
-            markAuthenticated(current.user());
+            connection.markAuthenticated(current.user());
         }
     }
 
@@ -198,7 +234,7 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
             return;
         }
         if (barrier == Barrier.NOT_STARTED) {
-            await(credentials.isAhead(authenticator.view()) ? Wait.FULL : Wait.BRIEF, true, null);
+            await(credentials.isAhead(authenticator.view()) ? Wait.FULL : Wait.BRIEF, null);
         } else {
             reject(status(error));
         }
@@ -231,7 +267,7 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
         if (barrier == Barrier.NOT_STARTED) {
             boolean ahead = credentials.isAhead(view);
             if (error != null || ahead || requiresBarrier) {
-                await(ahead || needsQuorum ? Wait.FULL : Wait.BRIEF, error != null || ahead || login, message);
+                await(ahead || needsQuorum ? Wait.FULL : Wait.BRIEF, message);
                 return;
             }
         }
@@ -239,45 +275,88 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
             reject(status(error));
         } else if (needsQuorum && barrierError != null) {
             reject(status(barrierError));
-        } else {
+        } else if (tryAdmitCall(message)) {
             deliver(message);
         }
     }
 
+    /** Returns false if the call was rejected, or the message waits. */
+    private boolean tryAdmitCall(ByteBuf message) {
+        if (admitted || !connection.isAuthenticated() || (connection.isAdmitted() && !method.longLived)) {
+            return true;
+        }
+        Admission admission = admitMemory(0, !method.essential);
+        admitted = admission == Admission.GRANTED;
+        if (admitted || method.essential) {
+            return true;
+        }
+        if (admission == Admission.WAITING) {
+            pause(message);
+        } else {
+            reject(Errors.status(method.longLived ? ApiError.NO_MEMORY_FOR_STREAM : ApiError.NO_MEMORY_FOR_CONNECTION));
+        }
+        return false;
+    }
+
+    @Override
+    public Admission admitWatcher(long bytes) {
+        return admitMemory(bytes, true);
+    }
+
+    private Admission admitMemory(long bytes, boolean wait) {
+        memory().stream().onEvicted(() -> reject(Errors.status(ApiError.NO_MEMORY_FOR_STREAM)));
+        Admission admission = memory().stream().admit(method.longLived, bytes, wait ? this::onMemory : null);
+        awaitingMemory = admission == Admission.WAITING;
+        return admission;
+    }
+
+    private void onMemory() {
+        awaitingMemory = false;
+        resumeGuarded();
+    }
+
     private void deliver(ByteBuf message) {
         int start = message.readerIndex();
+        RequestReservation request = memory().request();
+        if (bidirectional) {
+            var _ = request.tryRetain(0); // stream handlers do not keep their messages; shrinking cannot fail
+        }
         delivering = true;
         try {
             listener().onMessage(message);
         } finally {
             delivering = false;
         }
-        if (redeliver) {
-            redeliver = false;
-            await(needsQuorum ? Wait.FULL : Wait.BRIEF, true, message.readerIndex(start));
-        } else if (bidirectional) {
-            var _ = transport.tryRetain(0); // stream handlers do not keep their messages; shrinking cannot fail
+        if (!redeliver && !awaitingMemory) {
+            return;
         }
+        if (!request.tryDeliver(message.readerIndex(start).readableBytes())) {
+            reject(ResourcePool.TOO_MANY_BYTES);
+        } else if (awaitingMemory) {
+            pause(message);
+        } else {
+            redeliver = false;
+            await(needsQuorum ? Wait.FULL : Wait.BRIEF, message);
+        }
+    }
+
+    private void pause(@Nullable ByteBuf message) {
+        pendingMessage = message == null ? null : ByteBufUtil.getBytes(message);
+        paused = true;
+        transport.setAutoRead(false);
     }
 
     /**
      * Waits for a barrier and then checks again.
      *
-     * @param limited whether the caller has yet to be authorized
      * @param message null if only the headers have arrived
      */
-    private void await(Wait wait, boolean limited, @Nullable ByteBuf message) {
+    private void await(Wait wait, @Nullable ByteBuf message) {
         barrier = Barrier.PENDING;
-        if (limited) {
-            int bytes = credentials.tokenLength() + (message == null ? 0 : message.readableBytes());
-            authenticator.barrier().awaitLimited(eventLoop(), wait, bytes, this::onBarrier);
-        } else {
-            authenticator.barrier().await(eventLoop(), wait, this::onBarrier);
-        }
+        memory().request().addTasks(1);
+        authenticator.awaitBarrier(eventLoop(), wait, this::onBarrier);
         if (barrier == Barrier.PENDING) {
-            pendingMessage = message == null ? null : ByteBufUtil.getBytes(message);
-            paused = true;
-            transport.setAutoRead(false);
+            pause(message);
         } else if (message == null) {
             checkHeaders();
         } else {
@@ -288,6 +367,11 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
     private void onBarrier(@Nullable ApiError error) {
         barrier = Barrier.DONE;
         barrierError = error;
+        memory().request().addTasks(-1);
+        resumeGuarded();
+    }
+
+    private void resumeGuarded() {
         if (paused) {
             try {
                 resume();
@@ -300,17 +384,25 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
         }
     }
 
-    /** Continues after a barrier, once the handler accepts messages. */
+    /** Continues after a wait, once the handler accepts messages. */
     private void resume() {
-        if (closed || barrier == Barrier.PENDING || delivering || !handlerReads) {
+        if (closed || barrier == Barrier.PENDING || awaitingMemory || delivering || resuming || !handlerReads) {
             return;
         }
         byte[] message = pendingMessage;
         pendingMessage = null;
-        if (message == null) {
-            checkHeaders();
-        } else {
-            admit(Unpooled.wrappedBuffer(message));
+        resuming = true;
+        try {
+            if (message == null) {
+                checkHeaders();
+            } else {
+                admit(Unpooled.wrappedBuffer(message));
+            }
+        } finally {
+            resuming = false;
+        }
+        if (barrier == Barrier.PENDING || awaitingMemory) {
+            return; // the message waits again
         }
         paused = false;
         if (halfClosePending) {

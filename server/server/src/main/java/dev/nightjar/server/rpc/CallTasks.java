@@ -5,6 +5,7 @@
 package dev.nightjar.server.rpc;
 
 import dev.nightjar.wire.RawCall;
+import dev.nightjar.wire.memory.RequestReservation;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -21,15 +22,35 @@ public final class CallTasks {
     /**
      * Runs {@code work} on an executor, and then the continuation that it returns on the call's event loop.
      *
-     * @return false if the executor rejected the work
+     * <p>The call stays charged meanwhile, even if it is cancelled.
+     *
+     * @return false if the executor has been shut down
      */
     public static boolean tryOffload(RawCall call, Executor executor, Supplier<Runnable> work) {
+        RequestReservation request = call.memory().request();
         try {
-            executor.execute(() -> call.eventLoop().execute(work.get()));
+            executor.execute(() -> {
+                Runnable continuation = work.get();
+                call.eventLoop().execute(() -> {
+                    request.addTasks(-1);
+                    continuation.run();
+                });
+            });
+            request.addTasks(1);
             return true;
         } catch (RejectedExecutionException e) {
             return false;
         }
+    }
+
+    /** Keeps a call charged until a task has run on any thread. Called on the event loop. */
+    static Runnable charged(RawCall call, Runnable task) {
+        RequestReservation request = call.memory().request();
+        request.addTasks(1);
+        return () -> {
+            call.eventLoop().execute(() -> request.addTasks(-1));
+            task.run();
+        };
     }
 
     /**

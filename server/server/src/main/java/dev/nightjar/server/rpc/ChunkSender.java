@@ -7,7 +7,7 @@ package dev.nightjar.server.rpc;
 import dev.nightjar.common.Supervisor;
 import dev.nightjar.common.fs.ReadLimiter;
 import dev.nightjar.wire.RawCall;
-import dev.nightjar.wire.ResponsePool;
+import dev.nightjar.wire.memory.CallAccount;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.EventLoop;
@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Sends data from the store as fast as a client reads it. For each chunk it waits until the call is writable, reserves
- * memory in the {@link ResponsePool}, and reads on a reader thread. Confined to the call's event loop.
+ * memory in the {@link CallAccount}, and reads on a reader thread. Confined to the call's event loop.
  */
 public final class ChunkSender {
     /** Large enough to amortize the hand-off between threads. */
@@ -133,7 +133,7 @@ public final class ChunkSender {
     }
 
     private int tryReserve() {
-        long minBytes = Math.max(source.minBytes(), ResponsePool.MIN_CHUNK_BYTES);
+        long minBytes = Math.max(source.minBytes(), CallAccount.MIN_CHUNK_BYTES);
         return Math.toIntExact(call.memory().tryReserve(minBytes, source.maxBytes()));
     }
 

@@ -5,15 +5,13 @@
 package dev.nightjar.server.rpc;
 
 import dev.nightjar.wire.RawCall;
-import dev.nightjar.wire.ResponsePool;
+import dev.nightjar.wire.memory.CallAccount;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.EventLoop;
-import io.netty.util.AttributeKey;
 import java.net.SocketAddress;
 import java.util.function.Consumer;
-import java.util.function.Supplier;
 import javax.net.ssl.SSLSession;
 import org.jspecify.annotations.Nullable;
 
@@ -67,16 +65,6 @@ public abstract class ForwardingCall implements RawCall {
     }
 
     @Override
-    public boolean isAuthenticated() {
-        return call.isAuthenticated();
-    }
-
-    @Override
-    public void markAuthenticated(String user) {
-        call.markAuthenticated(user);
-    }
-
-    @Override
     public EventLoop eventLoop() {
         return call.eventLoop();
     }
@@ -89,11 +77,6 @@ public abstract class ForwardingCall implements RawCall {
     @Override
     public @Nullable SSLSession tlsSession() {
         return call.tlsSession();
-    }
-
-    @Override
-    public <T> T connectionAttribute(AttributeKey<T> key, Supplier<T> first) {
-        return call.connectionAttribute(key, first);
     }
 
     @Override
@@ -142,22 +125,12 @@ public abstract class ForwardingCall implements RawCall {
     }
 
     @Override
-    public boolean tryRetain(long bytes) {
-        return call.tryRetain(bytes);
-    }
-
-    @Override
-    public void markWaiting() {
-        call.markWaiting();
-    }
-
-    @Override
     public void setAutoRead(boolean enabled) {
         call.setAutoRead(enabled);
     }
 
     @Override
-    public ResponsePool.Account memory() {
+    public CallAccount memory() {
         return call.memory();
     }
 }

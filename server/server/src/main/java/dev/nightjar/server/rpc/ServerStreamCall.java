@@ -10,6 +10,7 @@ import com.google.protobuf.Parser;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.ProtoParser;
 import dev.nightjar.wire.RawCall;
+import dev.nightjar.wire.memory.StreamReservation.Admission;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
@@ -45,6 +46,7 @@ public abstract class ServerStreamCall<M extends Message> implements RawCall.Lis
     @Override
     public final void onMessage(ByteBuf message) {
         if (requestReceived) {
+            call.memory().request().holdUntilProcessed();
             finish(Errors.tooManyMessages(description));
             return;
         }
@@ -87,6 +89,17 @@ public abstract class ServerStreamCall<M extends Message> implements RawCall.Lis
     protected final boolean retryAfterBarrier() {
         requestReceived = !authorization.retryAfterBarrier(false);
         return !requestReceived;
+    }
+
+    /** Charges a watcher until the call ends. Returns false if the call was failed, or the request is delivered again. */
+    protected final boolean tryAddWatcher(long bytes) {
+        Admission admission = authorization.admitWatcher(bytes);
+        switch (admission) {
+            case GRANTED -> call.memory().stream().add(bytes);
+            case WAITING -> requestReceived = false;
+            case REFUSED -> fail(ApiError.NO_MEMORY_FOR_STREAM);
+        }
+        return admission == Admission.GRANTED;
     }
 
     protected final boolean isClosed() {

@@ -64,20 +64,21 @@ public final class ServiceRegistry {
     public void rawUnary(MethodDescriptor<?, ?> method, AccessPolicy policy, UnaryCall.Handler handler) {
         CallLog log = CallLog.of(method.getFullMethodName(), slowThreshold);
         Authorization.Handler start = (call, authorization) -> new UnaryCall(call, authorization, log, handler);
-        put(method, false, AuthorizedCall.singleRequest(method.getFullMethodName(), authenticator, policy, start));
+        put(method, false, policy, start);
     }
 
     /** Registers a method with one request and a stream of responses. */
     public void serverStream(MethodDescriptor<?, ?> method, AccessPolicy policy, Authorization.Handler handler) {
-        put(method, true, AuthorizedCall.singleRequest(method.getFullMethodName(), authenticator, policy, handler));
+        put(method, true, policy, handler);
     }
 
     /** Registers a bidirectional stream. Its handler must {@linkplain Authorization#check check} each message. */
     public void bidirectional(MethodDescriptor<?, ?> method, Authorization.Handler handler) {
-        put(method, true, AuthorizedCall.bidirectional(method.getFullMethodName(), authenticator, handler));
+        put(method, true, AccessPolicy.USER, handler);
     }
 
-    private void put(MethodDescriptor<?, ?> method, boolean stream, RawHandler handler) {
+    private void put(MethodDescriptor<?, ?> method, boolean stream, AccessPolicy policy, Authorization.Handler start) {
+        RawHandler handler = AuthorizedCall.wrap(AuthorizedCall.Method.of(method, policy), authenticator, start);
         handlers.put(method.getFullMethodName(), interceptor.intercept(method.getFullMethodName(), stream, handler));
     }
 }

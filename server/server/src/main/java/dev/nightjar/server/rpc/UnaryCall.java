@@ -17,11 +17,13 @@ import dev.nightjar.core.auth.Caller;
 import dev.nightjar.core.mvcc.Retention;
 import dev.nightjar.server.node.WritePath;
 import dev.nightjar.server.node.maintenance.RetentionLimiter.Registration;
+import dev.nightjar.server.node.maintenance.StateGrowth;
 import dev.nightjar.server.node.maintenance.StoreQuota;
 import dev.nightjar.server.node.proposal.PendingWrite;
 import dev.nightjar.server.node.proposal.ReadBarrier;
 import dev.nightjar.wire.RawCall;
-import dev.nightjar.wire.ResponsePool;
+import dev.nightjar.wire.memory.CallAccount;
+import dev.nightjar.wire.memory.ResourcePool;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
@@ -88,6 +90,7 @@ public final class UnaryCall implements RawCall.Listener {
     @Override
     public void onMessage(ByteBuf message) {
         if (requestReceived) {
+            call.memory().request().holdUntilProcessed();
             finish(Errors.tooManyMessages(DESCRIPTION));
             return;
         }
@@ -211,7 +214,7 @@ public final class UnaryCall implements RawCall.Listener {
      *
      * @param tryReserve asks the call's {@link RawCall#memory() account}
      */
-    public void afterReserving(Predicate<ResponsePool.Account> tryReserve, Runnable step) {
+    public void afterReserving(Predicate<CallAccount> tryReserve, Runnable step) {
         memoryWaiter = null;
         if (closed) {
             return;
@@ -239,8 +242,8 @@ public final class UnaryCall implements RawCall.Listener {
     }
 
     /**
-     * Runs a step once the store has space for a write, which is normally at once. A waiting request counts against the
-     * request budget, so the step must not retain more than the message.
+     * Runs a step once the store has space for a write, which is normally at once. A waiting request is charged with its size,
+     * so the step must not retain more than the message.
      */
     public void afterQuotaCheck(WritePath writes, long costBytes, Consumer<ApiError> onRejected, Runnable step) {
         StoreQuota.SpaceRequest request = writes.requestSpace(costBytes);
@@ -268,13 +271,18 @@ public final class UnaryCall implements RawCall.Listener {
             }
         });
         if (!accepted) {
-            runFinalStep(() -> fail(ApiError.TOO_MANY_REQUESTS));
+            runFinalStep(() -> fail(ApiError.STOPPED));
         }
     }
 
     /** Proposes a command in the caller's name. The result is delivered on the event loop. */
     public void propose(WritePath writes, CommandType type, byte[] body, Consumer<Result> callback) {
-        writes.submit(PendingWrite.of(type, body, call.eventLoop(), callback).withCaller(caller()));
+        propose(writes, type, body, StateGrowth.NONE, callback);
+    }
+
+    public void propose(
+            WritePath writes, CommandType type, byte[] body, StateGrowth growth, Consumer<Result> callback) {
+        writes.submit(PendingWrite.of(type, body, call.eventLoop(), callback).withCaller(caller()), growth);
     }
 
     /** Replaces the action that runs if the call is canceled or fails. It runs at once if the call is closed. */
@@ -324,7 +332,7 @@ public final class UnaryCall implements RawCall.Listener {
     public void respond(ByteBuf framed) {
         if (!call.memory().admits(framed.readableBytes())) {
             framed.release();
-            finish(ResponsePool.EVICTED);
+            finish(ResourcePool.UNREAD_RESPONSES);
         } else if (authorizeResponse()) {
             logCall(framed, null);
             close();

@@ -7,12 +7,10 @@ package dev.nightjar.server.budget;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.nightjar.server.budget.ResourceBudget.Share;
 import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.ServerConfig;
-import java.util.Arrays;
+import dev.nightjar.wire.memory.Resource;
 import java.util.Map;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -20,23 +18,18 @@ import org.junit.jupiter.params.provider.ValueSource;
 class ResourceBudgetTest {
     @ParameterizedTest
     @ValueSource(longs = {40, 53, 184, 256, 952, 65_536})
-    void shares_and_their_overdrafts_fit_the_total(long mib) {
-        var budget = new ResourceBudget(mib << 20, 0, 0);
-        assertThat(Share.values()).allMatch(share -> budget.bytes(share) > 0);
-        assertThat(Arrays.stream(Share.values()).mapToLong(budget::bytes).sum()).isLessThanOrEqualTo(mib << 20);
-        assertThat(budget.newClientRequestBudget(2 << 20).limitBytes())
-                .isEqualTo(Stream.of(
-                                Share.CALLS,
-                                Share.UNAUTHENTICATED_CALLS,
-                                Share.REQUESTS,
-                                Share.UNAUTHENTICATED_REQUESTS)
-                        .mapToLong(budget::bytes)
-                        .sum());
+    void clients_get_most_of_the_heap_and_the_cluster_its_reserve(long mib) {
+        var budget = new ResourceBudget(mib << 20, mib << 20);
+        long clientBytes = budget.newClientPool(0).limit(Resource.HEAP);
+        long reservedBytes = budget.newPeerPool().limit(Resource.HEAP) + 2 * budget.backlogBytes();
+
+        assertThat(clientBytes).isGreaterThan(((mib - 20) / 4 * 3) << 20);
+        assertThat(clientBytes + reservedBytes).isLessThan((mib / 8 * 7) << 20);
     }
 
     @Test
     void flag_also_limits_the_memory_outside_the_heap() throws ConfigException {
-        assertThat(configured(64 << 20)).isEqualTo(new ResourceBudget(64 << 20, 32 << 20, 32 << 20));
+        assertThat(configured(64 << 20)).isEqualTo(new ResourceBudget(64 << 20, 64 << 20));
         assertThat(configured(0).heapBytes()).isEqualTo(Runtime.getRuntime().maxMemory());
     }
 

@@ -78,8 +78,7 @@ final class NodeStateMachineTest {
 
     private void open(MvccStore opened) {
         store = opened;
-        WatchableStore watches =
-                new WatchableStore(store.changes(), WatchLimits.DEFAULT, WatchObserver.NONE, Long.MAX_VALUE);
+        WatchableStore watches = new WatchableStore(store.changes(), WatchLimits.DEFAULT, WatchObserver.NONE);
         machine = new NodeStateMachine(
                 store,
                 new Applier(

@@ -25,6 +25,7 @@ import org.junit.jupiter.api.Timeout;
 
 @Timeout(300)
 final class NodeThreadsTest {
+    private static final int BACKLOG = 20_000;
 
     @Test
     void error_in_a_task_of_any_kind_of_pool_reaches_the_supervisor() {
@@ -65,12 +66,10 @@ final class NodeThreadsTest {
     }
 
     @Test
-    void read_queue_is_bounded_and_does_not_block_history_scans() throws Exception {
+    void backlog_of_reads_does_not_block_history_scans() throws Exception {
         try (NodeThreads threads = new NodeThreads()) {
             CountDownLatch release = new CountDownLatch(1);
-            int accepted = fill(threads.readers, release);
-            assertThat(accepted)
-                    .isEqualTo(NodeThreads.READER_THREADS + ReaderPool.MAX_COLD_TASKS + NodeThreads.MAX_QUEUED_READS);
+            assertThat(fill(threads.readers, release)).isEqualTo(BACKLOG);
             CompletableFuture<String> scanned = new CompletableFuture<>();
             threads.history.execute(
                     () -> scanned.complete(Thread.currentThread().getName()));
@@ -118,11 +117,10 @@ final class NodeThreadsTest {
     }
 
     @Test
-    void hash_queue_is_bounded_and_does_not_block_reads() throws Exception {
+    void backlog_of_hashes_does_not_block_reads() throws Exception {
         try (NodeThreads threads = new NodeThreads()) {
             CountDownLatch release = new CountDownLatch(1);
-            assertThat(fill(threads.hashes, release))
-                    .isBetween(NodeThreads.MAX_QUEUED_HASHES, NodeThreads.MAX_QUEUED_HASHES + 1);
+            assertThat(fill(threads.hashes, release)).isEqualTo(BACKLOG);
             CompletableFuture<String> read = new CompletableFuture<>();
             threads.readers.execute(() -> read.complete(Thread.currentThread().getName()));
             assertThat(read.get()).startsWith("nightjar-reader");
@@ -143,13 +141,14 @@ final class NodeThreadsTest {
     }
 
     private static int fill(ExecutorService readers, CountDownLatch release) {
-        for (int accepted = 0; ; accepted++) {
+        for (int accepted = 0; accepted < BACKLOG; accepted++) {
             try {
                 readers.execute(() -> await(release));
             } catch (RejectedExecutionException e) {
                 return accepted;
             }
         }
+        return BACKLOG;
     }
 
     private static void await(CountDownLatch latch) {

@@ -19,6 +19,7 @@ import dev.nightjar.server.node.datadir.Identity;
 import dev.nightjar.server.node.datadir.MemberDisk;
 import dev.nightjar.server.node.datadir.UnusableFilesException;
 import dev.nightjar.wire.EventLoops;
+import dev.nightjar.wire.memory.ResourcePool;
 import io.netty.channel.EventLoop;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -95,7 +96,8 @@ public final class ThreeNodeCluster implements AutoCloseable {
                         false,
                         TestNodes.DEFAULT_COMPACTION,
                         new NodeSettings.ReadReplicas(false, 0),
-                        ResourceBudget.of(0)),
+                        ResourceBudget.of(0),
+                        ResourcePool.unlimited()),
                 List.of(loop(member)),
                 network.connect(member),
                 disk,

@@ -28,7 +28,6 @@ import org.jspecify.annotations.Nullable;
 /** Members that run only the peer network, on ephemeral loopback ports, and their shared address book. */
 public final class TestPeers implements AddressBook, AutoCloseable {
     public static final long CLUSTER = 0xc1;
-    private static final int MAX_CONNECTIONS = 1000;
 
     public final EventLoops loops = EventLoops.create(1);
     public final Map<MemberId, List<ServerUrl>> urls = new ConcurrentHashMap<>();
@@ -82,7 +81,7 @@ public final class TestPeers implements AddressBook, AutoCloseable {
                 id,
                 this,
                 loops,
-                new PeerConnections.Limits(deadPeerTimeout, 64 << 20),
+                new PeerConnections.Limits(deadPeerTimeout, 64 << 20, 256 << 20),
                 Runnable::run,
                 tls,
                 observer);
@@ -90,7 +89,7 @@ public final class TestPeers implements AddressBook, AutoCloseable {
         if (port != null) {
             builder.tls(port);
         }
-        WireServer server = network.register(builder, MAX_CONNECTIONS)
+        WireServer server = network.register(builder)
                 .listen(
                         new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
                         port == null ? Encryption.NONE : Encryption.REQUIRED)

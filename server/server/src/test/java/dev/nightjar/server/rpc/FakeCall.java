@@ -9,24 +9,26 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Parser;
 import dev.nightjar.wire.RawCall;
-import dev.nightjar.wire.ResponsePool;
+import dev.nightjar.wire.memory.CallAccount;
+import dev.nightjar.wire.memory.ConnectionAccount;
+import dev.nightjar.wire.memory.Resource;
+import dev.nightjar.wire.memory.ResourcePool;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.DefaultEventLoop;
 import io.netty.channel.EventLoop;
-import io.netty.util.AttributeKey;
+import io.netty.channel.local.LocalAddress;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** A call that records what is sent. Like a real one, it drops messages after it has finished. */
-public class FakeCall implements RawCall, ResponsePool.Owner {
+public class FakeCall implements RawCall, CallAccount.Owner {
     public final List<byte[]> messages = new ArrayList<>();
     public final List<ByteBuf> buffers = new ArrayList<>();
 
@@ -41,8 +43,8 @@ public class FakeCall implements RawCall, ResponsePool.Owner {
 
     public boolean writable = true;
     public Runnable onMemoryAvailable = () -> {};
-    public ResponsePool pool = new ResponsePool(256 << 20);
-    private ResponsePool.@Nullable Account memory;
+    public ResourcePool pool = new ResourcePool(1L << 30, 1L << 30, 256 << 20, System::nanoTime);
+    private @Nullable CallAccount memory;
     private final @Nullable EventLoop loop;
 
     public FakeCall() {
@@ -96,14 +98,6 @@ public class FakeCall implements RawCall, ResponsePool.Owner {
     }
 
     @Override
-    public boolean isAuthenticated() {
-        return true;
-    }
-
-    @Override
-    public void markAuthenticated(String user) {}
-
-    @Override
     public EventLoop eventLoop() {
         return Objects.requireNonNull(loop, "this call has no event loop");
     }
@@ -111,11 +105,6 @@ public class FakeCall implements RawCall, ResponsePool.Owner {
     @Override
     public SocketAddress remoteAddress() {
         return InetSocketAddress.createUnresolved("client", 1);
-    }
-
-    @Override
-    public <T> T connectionAttribute(AttributeKey<T> key, Supplier<T> first) {
-        return first.get();
     }
 
     @Override
@@ -186,19 +175,28 @@ public class FakeCall implements RawCall, ResponsePool.Owner {
     }
 
     @Override
-    public boolean tryRetain(long bytes) {
-        return true;
-    }
-
-    @Override
     public void setAutoRead(boolean enabled) {}
 
     @Override
-    public ResponsePool.Account memory() {
+    public CallAccount memory() {
         if (memory == null) {
-            memory = pool.open(loop == null ? new DefaultEventLoop() : loop, remoteAddress(), this);
+            memory = open(pool, this);
         }
         return memory;
+    }
+
+    /** Opens an account of the client that in-process calls belong to. */
+    private CallAccount open(ResourcePool target, CallAccount.Owner owner) {
+        ConnectionAccount connection = target.open(new LocalAddress("test"));
+        connection.start(loop == null ? new DefaultEventLoop() : loop, () -> {});
+        connection.markAuthenticated("");
+        return connection.newCall(0, owner);
+    }
+
+    /** Like an in-process call. */
+    @Override
+    public Resource buffers() {
+        return Resource.HEAP;
     }
 
     @Override
@@ -208,15 +206,15 @@ public class FakeCall implements RawCall, ResponsePool.Owner {
 
     @Override
     public void evict() {
-        finish(ResponsePool.EVICTED, new Metadata());
+        finish(ResourcePool.UNREAD_RESPONSES, new Metadata());
     }
 
     /** Lets other calls of this client reserve all that they get in steps of a size, and returns the action that ends them. */
-    public Runnable exhaust(ResponsePool target, long stepBytes) {
-        List<ResponsePool.Account> others = new ArrayList<>();
+    public Runnable exhaust(ResourcePool target, long stepBytes) {
+        List<CallAccount> others = new ArrayList<>();
         do {
-            others.add(target.open(eventLoop(), remoteAddress(), new FakeCall()));
+            others.add(open(target, new FakeCall()));
         } while (others.getLast().tryReserve(stepBytes, stepBytes) > 0);
-        return () -> others.forEach(ResponsePool.Account::close);
+        return () -> others.forEach(CallAccount::close);
     }
 }

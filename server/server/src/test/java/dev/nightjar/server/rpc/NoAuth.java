@@ -9,6 +9,7 @@ import dev.nightjar.core.auth.Caller;
 import dev.nightjar.core.mvcc.Retention;
 import dev.nightjar.server.node.maintenance.RetentionLimiter;
 import dev.nightjar.server.node.maintenance.RetentionLimiter.Registration;
+import dev.nightjar.wire.memory.StreamReservation.Admission;
 import io.grpc.Status;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -36,6 +37,11 @@ public enum NoAuth implements Authorization {
     public Registration limitRetention(Supplier<Retention> retention, Runnable onEvicted) {
         return new RetentionLimiter(() -> true)
                 .register(Runnable::run, () -> new RetentionLimiter.Client("test", "", "test"), retention, onEvicted);
+    }
+
+    @Override
+    public Admission admitWatcher(long bytes) {
+        return Admission.GRANTED;
     }
 
     @Override

@@ -7,12 +7,14 @@ package dev.nightjar.wire.grpc;
 import dev.nightjar.common.Supervisor;
 import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.RawHandler;
-import dev.nightjar.wire.RequestBudget;
-import dev.nightjar.wire.ResponsePool;
 import dev.nightjar.wire.http2.ServerStream;
+import dev.nightjar.wire.memory.BufferReservation;
+import dev.nightjar.wire.memory.CallAccount;
+import dev.nightjar.wire.memory.RequestReservation;
+import dev.nightjar.wire.memory.Resource;
+import dev.nightjar.wire.memory.ResourcePool;
 import dev.nightjar.wire.transport.AbstractCall;
 import dev.nightjar.wire.transport.PortConfig;
-import dev.nightjar.wire.transport.ResponseLimiter;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
@@ -32,10 +34,11 @@ import org.slf4j.LoggerFactory;
  * <p>The call is open until the handler finishes it, the transport fails it, or the stream is closed; the client's
  * half-close does not end it. Afterwards, input and further output are discarded, but queued output is still sent.
  *
- * <p>Delivery of request messages stops while the handler has paused it, while the call waits for the {@link
- * ResponseLimiter}, and while a message waits to be inflated. Undelivered bytes are withheld from the receive window.
+ * <p>Delivery of request messages stops while the handler has paused it, while the call waits for the
+ * memory of the next one, and while a message waits to be inflated. Undelivered bytes are withheld from the receive window.
  */
-final class GrpcCall extends AbstractCall implements RawCall, ServerStream.Listener, MessageDeframer.Listener {
+final class GrpcCall extends AbstractCall
+        implements RawCall, ServerStream.Listener, MessageDeframer.Listener, RequestReservation.Receiver {
     static final long NO_TIMEOUT = Long.MAX_VALUE;
 
     /** The queue limit while a message is sent in parts: enough to saturate a network, yet small per call. */
@@ -63,16 +66,20 @@ final class GrpcCall extends AbstractCall implements RawCall, ServerStream.Liste
     private final MessageDeframer deframer;
 
     /** Input that has not been delivered yet. */
-    private final RequestBudget.Reservation buffered;
+    private final BufferReservation buffered;
 
-    /** The most recently delivered message, which the handler may retain until it finishes the call. */
-    private final RequestBudget.Reservation delivered;
+    /** The message that is being received, or else the last one, which the handler may retain until it finishes. */
+    private final RequestReservation request;
 
     private RawCall.Listener listener = RawCall.Listener.NOOP;
     private @Nullable Future<?> deadlineTimer;
     private boolean headersSent;
     private boolean autoRead = true;
-    private boolean awaitingCapacity;
+    private boolean awaitingMemory;
+
+    /** Whether {@link #request} is for the message that is being received. */
+    private boolean reserved;
+
     private boolean halfClosed;
     private boolean halfCloseDelivered;
 
@@ -91,9 +98,8 @@ final class GrpcCall extends AbstractCall implements RawCall, ServerStream.Liste
         config = connection().config();
         alloc = connection().channel().alloc();
         deframer = new MessageDeframer(alloc, this);
-        Runnable evict = () -> fail(RequestBudget.TOO_MANY_BYTES);
-        buffered = reserve(evict);
-        delivered = reserve(evict);
+        buffered = connection().account().newBuffer(Resource.OFF_HEAP, this::onRequestEvicted);
+        request = stream.memory().request();
     }
 
     // ---- Lifecycle
@@ -103,16 +109,6 @@ final class GrpcCall extends AbstractCall implements RawCall, ServerStream.Liste
         config.observer().callStarted(fullMethod);
         if (timeoutNanos != NO_TIMEOUT) {
             deadlineTimer = connection().schedule(() -> fail(DEADLINE_EXCEEDED), timeoutNanos);
-        }
-        if (stream.limiter().isFull()) {
-            awaitingCapacity = true;
-            reserveResponse(0, () -> {
-                awaitingCapacity = false;
-                resumeDelivery();
-            });
-            if (!isOpen()) {
-                return;
-            }
         }
         try {
             listener = handler.start(this, headers);
@@ -134,7 +130,7 @@ final class GrpcCall extends AbstractCall implements RawCall, ServerStream.Liste
     @Override
     public void finish(Status status, Metadata trailers) {
         assert eventLoop().inEventLoop();
-        delivered.release(); // may still be charged if the call was cancelled
+        request.release(); // may still be charged if the call was cancelled
         if (isOpen()) {
             close(status);
             writeTrailers(status, trailers);
@@ -157,8 +153,8 @@ final class GrpcCall extends AbstractCall implements RawCall, ServerStream.Liste
 
     @Override
     public Http2Headers onEvicted() {
-        abandon(ResponsePool.EVICTED);
-        return trailers(ResponsePool.EVICTED, new Metadata());
+        abandon(ResourcePool.UNREAD_RESPONSES);
+        return trailers(ResourcePool.UNREAD_RESPONSES, new Metadata());
     }
 
     /** Like {@link #fail}, but writes nothing. */
@@ -178,7 +174,7 @@ final class GrpcCall extends AbstractCall implements RawCall, ServerStream.Liste
         deframer.close();
         releaseDeferred();
         buffered.release();
-        delivered.releaseWhenProcessed();
+        request.releaseWhenProcessed();
         config.observer().callEnded(fullMethod, status.getCode(), System.nanoTime() - startNanos);
     }
 
@@ -209,6 +205,9 @@ final class GrpcCall extends AbstractCall implements RawCall, ServerStream.Liste
         halfClosed |= endOfStream;
         if (isOpen()) {
             deframer.deframe(data);
+            if (reserved && isOpen()) {
+                request.onReceived(bytes);
+            }
             afterDeframe();
         }
         return takeProcessedBytes(bytes);
@@ -236,18 +235,8 @@ final class GrpcCall extends AbstractCall implements RawCall, ServerStream.Liste
         stream.expandWindow(bytes);
     }
 
-    @Override
-    public boolean tryRetain(long bytes) {
-        return isOpen() && delivered.tryRetain(bytes);
-    }
-
-    @Override
-    public void markWaiting() {
-        delivered.markWaiting();
-    }
-
     private boolean isPaused() {
-        return !autoRead || awaitingCapacity || deferred != null;
+        return !autoRead || awaitingMemory || deferred != null;
     }
 
     private void resumeDelivery() {
@@ -263,9 +252,15 @@ final class GrpcCall extends AbstractCall implements RawCall, ServerStream.Liste
         if (!isOpen()) {
             return;
         }
-        if (!buffered.tryResize((long) deframer.capacity() + (deferred == null ? 0 : deferred.capacity()))) {
-            fail(RequestBudget.TOO_MANY_BYTES);
-        } else if (halfClosed && !halfCloseDelivered && !deframer.isDelivering() && deferred == null) {
+        long bytes = (long) deframer.capacity() + (deferred == null ? 0 : deferred.capacity());
+        if (reserved) {
+            request.onReceived(0);
+        }
+        if (!buffered.tryResize(request.uncoveredBytes(bytes))) {
+            fail(ResourcePool.TOO_MANY_BYTES);
+            return;
+        }
+        if (halfClosed && !halfCloseDelivered && !deframer.isDelivering() && deferred == null) {
             if (deframer.pendingBytes() == 0) {
                 halfCloseDelivered = true;
                 notifyListener(RawCall.Listener::onHalfClose);
@@ -297,12 +292,48 @@ final class GrpcCall extends AbstractCall implements RawCall, ServerStream.Liste
         } else if (length > maxBytes) {
             fail(Status.RESOURCE_EXHAUSTED.withDescription(
                     "grpc: received message larger than max (" + length + " vs. " + maxBytes + ")"));
+        } else if (!reserved && tryReserve(flag == 0 ? length : Math.min(maxBytes, MAX_INLINE_EXPANSION * length))) {
+            reserved = true;
+            if (length > RequestReservation.INLINE_BYTES) {
+                stream.expandWindow(MessageDeframer.PREFIX_BYTES + (int) length);
+            }
         }
         return isOpen();
     }
 
+    private boolean tryReserve(long messageBytes) {
+        setAwaitingMemory(!request.tryReserve(RequestReservation.arrayBytes(messageBytes), this));
+        stream.setWaitingForMemory(awaitingMemory);
+        return !awaitingMemory;
+    }
+
+    private void setAwaitingMemory(boolean waiting) {
+        if (awaitingMemory != waiting) {
+            awaitingMemory = waiting;
+            buffered.setWaitingForServer(waiting);
+        }
+    }
+
+    @Override
+    public void onRequestMemory() {
+        if (!isOpen()) {
+            return;
+        }
+        setAwaitingMemory(false);
+        if (deferred != null) {
+            stream.requestTimeSlice();
+        }
+        resumeDelivery();
+    }
+
+    @Override
+    public void onRequestEvicted() {
+        fail(ResourcePool.TOO_MANY_BYTES);
+    }
+
     @Override
     public void onMessage(int flag, ByteBuf message) {
+        reserved = false;
         if (flag == 0) {
             deliver(message);
         } else {
@@ -340,7 +371,7 @@ final class GrpcCall extends AbstractCall implements RawCall, ServerStream.Liste
      */
     @Override
     public void onTimeSlice() {
-        if (!autoRead) {
+        if (!autoRead || !tryReserve(config.limits().maxMessageBytes())) {
             return;
         }
         inflate(Objects.requireNonNull(deferred), Long.MAX_VALUE);
@@ -359,11 +390,11 @@ final class GrpcCall extends AbstractCall implements RawCall, ServerStream.Liste
 
     private void deliver(ByteBuf message) {
         buffered.release(); // afterDeframe charges the remainder again
-        if (delivered.tryRetain(message.readableBytes())) {
+        if (request.tryDeliver(message.readableBytes())) {
             config.observer().messageReceived(fullMethod, message.readableBytes());
             notifyListener(target -> target.onMessage(message));
         } else {
-            fail(RequestBudget.TOO_MANY_BYTES);
+            fail(ResourcePool.TOO_MANY_BYTES);
         }
     }
 
@@ -445,9 +476,7 @@ final class GrpcCall extends AbstractCall implements RawCall, ServerStream.Liste
 
     @Override
     public void reserveResponse(long expectedBytes, Runnable task) {
-        if (isOpen() && !stream.acquire(expectedBytes, task)) {
-            fail(ResponseLimiter.CONNECTION_FULL);
-        }
+        stream.acquire(expectedBytes, task);
     }
 
     @Override
@@ -461,7 +490,7 @@ final class GrpcCall extends AbstractCall implements RawCall, ServerStream.Liste
     }
 
     @Override
-    public ResponsePool.Account memory() {
+    public CallAccount memory() {
         return stream.memory();
     }
 }

@@ -30,7 +30,7 @@ public final class MessageDeframer {
         /** Called with a complete message without its prefix. Retain the buffer to use it later. */
         void onMessage(int flag, ByteBuf body);
 
-        /** Validates a prefix as soon as it is complete. Returning false closes the deframer. */
+        /** Validates a prefix as soon as it is complete. Returning false closes the deframer. May be called again. */
         boolean checkPrefix(int flag, long bodyBytes);
     }
 
@@ -129,7 +129,7 @@ public final class MessageDeframer {
             closed = true;
             return false;
         }
-        if (readable - PREFIX_BYTES < length) {
+        if (readable - PREFIX_BYTES < length || !canDeliver()) {
             return false;
         }
         input.skipBytes(PREFIX_BYTES);
@@ -173,7 +173,7 @@ public final class MessageDeframer {
             return;
         }
         if (pending == null) {
-            pending = alloc.directBuffer(initialCapacity(data));
+            pending = alloc.directBuffer(canDeliver() ? initialCapacity(data) : data.readableBytes());
         } else if (pending.refCnt() == 1) { // otherwise the listener has retained a slice
             pending.discardSomeReadBytes();
         }

@@ -128,6 +128,7 @@ public final class ServerCallAdapter<Q, R> extends ServerCall<Q, R> implements R
             abort(e.getStatus());
             return;
         }
+        var _ = call.memory().request().tryRetain(0); // shrinking cannot fail
         requested--;
         if (requested == 0) {
             call.setAutoRead(false);

@@ -5,7 +5,7 @@
 package dev.nightjar.wire.http1;
 
 import dev.nightjar.wire.HttpCall;
-import dev.nightjar.wire.ResponsePool;
+import dev.nightjar.wire.memory.CallAccount;
 import dev.nightjar.wire.transport.AbstractCall;
 import dev.nightjar.wire.transport.Connection;
 import io.netty.channel.ChannelFuture;
@@ -16,18 +16,18 @@ import java.util.function.Function;
  * Base class of the streaming HTTP/1.1 and WebSocket calls, which use their connection exclusively. Tracks queued
  * bytes and writability. Not thread-safe; confined to the event loop.
  */
-abstract class AbstractHttp1Call extends AbstractCall implements HttpCall, ResponsePool.Owner {
+abstract class AbstractHttp1Call extends AbstractCall implements HttpCall, CallAccount.Owner {
     final Listener listener;
     private final Http1Reader reader;
-    private final ResponsePool.Account memory;
+    private final CallAccount memory;
     private boolean blocked;
     private boolean recheckScheduled;
     private boolean closed;
 
-    AbstractHttp1Call(Connection connection, Http1Reader reader, Function<HttpCall, Listener> handler) {
+    AbstractHttp1Call(Connection connection, Http1Reader reader, long callBytes, Function<HttpCall, Listener> handler) {
         super(connection);
         this.reader = reader;
-        memory = connection.openResponseAccount(this);
+        memory = connection.account().newCall(callBytes, this);
         listener = handler.apply(this);
     }
 
@@ -95,7 +95,7 @@ abstract class AbstractHttp1Call extends AbstractCall implements HttpCall, Respo
     }
 
     @Override
-    public final ResponsePool.Account memory() {
+    public final CallAccount memory() {
         return memory;
     }
 

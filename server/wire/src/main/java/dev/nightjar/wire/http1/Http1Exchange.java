@@ -5,7 +5,9 @@
 package dev.nightjar.wire.http1;
 
 import dev.nightjar.wire.HttpCall;
-import dev.nightjar.wire.RequestBudget;
+import dev.nightjar.wire.memory.BufferReservation;
+import dev.nightjar.wire.memory.Resource;
+import dev.nightjar.wire.memory.ResourcePool;
 import dev.nightjar.wire.transport.AbstractHttpExchange;
 import dev.nightjar.wire.transport.Connection;
 import io.grpc.Status;
@@ -195,7 +197,7 @@ final class Http1Exchange extends AbstractHttpExchange {
         if (isWebSocketUpgrade()) {
             onUpgrade.run();
             WebSocketCall.handshake(connection, request, responseHeaders);
-            call = new WebSocketCall(connection, reader, handler);
+            call = new WebSocketCall(connection, reader, Http1ServerHandler.callBytes(request), handler);
         } else {
             call = new Call(handler);
         }
@@ -216,9 +218,9 @@ final class Http1Exchange extends AbstractHttpExchange {
 
     @Override
     protected void writeResponse(int status, String contentType, byte[] body, Map<String, String> headers) {
-        RequestBudget.Reservation unsentBody = connection.account().reserve(channel::close);
-        if (!unsentBody.tryRetainResponse(body.length)) {
-            Http1ServerHandler.rejectOverBudget(channel, RequestBudget.TOO_MANY_BYTES);
+        BufferReservation unsentBody = connection.account().newBuffer(Resource.HEAP, channel::close);
+        if (!unsentBody.tryResize(body.length)) {
+            Http1ServerHandler.rejectOverBudget(channel, ResourcePool.TOO_MANY_BYTES);
             return;
         }
         var response = new DefaultFullHttpResponse(
@@ -268,7 +270,7 @@ final class Http1Exchange extends AbstractHttpExchange {
         private long chunkRemainingBytes;
 
         Call(Function<HttpCall, Listener> handler) {
-            super(connection, reader, handler);
+            super(connection, reader, Http1ServerHandler.callBytes(request), handler);
         }
 
         void onContent(ByteBuf content, boolean last) {

@@ -4,7 +4,9 @@
  */
 package dev.nightjar.wire.http1;
 
-import dev.nightjar.wire.RequestBudget;
+import dev.nightjar.wire.memory.BufferReservation;
+import dev.nightjar.wire.memory.ConnectionAccount;
+import dev.nightjar.wire.memory.Resource;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufHolder;
 import io.netty.channel.ChannelDuplexHandler;
@@ -21,7 +23,7 @@ import io.netty.handler.flow.FlowControlHandler;
 import io.netty.util.ReferenceCountUtil;
 
 /**
- * Charges the {@link RequestBudget} for the input buffered in the pipeline of an HTTP/1.1 or WebSocket connection. Not
+ * Charges the connection's account for the input buffered in the pipeline of an HTTP/1.1 or WebSocket connection. Not
  * thread-safe; confined to the event loop.
  *
  * <p>Netty's decoders do not expose how much they buffer. This handler precedes them and counts the inbound bytes;
@@ -29,7 +31,7 @@ import io.netty.util.ReferenceCountUtil;
  */
 final class Http1InputMeter extends ChannelDuplexHandler {
     /** Incomplete headers are buffered in parsed form, and a header takes as few as three bytes on the wire. */
-    private static final int HTTP_EXPANSION = RequestBudget.HEADER_BYTES / 3;
+    private static final int HTTP_EXPANSION = ConnectionAccount.HEADER_BYTES / 3;
 
     /** The buffer of an incomplete frame grows by doubling. */
     private static final int WEBSOCKET_EXPANSION = 2;
@@ -45,8 +47,9 @@ final class Http1InputMeter extends ChannelDuplexHandler {
 
     private static final int CRLF = 2;
 
-    private final RequestBudget.Reservation reservation;
+    private final ConnectionAccount account;
     private final Runnable reject;
+    private BufferReservation reservation;
     private long undecodedBytes;
     private long queuedBytes;
     private int expansion = HTTP_EXPANSION;
@@ -54,16 +57,17 @@ final class Http1InputMeter extends ChannelDuplexHandler {
     private boolean decodedInRead;
     private boolean stopped;
 
-    /** @param reject closes the connection when the budget is exhausted */
-    Http1InputMeter(RequestBudget.Account account, Runnable reject) {
+    /** @param reject closes the connection when there is no memory */
+    Http1InputMeter(ConnectionAccount account, Runnable reject) {
         this.reject = reject;
-        reservation = account.reserve(this::reject);
+        this.account = account;
+        reservation = account.newInputBuffer(Resource.HEAP, this::reject);
     }
 
     /** Returns the estimated memory of a request's line and headers. */
     static long headBytes(HttpRequest request) {
         return encodedHeadBytes(request)
-                + (long) RequestBudget.HEADER_BYTES * request.headers().size();
+                + (long) ConnectionAccount.HEADER_BYTES * request.headers().size();
     }
 
     /**
@@ -106,6 +110,8 @@ final class Http1InputMeter extends ChannelDuplexHandler {
     /** Called when the connection is upgraded to WebSocket. */
     void onUpgrade() {
         expansion = WEBSOCKET_EXPANSION;
+        reservation.release();
+        reservation = account.newInputBuffer(Resource.OFF_HEAP, this::reject);
     }
 
     @Override
@@ -142,7 +148,7 @@ final class Http1InputMeter extends ChannelDuplexHandler {
                     case HttpRequest request -> headBytes(request);
                     case LastHttpContent last ->
                         last.content().readableBytes()
-                                + (long) RequestBudget.HEADER_BYTES
+                                + (long) ConnectionAccount.HEADER_BYTES
                                         * last.trailingHeaders().size();
                     case ByteBufHolder holder -> holder.content().readableBytes();
                     default -> 0;

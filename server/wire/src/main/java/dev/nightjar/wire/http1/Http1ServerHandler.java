@@ -6,9 +6,11 @@ package dev.nightjar.wire.http1;
 
 import dev.nightjar.common.Supervisor;
 import dev.nightjar.wire.HttpCall;
-import dev.nightjar.wire.RequestBudget;
+import dev.nightjar.wire.memory.ConnectionAccount;
+import dev.nightjar.wire.memory.ResourcePool;
 import dev.nightjar.wire.transport.AbstractHttpExchange;
 import dev.nightjar.wire.transport.Connection;
+import dev.nightjar.wire.transport.TlsRecordDecoder;
 import io.grpc.Status;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
@@ -66,6 +68,9 @@ public final class Http1ServerHandler extends SimpleChannelInboundHandler<Object
     /** More than one read can contain; nothing further is read while requests are queued. */
     private static final int MAX_PIPELINED_REQUESTS = 8 * 1024;
 
+    /** The connection's own charge covers the decoder's buffer for a call of this size. */
+    private static final int USUAL_CALL_BYTES = 6 << 10;
+
     /** The characters of a host and port (RFC 3986, section 3.2). */
     private static final Pattern HOST = Pattern.compile("[\\w.~%!$&'()*+,;=:\\[\\]-]*");
 
@@ -73,7 +78,7 @@ public final class Http1ServerHandler extends SimpleChannelInboundHandler<Object
     private final Channel channel;
     private final Http1InputMeter meter;
     private final Http1Reader reader;
-    private final @Nullable CloseNotifyHandler closeNotify;
+    private final @Nullable TlsRecordDecoder tlsRecords;
     private @Nullable Http1Exchange current;
 
     /** Whether the client has half-closed or closed the connection; its last messages may still be queued. */
@@ -89,16 +94,16 @@ public final class Http1ServerHandler extends SimpleChannelInboundHandler<Object
      * The size of the largest call so far. It stays charged, because the decoder keeps the buffer that it has grown for
      * the longest header.
      */
-    private long largestCallBytes;
+    private long largestCallBytes = USUAL_CALL_BYTES;
 
     private long currentCallBytes;
 
     private Http1ServerHandler(Connection connection) {
         this.connection = connection;
         channel = connection.channel();
-        meter = new Http1InputMeter(connection.account(), () -> evict(RequestBudget.TOO_MANY_BYTES));
+        meter = new Http1InputMeter(connection.account(), () -> evict(ResourcePool.TOO_MANY_BYTES));
         reader = new Http1Reader(connection);
-        closeNotify = channel.pipeline().get(CloseNotifyHandler.class);
+        tlsRecords = channel.pipeline().get(TlsRecordDecoder.class);
     }
 
     /** Adds the HTTP/1.1 codec and this handler to the end of a connection's pipeline. */
@@ -121,8 +126,8 @@ public final class Http1ServerHandler extends SimpleChannelInboundHandler<Object
     @Override
     public void handlerAdded(ChannelHandlerContext ctx) {
         channel.config().setAutoRead(false).setOption(ChannelOption.ALLOW_HALF_CLOSURE, true);
-        if (closeNotify != null) {
-            closeNotify.delayWhile(this::isResponsePending);
+        if (tlsRecords != null) {
+            tlsRecords.delayCloseWhile(this::isResponsePending);
         }
         reader.readWithTimeout();
     }
@@ -160,8 +165,8 @@ public final class Http1ServerHandler extends SimpleChannelInboundHandler<Object
         if (inputShutdown && current != null) {
             current.cancelIfOpenEnded();
         }
-        if (closeNotify != null) {
-            closeNotify.recheck();
+        if (tlsRecords != null) {
+            tlsRecords.recheck();
         }
     }
 
@@ -176,7 +181,7 @@ public final class Http1ServerHandler extends SimpleChannelInboundHandler<Object
     private void onRequest(HttpRequest request) {
         long callBytes = callBytes(request);
         if (!connection.account().tryOpenCall(callBytes + Math.max(0, callBytes - largestCallBytes))) {
-            evict(RequestBudget.TOO_MANY_CALLS);
+            evict(ResourcePool.TOO_MANY_CALLS);
             return;
         }
         largestCallBytes = Math.max(largestCallBytes, callBytes);
@@ -188,8 +193,8 @@ public final class Http1ServerHandler extends SimpleChannelInboundHandler<Object
         }
     }
 
-    private static long callBytes(HttpRequest request) {
-        return RequestBudget.CALL_BYTES + Http1InputMeter.headBytes(request);
+    static long callBytes(HttpRequest request) {
+        return ConnectionAccount.CALL_BYTES + Http1InputMeter.headBytes(request);
     }
 
     private void start(HttpRequest request) {
@@ -253,7 +258,7 @@ public final class Http1ServerHandler extends SimpleChannelInboundHandler<Object
             return;
         }
         current = null;
-        connection.account().closeCall(currentCallBytes);
+        connection.account().addCall(-currentCallBytes);
         HttpRequest next = pipelined;
         if (!exchange.isKeepAlive()) {
             channel.close();
@@ -293,7 +298,7 @@ public final class Http1ServerHandler extends SimpleChannelInboundHandler<Object
         respondAndClose(channel, status, AbstractHttpExchange.PLAIN_TEXT, AbstractHttpExchange.errorBody(status));
     }
 
-    /** Responds with a {@link RequestBudget} error in the format of the JSON gateway, and closes. */
+    /** Responds with a {@link ResourcePool} error in the format of the JSON gateway, and closes. */
     static void rejectOverBudget(Channel channel, Status status) {
         String json = "{\"code\":" + status.getCode().value() + ",\"message\":\"" + status.getDescription() + "\"}";
         respondAndClose(
@@ -326,12 +331,12 @@ public final class Http1ServerHandler extends SimpleChannelInboundHandler<Object
     public void userEventTriggered(ChannelHandlerContext ctx, Object event) throws Exception {
         if (event == Connection.Event.EVICT) {
             if (current != null) {
-                current.onInputFailed(RequestBudget.TOO_MANY_CALLS);
+                current.onInputFailed(ResourcePool.TOO_MANY_CALLS);
             }
         } else if (event instanceof ChannelInputShutdownEvent) {
             inputShutdown = true;
             checkHalfClose();
-        } else if (closeNotify != null && event instanceof SslCloseCompletionEvent) {
+        } else if (tlsRecords != null && event instanceof SslCloseCompletionEvent) {
             channel.close(); // the TLS engine accepts no more output
         } else if (event != Connection.Event.DRAIN) {
             super.userEventTriggered(ctx, event);

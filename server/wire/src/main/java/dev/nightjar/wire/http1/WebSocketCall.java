@@ -42,8 +42,8 @@ final class WebSocketCall extends AbstractHttp1Call {
     /** Whether the last frame left a message incomplete. */
     private boolean inMessage;
 
-    WebSocketCall(Connection connection, Http1Reader reader, Function<HttpCall, Listener> handler) {
-        super(connection, reader, handler);
+    WebSocketCall(Connection connection, Http1Reader reader, long callBytes, Function<HttpCall, Listener> handler) {
+        super(connection, reader, callBytes, handler);
     }
 
     static boolean isUpgrade(HttpRequest request) {

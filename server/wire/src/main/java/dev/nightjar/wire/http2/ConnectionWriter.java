@@ -4,7 +4,7 @@
  */
 package dev.nightjar.wire.http2;
 
-import dev.nightjar.wire.ResponsePool;
+import dev.nightjar.wire.memory.ResourcePool;
 import dev.nightjar.wire.transport.Connection;
 import dev.nightjar.wire.transport.ResponseLimiter;
 import io.netty.buffer.ByteBuf;
@@ -14,10 +14,12 @@ import io.netty.channel.ChannelFutureListener;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelPromise;
 import io.netty.channel.DefaultChannelPromise;
+import io.netty.handler.codec.http2.Http2CodecUtil;
 import io.netty.handler.codec.http2.Http2ConnectionHandler;
 import io.netty.handler.codec.http2.Http2Error;
 import io.netty.handler.codec.http2.Http2Exception;
 import io.netty.handler.codec.http2.Http2Headers;
+import io.netty.handler.codec.http2.Http2Settings;
 import io.netty.handler.codec.http2.Http2Stream;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
@@ -41,6 +43,15 @@ final class ConnectionWriter {
     /** A client counts as reading for this long after it has accepted data. */
     private static final long ACTIVE_NANOS = TimeUnit.SECONDS.toNanos(5);
 
+    /** Their windows add up to that of the connection. */
+    private static final int MAX_WAITING_STREAMS = 16;
+
+    /** Netty keeps each SETTINGS frame until it is acknowledged. */
+    private static final int MAX_UNACKNOWLEDGED_SETTINGS = 4;
+
+    /** Enough for the length of a message, or for dozens of lease renewals. */
+    private static final int SMALL_WINDOW_BYTES = 1024;
+
     private final Connection connection;
     private final Http2ConnectionHandler codec;
     private final Supplier<ChannelHandlerContext> context;
@@ -55,6 +66,9 @@ final class ConnectionWriter {
     private boolean flushScheduled;
     private boolean nextRoundScheduled;
     private int unflushedBytes;
+    private int waitingStreams;
+    private int unacknowledgedSettings = 1;
+    private boolean smallWindows;
     private long lastDataNanos = System.nanoTime() - ACTIVE_NANOS;
 
     /** @param context supplies the context of {@code codec} once that is in a pipeline */
@@ -128,7 +142,7 @@ final class ConnectionWriter {
                 || !connection.channel().isWritable()
                 || System.nanoTime() - lastDataNanos > ACTIVE_NANOS) {
             ByteBuf reason = Unpooled.copiedBuffer(
-                    String.valueOf(ResponsePool.EVICTED.getDescription()), StandardCharsets.US_ASCII);
+                    String.valueOf(ResourcePool.UNREAD_RESPONSES.getDescription()), StandardCharsets.US_ASCII);
             int lastStreamId = codec.connection().remote().lastStreamCreated();
             codec.goAway(ctx(), lastStreamId, Http2Error.NO_ERROR.code(), reason, ctx().newPromise());
             ctx().flush();
@@ -180,11 +194,43 @@ final class ConnectionWriter {
         var controller = codec.decoder().flowController();
         try {
             for (Http2Stream target : List.of(codec.connection().connectionStream(), stream)) {
-                controller.incrementWindowSize(target, Math.max(0, bytes - controller.initialWindowSize(target)));
+                if (bytes > controller.initialWindowSize(target)) {
+                    controller.incrementWindowSize(target, bytes - controller.initialWindowSize(target));
+                    scheduleFlush();
+                }
             }
-            scheduleFlush();
         } catch (Http2Exception e) {
             codec.onError(ctx(), true, e);
+        }
+    }
+
+    /**
+     * Counts the streams that wait for memory. While there are many, new streams get a small window, so that their requests
+     * stay with the client. Withholding the connection's window instead would hold up lease renewals.
+     */
+    void addWaitingStreams(int delta) {
+        waitingStreams += delta;
+        boolean small = waitingStreams >= MAX_WAITING_STREAMS || (smallWindows && waitingStreams > 0);
+        if (small != smallWindows
+                && unacknowledgedSettings < MAX_UNACKNOWLEDGED_SETTINGS
+                && connection.channel().isActive()) {
+            smallWindows = small;
+            unacknowledgedSettings++;
+            int bytes = small ? SMALL_WINDOW_BYTES : Http2CodecUtil.DEFAULT_WINDOW_SIZE;
+            codec.encoder().writeSettings(ctx(), new Http2Settings().initialWindowSize(bytes), ctx().newPromise());
+            scheduleFlush();
+        }
+    }
+
+    /** A smaller initial window can leave a stream with none, and Netty sends the update only when it is next asked. */
+    void onSettingsAcknowledged() throws Http2Exception {
+        if (unacknowledgedSettings > 0) {
+            unacknowledgedSettings--;
+            codec.connection().forEachActiveStream(stream -> {
+                codec.decoder().flowController().incrementWindowSize(stream, 0);
+                return true;
+            });
+            addWaitingStreams(0);
         }
     }
 

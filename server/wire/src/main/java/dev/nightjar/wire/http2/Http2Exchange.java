@@ -6,8 +6,10 @@ package dev.nightjar.wire.http2;
 
 import dev.nightjar.wire.HttpCall;
 import dev.nightjar.wire.HttpHandler;
-import dev.nightjar.wire.RequestBudget;
-import dev.nightjar.wire.ResponsePool;
+import dev.nightjar.wire.memory.BufferReservation;
+import dev.nightjar.wire.memory.CallAccount;
+import dev.nightjar.wire.memory.Resource;
+import dev.nightjar.wire.memory.ResourcePool;
 import dev.nightjar.wire.transport.AbstractCall;
 import dev.nightjar.wire.transport.AbstractHttpExchange;
 import io.netty.buffer.ByteBuf;
@@ -35,7 +37,7 @@ public final class Http2Exchange extends AbstractHttpExchange implements ServerS
     private final Map<String, String> responseHeaders = new LinkedHashMap<>();
 
     /** The body passed to {@link #respond}, until the stream is closed. */
-    private final RequestBudget.Reservation unsentBody;
+    private final BufferReservation unsentBody;
 
     private @Nullable Call call;
 
@@ -43,16 +45,14 @@ public final class Http2Exchange extends AbstractHttpExchange implements ServerS
         super(stream.connection());
         this.stream = stream;
         this.requestHeaders = requestHeaders;
-        unsentBody = connection.account().reserve(() -> stream.reset(Http2Error.ENHANCE_YOUR_CALM));
+        unsentBody = connection.account().newBuffer(Resource.HEAP, () -> stream.reset(Http2Error.ENHANCE_YOUR_CALM));
     }
 
     /** Serves a new stream with the port's {@link HttpHandler}. */
     public static void serve(ServerStream stream, Http2Headers headers) {
         var exchange = new Http2Exchange(stream, headers);
         stream.setListener(exchange);
-        if (stream.limiter().isFull()) {
-            exchange.fail(HttpResponseStatus.SERVICE_UNAVAILABLE);
-        } else if (!exchange.tryParseTarget(headers.path().toString())) {
+        if (!exchange.tryParseTarget(headers.path().toString())) {
             exchange.fail(HttpResponseStatus.BAD_REQUEST);
         } else {
             exchange.invokeHandler();
@@ -109,7 +109,7 @@ public final class Http2Exchange extends AbstractHttpExchange implements ServerS
         if (!stream.isOpen()) {
             return;
         }
-        if (!unsentBody.tryRetainResponse(body.length)) {
+        if (!unsentBody.tryResize(body.length)) {
             stream.writeHeaders(budgetExhausted(), true);
             return;
         }
@@ -138,13 +138,13 @@ public final class Http2Exchange extends AbstractHttpExchange implements ServerS
         return new DefaultHttp2Headers()
                 .status(HttpResponseStatus.TOO_MANY_REQUESTS.codeAsText())
                 .set(HttpHeaderNames.CONTENT_TYPE, "application/grpc")
-                .setInt("grpc-status", RequestBudget.TOO_MANY_BYTES.getCode().value())
-                .set("grpc-message", RequestBudget.TOO_MANY_BYTES.getDescription());
+                .setInt("grpc-status", ResourcePool.TOO_MANY_BYTES.getCode().value())
+                .set("grpc-message", ResourcePool.TOO_MANY_BYTES.getDescription());
     }
 
     /** The streaming form of the exchange. Request content is withheld from the receive window until it is read. */
     private final class Call extends AbstractCall implements HttpCall, ServerStream.Listener {
-        private final RequestBudget.Reservation reservation;
+        private final BufferReservation reservation;
         private final HttpCall.Listener listener;
         private @Nullable ByteBuf content;
         private boolean readRequested;
@@ -154,7 +154,7 @@ public final class Http2Exchange extends AbstractHttpExchange implements ServerS
 
         Call(Function<HttpCall, HttpCall.Listener> handler) {
             super(stream.connection());
-            reservation = reserve(this::evict);
+            reservation = connection().account().newBuffer(Resource.OFF_HEAP, this::evict);
             listener = handler.apply(this);
         }
 
@@ -180,6 +180,12 @@ public final class Http2Exchange extends AbstractHttpExchange implements ServerS
         public void onHalfClose() {
             halfClosed = true;
             scheduleDelivery();
+        }
+
+        @Override
+        public void setWaitingForMemory(boolean waiting) {
+            reservation.setWaitingForServer(waiting);
+            stream.setWaitingForMemory(waiting);
         }
 
         @Override
@@ -228,7 +234,7 @@ public final class Http2Exchange extends AbstractHttpExchange implements ServerS
 
         /** Frees the buffered content. Resets the stream unless the listener ends the response itself. */
         private void evict() {
-            listener.onInputFailed(RequestBudget.TOO_MANY_BYTES);
+            listener.onInputFailed(ResourcePool.TOO_MANY_BYTES);
             if (stream.isOpen()) {
                 abort();
                 listener.onClosed();
@@ -293,14 +299,11 @@ public final class Http2Exchange extends AbstractHttpExchange implements ServerS
 
         @Override
         public void reserveResponse(long expectedBytes, Runnable task) {
-            if (stream.isOpen() && !stream.acquire(expectedBytes, task)) {
-                abort();
-                listener.onClosed();
-            }
+            stream.acquire(expectedBytes, task);
         }
 
         @Override
-        public ResponsePool.Account memory() {
+        public CallAccount memory() {
             return stream.memory();
         }
     }

@@ -5,9 +5,11 @@
 package dev.nightjar.wire.http2;
 
 import dev.nightjar.common.Supervisor;
-import dev.nightjar.wire.RequestBudget;
 import dev.nightjar.wire.TimeSlicedQueue;
 import dev.nightjar.wire.WireLimits;
+import dev.nightjar.wire.memory.CallAccount;
+import dev.nightjar.wire.memory.ConnectionAccount;
+import dev.nightjar.wire.memory.ResourcePool;
 import dev.nightjar.wire.transport.Connection;
 import dev.nightjar.wire.transport.ResponseLimiter;
 import io.grpc.Status;
@@ -33,8 +35,10 @@ import io.netty.handler.codec.http2.Http2Settings;
 import io.netty.handler.codec.http2.Http2Stream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -42,10 +46,11 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The server side of an HTTP/2 connection. Dispatches inbound frames to {@link ServerStream}s, charges the connection's
- * memory to the {@link RequestBudget}, and implements graceful shutdown. Not thread-safe; confined to the event loop.
+ * memory to the {@link ResourcePool}, and implements graceful shutdown. Not thread-safe; confined to the event loop.
  *
  * <p>The connection's receive window is refilled as soon as data arrives, but a stream's only when its call has
- * consumed the data. A paused call therefore does not block the other streams.
+ * consumed the data. A paused call therefore does not block the other streams. A stream starts with the protocol's
+ * default window, and gets more once there is memory for its message.
  */
 @SuppressWarnings("FutureReturnValueIgnored") // a failed write closes the channel
 public final class Http2ServerHandler extends Http2ConnectionHandler {
@@ -60,14 +65,17 @@ public final class Http2ServerHandler extends Http2ConnectionHandler {
     /** The period to which the limits on SETTINGS and RST_STREAM frames apply. */
     private static final int RATE_LIMIT_SECONDS = 30;
 
-    /** The receive window of the connection and of each stream. */
+    /** The receive window of the connection. */
     private static final int WINDOW_BYTES = 1024 * 1024;
 
-    /** Estimated memory of the codec, with both HPACK tables full. */
-    private static final int CODEC_BYTES = 12 << 10;
+    /** Buffers are charged in steps of this size, so that most reads change nothing. */
+    private static final int BUFFER_STEP_BYTES = 16 << 10;
 
-    /** Limits rejected streams whose response is still unsent; a client that accumulates more is not reading. */
+    /** Reading pauses while more streams than this are rejected and their response is still unsent. */
     private static final int MAX_REJECTED_STREAMS = 64;
+
+    /** The heap of such a stream. */
+    private static final int REJECTED_STREAM_BYTES = 1 << 10;
 
     private static final long DRAIN_PING = 0x6e69_6768_746a_6172L;
     private static final long DRAIN_PING_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(1);
@@ -104,9 +112,9 @@ public final class Http2ServerHandler extends Http2ConnectionHandler {
     private final TimeSlicedQueue.Group<ServerStream> timeSlices;
     private @Nullable ChannelHandlerContext context;
     private State state = State.SERVING;
-    private int admittedStreams;
+    private final Set<ServerStream> rejectedStreams = new HashSet<>();
 
-    /** The bytes currently charged for the codec and its buffers, excluding streams. */
+    /** The bytes currently charged for the connection's buffers. */
     private long chargedBytes;
 
     private Http2ServerHandler(
@@ -121,7 +129,7 @@ public final class Http2ServerHandler extends Http2ConnectionHandler {
         this.router = router;
         streamKey = connection().newKey();
         blockedStreams = new ServerStream.BlockedStreams(connection);
-        limiter = new ResponseLimiter(connection, blockedStreams::recheckAll);
+        limiter = new ResponseLimiter(connection);
         keepAlive = new KeepAliveManager(connection, this::sendPing, () -> ctx().close());
         enforcer = connection.config().tlsPingPolicy() || connection.tlsSession() == null
                 ? KeepAliveManager.Enforcer.withPolicy(
@@ -175,7 +183,7 @@ public final class Http2ServerHandler extends Http2ConnectionHandler {
         if (event == Connection.Event.DRAIN) {
             announceGoAway();
         } else if (event == Connection.Event.EVICT) {
-            evict(RequestBudget.TOO_MANY_CALLS);
+            evict(ResourcePool.TOO_MANY_CALLS);
         } else {
             super.userEventTriggered(ctx, event);
         }
@@ -292,48 +300,56 @@ public final class Http2ServerHandler extends Http2ConnectionHandler {
     @Override
     public void channelReadComplete(ChannelHandlerContext ctx) throws Exception {
         writer.onReadComplete();
-        super.channelReadComplete(ctx);
+        if (ctx.channel().config().isAutoRead()) {
+            super.channelReadComplete(ctx);
+        } else {
+            flush(ctx); // the superclass would read on
+        }
     }
 
     private void chargeBuffers() {
         Channel channel = connection.channel();
-        long bytes = (long) CODEC_BYTES + internalBuffer().capacity() + headerBlock.bufferedBytes();
-        if (!connection.account().isAuthenticated()) {
+        long bytes = (long) internalBuffer().capacity() + headerBlock.bufferedBytes();
+        if (connection.account().isAuthenticated()) { // responses that their calls do not charge
+            bytes += Math.min(
+                    limiter.queuedBytes(),
+                    (long) CallAccount.EXEMPT_BYTES * connection().numActiveStreams());
+        } else {
             bytes += limiter.queuedBytes() + channel.bytesBeforeWritable(); // unread responses and control frames
         }
+        bytes -= bytes % BUFFER_STEP_BYTES;
         if (bytes == chargedBytes || !channel.isActive()) {
             return;
         }
-        if (connection.account().chargeConnection(bytes - chargedBytes)) {
+        if (connection.account().tryResizeBuffers(bytes)) {
             chargedBytes = bytes;
         } else {
-            evict(RequestBudget.TOO_MANY_BYTES);
+            evict(ResourcePool.TOO_MANY_BYTES);
         }
     }
 
     private void onNewStream(Http2Stream http2Stream, Http2Headers headers, boolean endOfStream) {
-        var stream = new ServerStream(http2Stream, connection, writer, limiter, blockedStreams, timeSlices);
+        var stream = new ServerStream(http2Stream, headers, connection, writer, limiter, blockedStreams, timeSlices);
         http2Stream.setProperty(streamKey, stream);
-        if (stream.tryCharge(headers)) {
-            admittedStreams++;
+        ConnectionAccount account = connection.account();
+        if (account.tryOpenCall(stream.callBytes())) {
             router.route(stream, headers);
             if (endOfStream) {
                 stream.listener().onHalfClose();
             }
             return;
         }
-        router.reject(stream, headers, RequestBudget.TOO_MANY_CALLS);
-        // A rejected stream holds uncharged memory until its response is written.
-        if (rejectedStreams() > MAX_REJECTED_STREAMS) {
+        account.addCall(REJECTED_STREAM_BYTES);
+        rejectedStreams.add(stream);
+        router.reject(stream, headers, ResourcePool.TOO_MANY_CALLS);
+        if (rejectedStreams.size() > MAX_REJECTED_STREAMS) {
             flush(ctx());
         }
-        if (rejectedStreams() > MAX_REJECTED_STREAMS) {
-            evict(RequestBudget.TOO_MANY_CALLS);
+        if (rejectedStreams.size() > MAX_REJECTED_STREAMS && account.isExhausted()) {
+            evict(ResourcePool.TOO_MANY_CALLS);
+        } else if (rejectedStreams.size() > MAX_REJECTED_STREAMS) {
+            connection.channel().config().setAutoRead(false); // closing would hide the results of the other calls
         }
-    }
-
-    private int rejectedStreams() {
-        return connection().numActiveStreams() - admittedStreams;
     }
 
     private @Nullable ServerStream serverStream(int streamId) {
@@ -416,6 +432,11 @@ public final class Http2ServerHandler extends Http2ConnectionHandler {
         }
 
         @Override
+        public void onSettingsAckRead(ChannelHandlerContext ctx) throws Http2Exception {
+            writer.onSettingsAcknowledged();
+        }
+
+        @Override
         public void onPingRead(ChannelHandlerContext ctx, long payload) {
             if (enforcer.isViolation(System.nanoTime(), connection().numActiveStreams() > 0)) {
                 closeForAbuse("too_many_pings");
@@ -437,11 +458,13 @@ public final class Http2ServerHandler extends Http2ConnectionHandler {
         public void onStreamClosed(Http2Stream http2Stream) {
             ServerStream stream = http2Stream.getProperty(streamKey);
             if (stream != null) {
-                if (stream.releaseCharge()) {
-                    admittedStreams--;
-                }
                 stream.listener().onStreamClosed();
                 stream.closeOutput();
+                boolean rejected = !rejectedStreams.isEmpty() && rejectedStreams.remove(stream);
+                connection.account().addCall(rejected ? -REJECTED_STREAM_BYTES : -stream.callBytes());
+                if (rejected && rejectedStreams.isEmpty()) {
+                    connection.channel().config().setAutoRead(true);
+                }
             }
         }
 
@@ -477,7 +500,6 @@ public final class Http2ServerHandler extends Http2ConnectionHandler {
             int maxRstFrames = connection.config().tuning().maxRstFrames();
             return connection(http2)
                     .initialSettings(new Http2Settings()
-                            .initialWindowSize(WINDOW_BYTES)
                             .maxFrameSize(MAX_FRAME_BYTES)
                             .maxConcurrentStreams(limits.maxConcurrentStreams())
                             .maxHeaderListSize(limits.maxHeaderListBytes()))

@@ -4,16 +4,18 @@
  */
 package dev.nightjar.wire.http2;
 
-import dev.nightjar.wire.RequestBudget;
-import dev.nightjar.wire.ResponsePool;
 import dev.nightjar.wire.TimeSlicedQueue;
 import dev.nightjar.wire.WireLimits;
+import dev.nightjar.wire.memory.CallAccount;
+import dev.nightjar.wire.memory.ConnectionAccount;
 import dev.nightjar.wire.transport.Connection;
 import dev.nightjar.wire.transport.ResponseLimiter;
 import io.netty.buffer.ByteBuf;
+import io.netty.handler.codec.http.HttpHeaderNames;
 import io.netty.handler.codec.http2.Http2Error;
 import io.netty.handler.codec.http2.Http2Headers;
 import io.netty.handler.codec.http2.Http2Stream;
+import io.netty.util.AsciiString;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -24,7 +26,7 @@ import org.jspecify.annotations.Nullable;
  * The server side of an HTTP/2 stream, on which gRPC calls and plain HTTP exchanges are built. Tracks the stream's
  * queued bytes and its writability. Not thread-safe; confined to the event loop.
  */
-public final class ServerStream implements ResponseLimiter.Caller, ResponsePool.Owner {
+public final class ServerStream implements ResponseLimiter.Caller, CallAccount.Owner {
     /** Receives the events of a stream. The defaults discard all input. */
     public interface Listener {
         /**
@@ -59,6 +61,11 @@ public final class ServerStream implements ResponseLimiter.Caller, ResponsePool.
         default void onStreamClosed() {}
     }
 
+    private static final AsciiString GRPC = AsciiString.cached("application/grpc");
+
+    /** A gRPC call keeps at most its token of the headers that clients usually send. */
+    private static final int USUAL_HEADER_BYTES = 1536;
+
     private static final Listener NOOP = new Listener() {};
 
     private final Http2Stream stream;
@@ -67,7 +74,11 @@ public final class ServerStream implements ResponseLimiter.Caller, ResponsePool.
     private final ResponseLimiter limiter;
     private final BlockedStreams blockedStreams;
     private final TimeSlicedQueue.Group<ServerStream> timeSlices;
-    private final ResponsePool.Account memory;
+    private final CallAccount memory;
+
+    /** The heap of the call and its headers. */
+    private final int callBytes;
+
     private Listener listener = NOOP;
     private boolean open = true;
     private boolean blocked;
@@ -76,11 +87,11 @@ public final class ServerStream implements ResponseLimiter.Caller, ResponsePool.
     /** Reserved in the {@link ResponseLimiter} for the response that is being produced. */
     private long reservedBytes;
 
-    /** Charged to the {@link RequestBudget} for the call and its headers. */
-    private int chargedBytes;
+    private boolean waitingForMemory;
 
     ServerStream(
             Http2Stream stream,
+            Http2Headers headers,
             Connection connection,
             ConnectionWriter writer,
             ResponseLimiter limiter,
@@ -92,17 +103,13 @@ public final class ServerStream implements ResponseLimiter.Caller, ResponsePool.
         this.limiter = limiter;
         this.blockedStreams = blockedStreams;
         this.timeSlices = timeSlices;
-        memory = connection.openResponseAccount(this);
+        callBytes = callBytes(headers);
+        memory = connection.account().newCall(callBytes, this);
         maxQueuedBytes = connection.config().limits().streamQueueBytes();
     }
 
     public Connection connection() {
         return connection;
-    }
-
-    /** Returns the limiter that this stream shares with the others on its connection. */
-    public ResponseLimiter limiter() {
-        return limiter;
     }
 
     public void setListener(Listener listener) {
@@ -115,29 +122,28 @@ public final class ServerStream implements ResponseLimiter.Caller, ResponsePool.
 
     // ---- Inbound
 
-    /** Charges the stream to the {@link RequestBudget}. Returns false if it must be rejected. */
-    boolean tryCharge(Http2Headers headers) {
-        int bytes = RequestBudget.CALL_BYTES;
+    private static int callBytes(Http2Headers headers) {
+        int bytes = 0;
         for (Map.Entry<CharSequence, CharSequence> header : headers) {
-            bytes += RequestBudget.HEADER_BYTES
+            bytes += ConnectionAccount.HEADER_BYTES
                     + header.getKey().length()
                     + header.getValue().length();
         }
-        if (!connection.account().tryOpenCall(bytes)) {
-            return false;
-        }
-        chargedBytes = bytes;
-        return true;
+        boolean keepsHeaders =
+                !AsciiString.of(headers.get(HttpHeaderNames.CONTENT_TYPE, "")).startsWith(GRPC);
+        return ConnectionAccount.CALL_BYTES + (keepsHeaders ? bytes : Math.max(0, bytes - USUAL_HEADER_BYTES));
     }
 
-    /** Undoes {@link #tryCharge}. Returns false if nothing was charged. */
-    boolean releaseCharge() {
-        if (chargedBytes == 0) {
-            return false;
+    int callBytes() {
+        return callBytes;
+    }
+
+    /** Sets whether the call waits for the memory to receive a request. */
+    public void setWaitingForMemory(boolean waiting) {
+        if (waitingForMemory != waiting) {
+            waitingForMemory = waiting;
+            writer.addWaitingStreams(waiting ? 1 : -1);
         }
-        connection.account().closeCall(chargedBytes);
-        chargedBytes = 0;
-        return true;
     }
 
     /** Returns bytes that {@link Listener#onData} withheld to the receive window. */
@@ -195,6 +201,7 @@ public final class ServerStream implements ResponseLimiter.Caller, ResponsePool.
     /** Marks the response as ended and stops waiting for capacity. Data that is already queued is still sent. */
     public void closeOutput() {
         open = false;
+        setWaitingForMemory(false);
         limiter.cancel(this);
         memory.close();
         releaseReservation();
@@ -206,8 +213,12 @@ public final class ServerStream implements ResponseLimiter.Caller, ResponsePool.
     // ---- Backpressure
 
     /** See {@link ResponseLimiter#acquire}. */
-    public boolean acquire(long expectedBytes, Runnable task) {
-        return limiter.acquire(this, expectedBytes, task);
+    public void acquire(long expectedBytes, Runnable task) {
+        if (open && expectedBytes == 0) {
+            task.run();
+        } else if (open) {
+            limiter.acquire(this, expectedBytes, task);
+        }
     }
 
     @Override
@@ -229,7 +240,7 @@ public final class ServerStream implements ResponseLimiter.Caller, ResponsePool.
         }
     }
 
-    public ResponsePool.Account memory() {
+    public CallAccount memory() {
         return memory;
     }
 
@@ -243,7 +254,7 @@ public final class ServerStream implements ResponseLimiter.Caller, ResponsePool.
 
     @Override
     public boolean isBlocked() {
-        return limiter.isFull() || !writer.isWritable(stream, 0);
+        return !writer.isWritable(stream, 0);
     }
 
     @Override
@@ -269,7 +280,6 @@ public final class ServerStream implements ResponseLimiter.Caller, ResponsePool.
     private boolean hasCapacity() {
         return open
                 && memory.queuedBytes() < maxQueuedBytes
-                && !limiter.isFull()
                 && writer.isWritable(stream, memory.queuedBytes())
                 && memory.isWritable();
     }

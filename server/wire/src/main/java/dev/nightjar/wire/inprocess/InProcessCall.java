@@ -7,33 +7,33 @@ package dev.nightjar.wire.inprocess;
 import dev.nightjar.common.Supervisor;
 import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.RawHandler;
-import dev.nightjar.wire.RequestBudget;
-import dev.nightjar.wire.ResponsePool;
 import dev.nightjar.wire.grpc.MessageDeframer;
 import dev.nightjar.wire.inprocess.InProcessChannel.InProcessConnection;
+import dev.nightjar.wire.memory.CallAccount;
+import dev.nightjar.wire.memory.RequestReservation;
+import dev.nightjar.wire.memory.Resource;
+import dev.nightjar.wire.memory.ResourcePool;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.EventLoop;
 import io.netty.handler.codec.http2.Http2Headers;
-import io.netty.util.AttributeKey;
 import java.net.SocketAddress;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** The server side of an in-process call. Not thread-safe; confined to the event loop of its connection. */
-final class InProcessCall implements RawCall, ResponsePool.Owner {
+final class InProcessCall implements RawCall, CallAccount.Owner, RequestReservation.Receiver {
     private static final Logger LOG = LoggerFactory.getLogger(InProcessCall.class);
 
     private final InProcessConnection connection;
     private final String method;
     private final long maxResponseBytes;
     private final InProcessResponses responses;
-    private final RequestBudget.Reservation reservation;
-    private final ResponsePool.Account memory;
+    private final RequestReservation reservation;
+    private final CallAccount memory;
     private final long startNanos = System.nanoTime();
 
     private Listener listener = Listener.NOOP;
@@ -53,8 +53,8 @@ final class InProcessCall implements RawCall, ResponsePool.Owner {
         this.request = request;
         responses =
                 new InProcessResponses(() -> runLater(this::onCapacity), () -> runLater(() -> fail(Status.CANCELLED)));
-        memory = connection.openResponseAccount(this);
-        reservation = connection.reserve(() -> fail(RequestBudget.TOO_MANY_BYTES));
+        memory = connection.newAccount(this);
+        reservation = memory.request();
     }
 
     /** Returns the client side of the call. Thread-safe. */
@@ -85,16 +85,26 @@ final class InProcessCall implements RawCall, ResponsePool.Owner {
         if (!open || !autoRead || message == null) {
             return;
         }
-        request = null;
-        if (!reservation.tryRetain(message.length)) {
-            fail(RequestBudget.TOO_MANY_BYTES);
+        if (!reservation.tryReserve(RequestReservation.arrayBytes(message.length), this)) {
             return;
         }
+        request = null;
+        var _ = reservation.tryDeliver(message.length); // it is reserved
         connection.observer().messageReceived(method, message.length);
         listener.onMessage(Unpooled.wrappedBuffer(message));
         if (open) {
             listener.onHalfClose();
         }
+    }
+
+    @Override
+    public void onRequestMemory() {
+        runGuarded(this::deliver);
+    }
+
+    @Override
+    public void onRequestEvicted() {
+        fail(ResourcePool.TOO_MANY_BYTES);
     }
 
     @Override
@@ -105,7 +115,7 @@ final class InProcessCall implements RawCall, ResponsePool.Owner {
     @Override
     public void evict() {
         responses.discard();
-        fail(ResponsePool.EVICTED);
+        fail(ResourcePool.UNREAD_RESPONSES);
     }
 
     @Override
@@ -237,16 +247,6 @@ final class InProcessCall implements RawCall, ResponsePool.Owner {
         }
     }
 
-    @Override
-    public boolean tryRetain(long bytes) {
-        return open && reservation.tryRetain(bytes);
-    }
-
-    @Override
-    public void markWaiting() {
-        reservation.markWaiting();
-    }
-
     /** Runs the task immediately: calls share no outbound queue, and the caller is waiting for this response. */
     @Override
     public void reserveResponse(long expectedBytes, Runnable task) {
@@ -258,6 +258,11 @@ final class InProcessCall implements RawCall, ResponsePool.Owner {
     @Override
     public long queuedBytes() {
         return responses.queuedBytes();
+    }
+
+    @Override
+    public Resource buffers() {
+        return Resource.HEAP;
     }
 
     @Override
@@ -276,20 +281,7 @@ final class InProcessCall implements RawCall, ResponsePool.Owner {
     }
 
     @Override
-    public boolean isAuthenticated() {
-        return true;
-    }
-
-    @Override
-    public void markAuthenticated(String user) {}
-
-    @Override
-    public <T> T connectionAttribute(AttributeKey<T> key, Supplier<T> factory) {
-        return connection.attribute(key, factory);
-    }
-
-    @Override
-    public ResponsePool.Account memory() {
+    public CallAccount memory() {
         return memory;
     }
 }

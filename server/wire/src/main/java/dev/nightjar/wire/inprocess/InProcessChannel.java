@@ -7,16 +7,15 @@ package dev.nightjar.wire.inprocess;
 import dev.nightjar.common.Supervisor;
 import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.RawHandler;
-import dev.nightjar.wire.RequestBudget;
-import dev.nightjar.wire.ResponsePool;
 import dev.nightjar.wire.WireObserver;
+import dev.nightjar.wire.memory.CallAccount;
+import dev.nightjar.wire.memory.ConnectionAccount;
+import dev.nightjar.wire.memory.ResourcePool;
 import io.grpc.Status;
 import io.netty.channel.EventLoop;
 import io.netty.channel.local.LocalAddress;
 import io.netty.handler.codec.http2.DefaultHttp2Headers;
 import io.netty.handler.codec.http2.Http2Headers;
-import io.netty.util.AttributeKey;
-import io.netty.util.DefaultAttributeMap;
 import java.net.SocketAddress;
 import java.util.List;
 import java.util.Map;
@@ -25,7 +24,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -44,13 +42,12 @@ public final class InProcessChannel {
             Map<String, RawHandler> handlers,
             EventLoops loops,
             WireObserver observer,
-            RequestBudget budget,
-            ResponsePool responses,
+            ResourcePool pool,
             int maxMessageBytes,
             long maxResponseBytes) {
         this.handlers = Map.copyOf(handlers);
         this.connections = loops.all().stream()
-                .map(loop -> new InProcessConnection(loop, observer, budget, responses))
+                .map(loop -> new InProcessConnection(loop, observer, pool))
                 .toList();
         this.maxMessageBytes = maxMessageBytes;
         this.maxResponseBytes = maxResponseBytes;
@@ -103,18 +100,19 @@ public final class InProcessChannel {
 
         private final EventLoop eventLoop;
         private final WireObserver observer;
-        private final RequestBudget.Account account;
-        private final ResponsePool responses;
-        private final DefaultAttributeMap attributes = new DefaultAttributeMap();
+        private final ConnectionAccount account;
         private final Set<InProcessCall> calls = ConcurrentHashMap.newKeySet();
         private volatile boolean closed;
 
-        InProcessConnection(EventLoop eventLoop, WireObserver observer, RequestBudget budget, ResponsePool responses) {
-            this.responses = responses;
+        InProcessConnection(EventLoop eventLoop, WireObserver observer, ResourcePool pool) {
             this.eventLoop = eventLoop;
             this.observer = observer;
-            this.account = budget.open(eventLoop, ADDRESS, () -> failAll(RequestBudget.TOO_MANY_CALLS));
-            account.markAuthenticated(""); // the host application is trusted; this grants no permission
+            this.account = pool.open(ADDRESS);
+            eventLoop.execute(() -> {
+                account.start(eventLoop, () -> failAll(ResourcePool.TOO_MANY_CALLS));
+                account.markAuthenticated(""); // the host application is trusted; this grants no permission
+                account.admit();
+            });
         }
 
         EventLoop eventLoop() {
@@ -135,19 +133,8 @@ public final class InProcessChannel {
             return observer;
         }
 
-        RequestBudget.Reservation reserve(Runnable onEvicted) {
-            return account.reserve(onEvicted);
-        }
-
-        ResponsePool.Account openResponseAccount(ResponsePool.Owner call) {
-            return responses.open(eventLoop, ADDRESS, call);
-        }
-
-        <T> T attribute(AttributeKey<T> key, Supplier<T> factory) {
-            if (!attributes.hasAttr(key)) {
-                attributes.attr(key).set(factory.get());
-            }
-            return attributes.attr(key).get();
+        CallAccount newAccount(CallAccount.Owner call) {
+            return account.newCall(ConnectionAccount.CALL_BYTES, call);
         }
 
         /** Admits a call and returns null, or returns the reason for rejecting it. */
@@ -156,8 +143,8 @@ public final class InProcessChannel {
             if (closed) {
                 return CLOSED;
             }
-            if (!account.tryOpenCall(RequestBudget.CALL_BYTES)) {
-                return RequestBudget.TOO_MANY_CALLS;
+            if (!account.tryOpenCall(ConnectionAccount.CALL_BYTES)) {
+                return ResourcePool.TOO_MANY_CALLS;
             }
             calls.add(call);
             return null;
@@ -165,7 +152,7 @@ public final class InProcessChannel {
 
         void remove(InProcessCall call) {
             calls.remove(call);
-            account.closeCall(RequestBudget.CALL_BYTES);
+            account.addCall(-ConnectionAccount.CALL_BYTES);
         }
 
         void close() {

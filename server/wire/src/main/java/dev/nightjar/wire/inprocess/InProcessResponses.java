@@ -4,7 +4,7 @@
  */
 package dev.nightjar.wire.inprocess;
 
-import dev.nightjar.wire.ResponsePool;
+import dev.nightjar.wire.memory.CallAccount;
 import io.grpc.Status;
 import java.util.ArrayDeque;
 import java.util.concurrent.TimeUnit;
@@ -131,7 +131,7 @@ public final class InProcessResponses {
 
     /** Like {@link #queuedBytes}; if they count against the pool, {@code onCapacity} runs after the next poll. */
     synchronized long queuedBytesOrNotify() {
-        notifyOnPoll = queuedBytes > ResponsePool.EXEMPT_BYTES;
+        notifyOnPoll = queuedBytes > CallAccount.EXEMPT_BYTES;
         return queuedBytes;
     }
 

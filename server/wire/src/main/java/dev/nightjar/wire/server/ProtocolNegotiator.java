@@ -8,11 +8,11 @@ import dev.nightjar.common.Supervisor;
 import dev.nightjar.wire.TlsHandlers;
 import dev.nightjar.wire.WireTls;
 import dev.nightjar.wire.grpc.GrpcRouter;
-import dev.nightjar.wire.http1.CloseNotifyHandler;
 import dev.nightjar.wire.http1.Http1ServerHandler;
 import dev.nightjar.wire.http2.Http2ServerHandler;
 import dev.nightjar.wire.server.WireServer.Encryption;
 import dev.nightjar.wire.transport.Connection;
+import dev.nightjar.wire.transport.TlsRecordDecoder;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.ChannelHandlerContext;
@@ -20,6 +20,8 @@ import io.netty.handler.codec.ByteToMessageDecoder;
 import io.netty.handler.ssl.AbstractSniHandler;
 import io.netty.handler.ssl.ApplicationProtocolNames;
 import io.netty.handler.ssl.ApplicationProtocolNegotiationHandler;
+import io.netty.handler.ssl.JdkSslContext;
+import io.netty.handler.ssl.SslContext;
 import io.netty.handler.ssl.SslHandler;
 import io.netty.handler.ssl.SslHandshakeCompletionEvent;
 import io.netty.util.concurrent.Future;
@@ -35,7 +37,8 @@ import org.slf4j.LoggerFactory;
 /**
  * Detects the protocol of a new connection and replaces itself with the handlers for it. TLS is recognized by the first
  * byte and then selects the HTTP version by ALPN. In plaintext, HTTP/2 is recognized by its preface, which starts
- * differently from every HTTP/1.1 method. Not thread-safe; confined to the event loop.
+ * differently from every HTTP/1.1 method. Reading pauses until there is memory for the handlers. Not thread-safe; confined
+ * to the event loop.
  */
 @SuppressWarnings("FutureReturnValueIgnored") // close cannot fail
 final class ProtocolNegotiator extends ByteToMessageDecoder {
@@ -48,47 +51,96 @@ final class ProtocolNegotiator extends ByteToMessageDecoder {
     /** A typical ClientHello has one or two kilobytes. */
     private static final int MAX_CLIENT_HELLO_BYTES = 16 << 10;
 
-    /** Estimated memory of an {@code SSLEngine} with its buffers. */
-    private static final int TLS_BYTES = 48 << 10;
+    /** The heap of the handlers. HTTP/2 includes a full HPACK table, which clients fill with their timeouts. */
+    private static final int HTTP2_BYTES = 12 << 10;
+
+    private static final int HTTP1_BYTES = 4 << 10;
+
+    /** The heap of the JDK's engine with its session. */
+    private static final int JDK_TLS_BYTES = 9 << 10;
+
+    /** The heap of the native engine, and its state and buffers off the heap. */
+    private static final int NATIVE_TLS_HEAP_BYTES = 4 << 10;
+
+    private static final int NATIVE_TLS_BYTES = 20 << 10;
+
+    /** What either engine needs during the handshake. */
+    private static final int HANDSHAKE_BYTES = 48 << 10;
 
     private final Connection connection;
     private final GrpcRouter router;
     private final Encryption encryption;
     private final @Nullable WireTls tls;
-    private final PendingHandshakes pendingHandshakes;
+    private @Nullable Future<?> timeout;
+    private boolean awaitingMemory;
 
-    ProtocolNegotiator(
-            Connection connection,
-            GrpcRouter router,
-            Encryption encryption,
-            @Nullable WireTls tls,
-            PendingHandshakes pendingHandshakes) {
+    ProtocolNegotiator(Connection connection, GrpcRouter router, Encryption encryption, @Nullable WireTls tls) {
         this.connection = connection;
         this.router = router;
         this.encryption = encryption;
         this.tls = tls;
-        this.pendingHandshakes = pendingHandshakes;
+    }
+
+    /** As in etcd, a plaintext connection may stay silent, as in a client's pool. */
+    @Override
+    public void handlerAdded(ChannelHandlerContext ctx) {
+        if (encryption == Encryption.REQUIRED) {
+            startTimeout();
+        }
+    }
+
+    private void startTimeout() {
+        if (timeout == null) {
+            Future<?> task = connection.schedule(
+                    connection::abort,
+                    connection.config().tuning().handshakeTimeout().toNanos());
+            timeout = task;
+            connection.channel().closeFuture().addListener(_ -> task.cancel(false));
+        }
     }
 
     @Override
     protected void decode(ChannelHandlerContext ctx, ByteBuf in, List<Object> out) {
-        pendingHandshakes.startTimeout(ctx.channel());
+        startTimeout();
         boolean isTls = in.getByte(in.readerIndex()) == TLS_HANDSHAKE_RECORD;
         if (isTls && encryption == Encryption.NONE) {
             in.skipBytes(in.readableBytes());
             ctx.close();
         } else if (isTls || encryption == Encryption.REQUIRED) {
-            // Not before the first byte, so that an idle connection is not charged for TLS.
-            new TlsNegotiator(Objects.requireNonNull(tls)).install();
-            ctx.pipeline().remove(this);
+            if (tryCharge(ctx, HANDSHAKE_BYTES, HANDSHAKE_BYTES)) {
+                new TlsNegotiator(Objects.requireNonNull(tls)).install();
+                ctx.pipeline().remove(this);
+            }
         } else if (in.readableBytes() >= PREFACE_START_BYTES) {
-            installHttp(in.getInt(in.readerIndex()) == PREFACE_START);
-            ctx.pipeline().remove(this);
+            boolean http2 = in.getInt(in.readerIndex()) == PREFACE_START;
+            if (tryCharge(ctx, http2 ? HTTP2_BYTES : HTTP1_BYTES, 0)) {
+                installHttp(http2);
+                ctx.pipeline().remove(this);
+            }
+        }
+    }
+
+    private boolean tryCharge(ChannelHandlerContext ctx, long heapBytes, long offHeapBytes) {
+        awaitingMemory = awaitingMemory
+                || !connection.account().tryInstall(heapBytes, offHeapBytes, () -> {
+                    awaitingMemory = false;
+                    if (ctx.channel().isActive()) {
+                        ctx.pipeline().fireChannelRead(Unpooled.EMPTY_BUFFER).fireChannelReadComplete();
+                    }
+                });
+        ctx.channel().config().setAutoRead(!awaitingMemory);
+        return !awaitingMemory;
+    }
+
+    @Override
+    public void channelReadComplete(ChannelHandlerContext ctx) throws Exception {
+        if (!awaitingMemory) { // the superclass would read on
+            super.channelReadComplete(ctx);
         }
     }
 
     private void installHttp(boolean http2) {
-        pendingHandshakes.remove(connection.channel());
+        Objects.requireNonNull(timeout).cancel(false);
         if (http2) {
             connection.channel().pipeline().addLast(Http2ServerHandler.create(connection, router));
         } else {
@@ -115,8 +167,8 @@ final class ProtocolNegotiator extends ByteToMessageDecoder {
     /** Runs the TLS handshake and installs the protocol that ALPN selects. */
     private final class TlsNegotiator extends ApplicationProtocolNegotiationHandler {
         private final WireTls tlsConfig;
-        private final CloseNotifyHandler closeNotify = new CloseNotifyHandler();
         private String serverName = "";
+        private boolean isJdk;
         private boolean handshakeFailed;
 
         TlsNegotiator(WireTls tlsConfig) {
@@ -125,26 +177,22 @@ final class ProtocolNegotiator extends ByteToMessageDecoder {
         }
 
         void install() {
-            if (connection.account().chargeConnection(TLS_BYTES)) {
-                connection
-                        .channel()
-                        .pipeline()
-                        .addLast(new KeyUpdateLimiter())
-                        .addLast(closeNotify)
-                        .addLast(new ClientHelloHandler())
-                        .addLast(this);
-            } else {
-                connection.channel().close();
-            }
+            connection.account().markActive();
+            connection
+                    .channel()
+                    .pipeline()
+                    .addLast(new KeyUpdateLimiter())
+                    .addLast(new TlsRecordDecoder(connection))
+                    .addLast(new ClientHelloHandler())
+                    .addLast(this);
         }
 
         @Override
         protected void configurePipeline(ChannelHandlerContext ctx, String protocol) {
             boolean http2 = protocol.equals(ApplicationProtocolNames.HTTP_2);
+            int heapBytes = (http2 ? HTTP2_BYTES : HTTP1_BYTES) + (isJdk ? JDK_TLS_BYTES : NATIVE_TLS_HEAP_BYTES);
+            connection.account().setInstalled(heapBytes, isJdk ? 0 : NATIVE_TLS_BYTES);
             installHttp(http2);
-            if (http2) {
-                ctx.pipeline().remove(closeNotify);
-            }
         }
 
         @Override
@@ -211,7 +259,7 @@ final class ProtocolNegotiator extends ByteToMessageDecoder {
             private ByteBuf clientHello = Unpooled.EMPTY_BUFFER;
 
             ClientHelloHandler() {
-                super(MAX_CLIENT_HELLO_BYTES, 0); // PendingHandshakes enforces the timeout
+                super(MAX_CLIENT_HELLO_BYTES, 0); // the negotiator enforces the timeout
             }
 
             @Override
@@ -223,7 +271,9 @@ final class ProtocolNegotiator extends ByteToMessageDecoder {
             @Override
             protected Future<SslHandler> lookup(ChannelHandlerContext ctx, @Nullable String hostname) {
                 serverName = hostname == null ? "" : hostname;
-                SslHandler handler = TlsHandlers.forServer(tlsConfig.context(clientHello), ctx.alloc());
+                SslContext context = tlsConfig.context(clientHello);
+                isJdk = context instanceof JdkSslContext;
+                SslHandler handler = TlsHandlers.forServer(context, ctx.alloc());
                 handler.setHandshakeTimeoutMillis(0);
                 return ctx.executor().newSucceededFuture(handler);
             }

@@ -8,14 +8,15 @@ import dev.nightjar.common.Supervisor;
 import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.HttpHandler;
 import dev.nightjar.wire.RawHandler;
-import dev.nightjar.wire.RequestBudget;
-import dev.nightjar.wire.ResponsePool;
 import dev.nightjar.wire.WireLimits;
 import dev.nightjar.wire.WireObserver;
 import dev.nightjar.wire.WireTls;
 import dev.nightjar.wire.grpc.GrpcRouter;
 import dev.nightjar.wire.grpc.ServerCallAdapter;
 import dev.nightjar.wire.http2.Http2ServerHandler;
+import dev.nightjar.wire.memory.ConnectionAccount;
+import dev.nightjar.wire.memory.Resource;
+import dev.nightjar.wire.memory.ResourcePool;
 import dev.nightjar.wire.transport.AbstractHttpExchange;
 import dev.nightjar.wire.transport.Connection;
 import dev.nightjar.wire.transport.PortConfig;
@@ -28,12 +29,12 @@ import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.ChannelInitializer;
 import io.netty.channel.ChannelOption;
-import io.netty.channel.EventLoop;
 import io.netty.channel.RecvByteBufAllocator;
 import io.netty.channel.WriteBufferWaterMark;
 import io.netty.channel.group.ChannelGroup;
 import io.netty.channel.group.DefaultChannelGroup;
 import io.netty.channel.unix.DomainSocketAddress;
+import io.netty.util.AttributeKey;
 import io.netty.util.concurrent.ImmediateEventExecutor;
 import java.io.IOException;
 import java.net.Inet6Address;
@@ -53,7 +54,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -81,8 +81,7 @@ public final class WireServer {
     /** The minimum fits several small requests with their control frames, so that few reads are cut short. */
     private static final RecvByteBufAllocator READ_ALLOCATOR = new AdaptiveRecvByteBufAllocator(1024, 2048, 64 * 1024);
 
-    /** Estimated memory of a channel and its pipeline before a protocol is installed. */
-    private static final int CHANNEL_BYTES = 4 << 10;
+    private static final AttributeKey<ConnectionAccount> ACCOUNT = AttributeKey.valueOf(WireServer.class, "account");
 
     private final EventLoops loops;
     private final PortConfig config;
@@ -91,9 +90,8 @@ public final class WireServer {
     private final boolean reusePort;
     private final List<Channel> listeners = new ArrayList<>();
     private final List<SocketAddress> addresses = new ArrayList<>();
-    private final Map<EventLoop, PendingHandshakes> pendingHandshakes = new HashMap<>();
     private final ChannelGroup connections = new DefaultChannelGroup(ImmediateEventExecutor.INSTANCE, true);
-    private final ConnectionLimit connectionLimit;
+    private final ResourcePool pool;
     private final AtomicBoolean listening = new AtomicBoolean(true);
     private volatile boolean draining;
 
@@ -103,20 +101,13 @@ public final class WireServer {
             GrpcRouter router,
             @Nullable WireTls tls,
             boolean reusePort,
-            ConnectionLimit connectionLimit) {
-        this.connectionLimit = connectionLimit;
+            ResourcePool pool) {
+        this.pool = pool;
         this.loops = loops;
         this.config = config;
         this.router = router;
         this.tls = tls;
         this.reusePort = reusePort;
-        // At least half of the connection limit is kept for established connections.
-        PortConfig.Tuning tuning = config.tuning();
-        int maxPending = Math.min(tuning.maxPendingHandshakes(), config.limits().maxConnections() / 2);
-        int maxPendingPerLoop = Math.max(1, maxPending / loops.all().size());
-        for (EventLoop loop : loops.all()) {
-            pendingHandshakes.put(loop, new PendingHandshakes(maxPendingPerLoop, tuning.handshakeTimeout()));
-        }
     }
 
     /** Returns a builder for a server that runs on {@code loops}. */
@@ -189,13 +180,7 @@ public final class WireServer {
                 .option(ChannelOption.SO_BACKLOG, ACCEPT_BACKLOG)
                 .childOption(ChannelOption.WRITE_BUFFER_WATER_MARK, WRITE_WATER_MARK)
                 .childOption(ChannelOption.RECVBUF_ALLOCATOR, READ_ALLOCATOR)
-                .handler(new ChannelInboundHandlerAdapter() {
-                    @Override
-                    public void channelRead(ChannelHandlerContext ctx, Object accepted) {
-                        connectionLimit.onAccepted(ctx.channel());
-                        ctx.fireChannelRead(accepted);
-                    }
-                })
+                .handler(new Acceptor(address))
                 .childHandler(new ChannelInitializer<>() {
                     @Override
                     protected void initChannel(Channel channel) {
@@ -211,20 +196,46 @@ public final class WireServer {
         addresses.add(address instanceof InetSocketAddress ? bound.channel().localAddress() : address);
     }
 
-    /** Sets up a new connection, or closes it if a limit is reached. Runs on its event loop. */
+    /** Charges each accepted socket, and leaves further ones in the kernel's backlog while the pool has no space. */
+    private final class Acceptor extends ChannelInboundHandlerAdapter {
+        private final ConnectionAccount listenerAccount;
+
+        Acceptor(SocketAddress address) {
+            listenerAccount = pool.open(address);
+        }
+
+        @Override
+        public void channelRead(ChannelHandlerContext ctx, Object message) {
+            Channel accepted = (Channel) message;
+            ConnectionAccount account = pool.open(Connection.remoteAddress(accepted));
+            account.onAccepted();
+            accepted.attr(ACCOUNT).set(account);
+            updateAutoRead(ctx.channel());
+            ctx.fireChannelRead(accepted);
+        }
+
+        private void updateAutoRead(Channel listener) {
+            if (listener.isOpen()) {
+                Runnable retry = () -> updateAutoRead(listener);
+                listener.config().setAutoRead(listenerAccount.canAccept(listener.eventLoop(), retry));
+            }
+        }
+
+        @Override
+        public void handlerRemoved(ChannelHandlerContext ctx) {
+            listenerAccount.close();
+        }
+    }
+
+    /** Sets up a new connection. Runs on its event loop. */
     private void accept(Channel channel, Encryption encryption) {
-        Connection connection = Connection.open(channel, config);
-        connectionLimit.add(connection);
-        if (!tryRegister(channel) || !connection.account().chargeConnection(CHANNEL_BYTES)) {
+        Connection connection =
+                Connection.open(channel, config, channel.attr(ACCOUNT).getAndSet(null));
+        if (tryRegister(channel)) {
+            channel.pipeline().addLast(new ProtocolNegotiator(connection, router, encryption, tls));
+        } else {
             channel.close();
-            return;
         }
-        PendingHandshakes pending = Objects.requireNonNull(pendingHandshakes.get(channel.eventLoop()));
-        pending.add(channel);
-        if (encryption == Encryption.REQUIRED) {
-            pending.startTimeout(channel);
-        }
-        channel.pipeline().addLast(new ProtocolNegotiator(connection, router, encryption, tls, pending));
     }
 
     /** Returns false if the server is shutting down. */
@@ -265,13 +276,11 @@ public final class WireServer {
         private HttpHandler http = NOT_FOUND;
         private WireLimits limits = WireLimits.defaults();
         private WireObserver observer = new WireObserver() {};
-        private PortConfig.Tuning tuning = PortConfig.Tuning.defaults();
+        private PortConfig.@Nullable Tuning tuning;
         private @Nullable WireTls tls;
-        private RequestBudget budget = RequestBudget.unlimited();
-        private ResponsePool responses = new ResponsePool(Long.MAX_VALUE);
+        private ResourcePool pool = ResourcePool.unlimited();
         private boolean reusePort;
         private boolean tlsPingPolicy = true;
-        private @Nullable ConnectionLimit connectionLimit;
 
         private Builder(EventLoops loops) {
             this.loops = loops;
@@ -342,32 +351,15 @@ public final class WireServer {
             return this;
         }
 
-        /** Sets the request budget, which other servers may share. The default is unlimited. */
-        public Builder budget(RequestBudget shared) {
-            budget = shared;
+        /** Sets the memory and descriptors, which other servers may share. The default is unlimited. */
+        public Builder pool(ResourcePool shared) {
+            pool = shared;
             return this;
-        }
-
-        /** Sets the pool for responses, which other servers may share. The default is unlimited. */
-        public Builder responses(ResponsePool shared) {
-            responses = shared;
-            return this;
-        }
-
-        /** Lowers the unread bytes of an HTTP/2 connection at which its new calls wait. */
-        public Builder connectionQueueBytes(long bytes) {
-            return tuning(PortConfig.Tuning.of(bytes));
         }
 
         /** Sets the observer for metrics. */
         public Builder observer(WireObserver value) {
             observer = value;
-            return this;
-        }
-
-        /** Sets a connection limit that other servers may share. By default the server has its own. */
-        public Builder connectionLimit(ConnectionLimit shared) {
-            connectionLimit = shared;
             return this;
         }
 
@@ -408,9 +400,9 @@ public final class WireServer {
                     && (listen.containsValue(Encryption.REQUIRED) || listen.containsValue(Encryption.OPTIONAL))) {
                 throw new IllegalStateException("a listen address uses TLS, but TLS is not configured");
             }
-            var limit = connectionLimit == null ? new ConnectionLimit(limits.maxConnections()) : connectionLimit;
-            var config = new PortConfig(http, limits, observer, tuning, responses, budget, tlsPingPolicy);
-            var server = new WireServer(loops, config, new GrpcRouter(methods), tls, reusePort, limit);
+            var tuned = tuning == null ? PortConfig.Tuning.of(pool.limit(Resource.OFF_HEAP)) : tuning;
+            var config = new PortConfig(http, limits, observer, tuned, tlsPingPolicy);
+            var server = new WireServer(loops, config, new GrpcRouter(methods), tls, reusePort, pool);
             try {
                 for (Map.Entry<SocketAddress, Encryption> entry : listen.entrySet()) {
                     server.listen(entry.getKey(), entry.getValue());

@@ -5,14 +5,9 @@
 package dev.nightjar.wire.transport;
 
 import dev.nightjar.wire.CallConnection;
-import dev.nightjar.wire.HttpCall;
-import dev.nightjar.wire.RequestBudget;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.EventLoop;
-import io.netty.util.Attribute;
-import io.netty.util.AttributeKey;
 import java.net.SocketAddress;
-import java.util.function.Supplier;
 import javax.net.ssl.SSLSession;
 import org.jspecify.annotations.Nullable;
 
@@ -44,34 +39,8 @@ public abstract class AbstractCall implements CallConnection {
     }
 
     @Override
-    public final boolean isAuthenticated() {
-        return connection.account().isAuthenticated();
-    }
-
-    @Override
-    public final void markAuthenticated(String user) {
-        connection.account().markAuthenticated(user);
-    }
-
-    @Override
-    public final <T> T connectionAttribute(AttributeKey<T> key, Supplier<T> factory) {
-        Attribute<T> attribute = connection.channel().attr(key);
-        T value = attribute.get();
-        if (value == null) {
-            value = factory.get();
-            attribute.set(value);
-        }
-        return value;
-    }
-
-    @Override
     public final ByteBuf buffer(int initialCapacity) {
         return connection.channel().alloc().directBuffer(initialCapacity);
-    }
-
-    /** See {@link HttpCall#reserve}. */
-    public final RequestBudget.Reservation reserve(Runnable onEvicted) {
-        return connection.account().reserve(onEvicted);
     }
 
     @Override

@@ -90,6 +90,7 @@ public abstract class AbstractHttpExchange implements HttpExchange {
             respond(HttpResponseStatus.OK.code(), PLAIN_TEXT, new byte[0], Map.of());
             return;
         }
+        connection.account().markActive();
         try {
             connection.config().http().handle(this);
         } catch (RuntimeException e) {

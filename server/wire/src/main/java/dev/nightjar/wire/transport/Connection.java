@@ -4,8 +4,8 @@
  */
 package dev.nightjar.wire.transport;
 
-import dev.nightjar.wire.RequestBudget;
-import dev.nightjar.wire.ResponsePool;
+import dev.nightjar.wire.memory.ConnectionAccount;
+import dev.nightjar.wire.memory.ResourcePool;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandler;
 import io.netty.channel.ChannelHandlerContext;
@@ -20,9 +20,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * An accepted connection, independent of its protocol: the channel, the configuration of its port, and its account in
- * the {@link RequestBudget}. Not thread-safe; confined to the channel's event loop.
+ * the {@link ResourcePool}. Not thread-safe; confined to the channel's event loop.
  */
-public record Connection(Channel channel, PortConfig config, RequestBudget.Account account) {
+public record Connection(Channel channel, PortConfig config, ConnectionAccount account) {
     /** The pipeline name of the TLS handler. Looking it up by type would load the TLS classes on a plaintext port. */
     public static final String TLS_HANDLER = "tls";
 
@@ -33,18 +33,19 @@ public record Connection(Channel channel, PortConfig config, RequestBudget.Accou
     public enum Event {
         /** The server is shutting down; the connection should close once its calls have ended. */
         DRAIN,
-        /** The {@link RequestBudget} has evicted the connection; it is closed right after this event. */
+        /** The {@link ResourcePool} has evicted the connection; it is closed right after this event. */
         EVICT
     }
 
-    /** Wraps a new channel and opens its account, which is closed together with the channel. */
-    public static Connection open(Channel channel, PortConfig config) {
-        RequestBudget.Account account = config.budget().open(channel.eventLoop(), remoteAddress(channel), () -> {
+    /** Wraps a new channel and starts its account, which is closed together with the channel. */
+    public static Connection open(Channel channel, PortConfig config, ConnectionAccount account) {
+        Connection connection = new Connection(channel, config, account);
+        account.start(channel.eventLoop(), () -> {
             channel.pipeline().fireUserEventTriggered(Event.EVICT);
-            var _ = channel.close();
+            connection.abort();
         });
         var _ = channel.closeFuture().addListener(_ -> account.close());
-        return new Connection(channel, config, account);
+        return connection;
     }
 
     public EventLoop eventLoop() {
@@ -55,14 +56,9 @@ public record Connection(Channel channel, PortConfig config, RequestBudget.Accou
         return remoteAddress(channel);
     }
 
-    private static SocketAddress remoteAddress(Channel channel) {
+    public static SocketAddress remoteAddress(Channel channel) {
         @Nullable SocketAddress address = channel.remoteAddress();
         return address == null ? UNNAMED : address;
-    }
-
-    /** Opens the account for the responses of a call. */
-    public ResponsePool.Account openResponseAccount(ResponsePool.Owner call) {
-        return config.responses().open(eventLoop(), remoteAddress(), call);
     }
 
     /** Returns the TLS session, or null on a plaintext connection. */

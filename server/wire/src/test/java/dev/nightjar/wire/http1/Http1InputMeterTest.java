@@ -7,7 +7,9 @@ package dev.nightjar.wire.http1;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.wire.RequestBudget;
+import dev.nightjar.wire.memory.ConnectionAccount;
+import dev.nightjar.wire.memory.Resource;
+import dev.nightjar.wire.memory.ResourcePool;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.SimpleChannelInboundHandler;
@@ -22,12 +24,14 @@ import org.junit.jupiter.params.provider.ValueSource;
 class Http1InputMeterTest {
     private static final String HEAD = "POST / HTTP/1.1\r\nHost: h\r\n";
 
-    private final RequestBudget budget = RequestBudget.unlimited();
+    private final ResourcePool pool = ResourcePool.unlimited();
     private final EmbeddedChannel channel = new EmbeddedChannel();
 
     @BeforeEach
     void buildPipeline() {
-        var meter = new Http1InputMeter(budget.open(channel.eventLoop(), "client", () -> {}), () -> {});
+        ConnectionAccount account = pool.open(channel.remoteAddress());
+        account.start(channel.eventLoop(), () -> {});
+        var meter = new Http1InputMeter(account, () -> {});
         var connection = new SimpleChannelInboundHandler<Object>() {
             @Override
             protected void channelRead0(ChannelHandlerContext ctx, Object message) {
@@ -54,7 +58,7 @@ class Http1InputMeterTest {
         for (int i = 0; i < 1000; i++) {
             receive(HEAD + remainder);
         }
-        assertThat(budget.usedBytes()).isZero();
+        assertThat(pool.used(Resource.HEAP)).isZero();
     }
 
     @Test
@@ -63,7 +67,7 @@ class Http1InputMeterTest {
         for (int i = 0; i < 100; i++) {
             receive("a: b\r\n");
         }
-        assertThat(budget.usedBytes()).isGreaterThanOrEqualTo(100L * RequestBudget.HEADER_BYTES);
+        assertThat(pool.used(Resource.HEAP)).isGreaterThanOrEqualTo(100L * ConnectionAccount.HEADER_BYTES);
     }
 
     private void receive(String text) {

@@ -169,7 +169,7 @@ class FlowControlTest {
         byte[] message = Bytes.framed(new byte[1024 - 5]);
         client.headers(1, H2Client.grpc("/test.Echo/Paused"), false);
         RawCall paused = serverCall();
-        sendMany(client, 1, message, 1024);
+        sendMany(client, 1, message, 48);
         assertThat(windowUpdateBytes(client.sync(), 1))
                 .as("window updates for a paused call")
                 .isZero();
@@ -187,7 +187,7 @@ class FlowControlTest {
         }
         sendMany(client, 1, message, 1000);
         client.data(1, new byte[0], true);
-        assertThat(Bytes.text(client.readResponse(1).body())).endsWith("2024 " + 2024 * (1024 - 5));
+        assertThat(Bytes.text(client.readResponse(1).body())).endsWith("1048 " + 1048 * (1024 - 5));
     }
 
     private static void sendMany(H2Client client, int stream, byte[] message, int count) throws IOException {

@@ -87,22 +87,24 @@ class LimitsTest {
     }
 
     @Test
-    void connection_beyond_the_limit_replaces_the_least_recently_used() throws Exception {
-        try (var port = withLimits(limits -> limits.maxConnections(2))) {
-            var first = port.rawClient().sendPreface();
-            first.sync();
-            var second = port.rawClient().sendPreface();
-            second.sync();
+    void connection_beyond_the_limit_replaces_one_that_has_made_no_call() throws Exception {
+        try (var port = TestServer.open(builder -> builder.pool(Tunings.descriptors(4)))) {
+            var idle = port.rawClient().sendPreface();
+            idle.sync();
+            var busy = port.rawClient().sendPreface().call(1, "/test.Echo/Hang", Bytes.of("x"));
+            busy.sync();
+
             port.rawClient().sendPreface().sync();
-            var _ = first.socket.getInputStream().readAllBytes(); // returns once the server has closed it
-            second.call(1, "/test.Echo/Unary", Bytes.of("x"));
-            assertThat(second.readResponse(1).status()).isEqualTo("0");
+
+            idle.awaitClose();
+            busy.call(3, "/test.Echo/Unary", Bytes.of("x"));
+            assertThat(busy.readResponse(3).status()).isEqualTo("0");
         }
     }
 
     @Test
     void rst_stream_flood_closes_the_connection() throws Exception {
-        assertThat(PortConfig.Tuning.defaults().maxRstFrames()).isEqualTo(50_000);
+        assertThat(Tunings.DEFAULTS.maxRstFrames()).isEqualTo(50_000);
         try (var port = withTuning(Tunings.maxRstFrames(50))) {
             var client = port.rawClient().sendPreface();
             for (int i = 0; i < 51; i++) {
@@ -174,7 +176,7 @@ class LimitsTest {
 
     @Test
     void connection_without_a_complete_preface_times_out() throws Exception {
-        try (var port = withTuning(Tunings.handshakes(Duration.ofMillis(100), 10))) {
+        try (var port = withTuning(Tunings.handshakeTimeout(Duration.ofMillis(100)))) {
             var partial = port.rawClient();
             partial.bytes(Bytes.of("PR"));
             partial.awaitClose();

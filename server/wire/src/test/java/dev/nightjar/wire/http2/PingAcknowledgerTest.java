@@ -6,14 +6,14 @@ package dev.nightjar.wire.http2;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.wire.RequestBudget;
-import dev.nightjar.wire.ResponsePool;
 import dev.nightjar.wire.WireLimits;
 import dev.nightjar.wire.WireObserver;
 import dev.nightjar.wire.grpc.GrpcRouter;
+import dev.nightjar.wire.memory.ResourcePool;
 import dev.nightjar.wire.testing.Bytes;
 import dev.nightjar.wire.testing.EchoHandlers;
 import dev.nightjar.wire.testing.H2Client;
+import dev.nightjar.wire.testing.Tunings;
 import dev.nightjar.wire.transport.Connection;
 import dev.nightjar.wire.transport.PortConfig;
 import io.netty.buffer.ByteBuf;
@@ -42,16 +42,14 @@ class PingAcknowledgerTest {
     @BeforeEach
     void connect() throws IOException {
         channel.freezeTime();
-        var config = new PortConfig(
-                exchange -> {},
-                WireLimits.defaults(),
-                new WireObserver() {},
-                PortConfig.Tuning.defaults(),
-                new ResponsePool(1 << 20),
-                RequestBudget.unlimited(),
-                true);
+        var config =
+                new PortConfig(exchange -> {}, WireLimits.defaults(), new WireObserver() {}, Tunings.DEFAULTS, true);
         var router = new GrpcRouter(Map.of("test.Echo/Unary", new EchoHandlers()::unary));
-        channel.pipeline().addLast(Http2ServerHandler.create(Connection.open(channel, config), router));
+        channel.pipeline()
+                .addLast(Http2ServerHandler.create(
+                        Connection.open(
+                                channel, config, ResourcePool.unlimited().open(channel.remoteAddress())),
+                        router));
         client.sendPreface(INITIAL_WINDOW, 1000);
         exchange();
     }

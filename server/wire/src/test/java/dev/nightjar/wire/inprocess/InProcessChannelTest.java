@@ -9,9 +9,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.RawHandler;
-import dev.nightjar.wire.RequestBudget;
-import dev.nightjar.wire.ResponsePool;
 import dev.nightjar.wire.WireObserver;
+import dev.nightjar.wire.memory.Resource;
+import dev.nightjar.wire.memory.ResourcePool;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
@@ -26,7 +26,7 @@ class InProcessChannelTest {
     private static final long TIMEOUT = TimeUnit.MINUTES.toNanos(1);
 
     private final EventLoops loops = EventLoops.create(2);
-    private final RequestBudget budget = RequestBudget.unlimited();
+    private final ResourcePool pool = ResourcePool.unlimited();
     private final CompletableFuture<Status> cancelled = new CompletableFuture<>();
 
     @AfterEach
@@ -46,7 +46,7 @@ class InProcessChannelTest {
         assertThat(responses.take(TIMEOUT)).isEmpty();
         assertThat(responses.take(TIMEOUT)).containsExactly(1, 2, 3);
         assertEnds(responses, Status.Code.OK);
-        assertThat(budget.usedBytes()).isZero();
+        assertThat(pool.used(Resource.HEAP)).isZero();
     }
 
     @Test
@@ -73,7 +73,7 @@ class InProcessChannelTest {
                 channel((call, request) -> call.send(call.buffer(0).writeZero(5)));
         InProcessResponses responses = start(channel);
         assertThat(responses.take(TIMEOUT)).isEmpty();
-        assertThat(budget.usedBytes()).isGreaterThan(10_000);
+        assertThat(pool.used(Resource.HEAP)).isGreaterThan(10_000);
 
         channel.close();
         assertEnds(responses, Status.Code.UNAVAILABLE);
@@ -108,12 +108,6 @@ class InProcessChannelTest {
             }
         };
         return new InProcessChannel(
-                Map.of("test/Call", handler),
-                loops,
-                new WireObserver() {},
-                budget,
-                new ResponsePool(1 << 30),
-                1 << 20,
-                256 << 20);
+                Map.of("test/Call", handler), loops, new WireObserver() {}, pool, 1 << 20, 256 << 20);
     }
 }

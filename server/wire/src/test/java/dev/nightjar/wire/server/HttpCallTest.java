@@ -282,18 +282,18 @@ class HttpCallTest {
     void http2_window_is_refilled_only_on_read() throws Exception {
         H2Client client = request("/record", false);
         client.sync(); // receives the server's window size
-        for (int i = 0; i < 40; i++) {
+        for (int i = 0; i < 3; i++) {
             client.data(1, new byte[H2Client.MAX_FRAME], false);
         }
         assertThat(client.sync()).noneMatch(frame -> frame.type() == H2Client.WINDOW_UPDATE && frame.stream() == 1);
         HttpCall call = call();
         call.eventLoop().submit(call::read).get();
-        assertThat(event()).hasSize("body ".length() + 40 * H2Client.MAX_FRAME);
+        assertThat(event()).hasSize("body ".length() + 3 * H2Client.MAX_FRAME);
         H2Client.Frame window = client.await(H2Client.WINDOW_UPDATE);
         while (window.stream() != 1) {
             window = client.await(H2Client.WINDOW_UPDATE);
         }
-        assertThat(window.intAt(0)).isEqualTo(40 * H2Client.MAX_FRAME);
+        assertThat(window.intAt(0)).isEqualTo(3 * H2Client.MAX_FRAME);
     }
 
     @Test

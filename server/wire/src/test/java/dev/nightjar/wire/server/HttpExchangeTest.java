@@ -409,25 +409,6 @@ class HttpExchangeTest {
         }
     }
 
-    @Test
-    void connection_beyond_the_limit_replaces_the_one_that_is_idle_longest() throws Exception {
-        try (var other = TestServer.open(
-                        builder -> builder.http(this::handle).limits(Limits.with(limits -> limits.maxConnections(3))));
-                var busy = new TextClient(other.address()).send("GET /later HTTP/1.1\r\nhost: x\r\n\r\n")) {
-            HttpExchange exchange = pendingExchanges.take();
-            try (var reused = served(other);
-                    var idle = served(other)) {
-                assertServed(reused);
-                try (var _ = served(other)) {
-                    assertThat(idle.isEof()).isTrue();
-                    assertServed(reused);
-                }
-            }
-            exchange.respond(200, "text/plain", Bytes.of("done"), Map.of());
-            assertThat(busy.response(true)).endsWith("|done");
-        }
-    }
-
     /** Returns a connection that is idle after one request. */
     private static TextClient served(TestServer server) throws IOException {
         var client = new TextClient(server.address());

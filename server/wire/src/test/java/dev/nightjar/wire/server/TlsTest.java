@@ -14,11 +14,13 @@ import ch.qos.logback.classic.spi.ThrowableProxyUtil;
 import ch.qos.logback.core.read.ListAppender;
 import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.WireTls;
+import dev.nightjar.wire.memory.Resource;
+import dev.nightjar.wire.memory.ResourcePool;
+import dev.nightjar.wire.memory.Use;
 import dev.nightjar.wire.server.WireServer.Encryption;
 import dev.nightjar.wire.testing.Bytes;
 import dev.nightjar.wire.testing.EchoHandlers;
 import dev.nightjar.wire.testing.H2Client;
-import dev.nightjar.wire.testing.Limits;
 import dev.nightjar.wire.testing.Tunings;
 import io.grpc.CallOptions;
 import io.grpc.MethodDescriptor;
@@ -66,6 +68,7 @@ import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLSession;
 import javax.net.ssl.SSLSocket;
 import javax.net.ssl.TrustManagerFactory;
+import org.awaitility.Awaitility;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -488,10 +491,8 @@ class TlsTest {
         var sockets = new ArrayList<Socket>();
         byte[] clientHello = clientHello();
         SslContext context = serverContext();
-        try (var port = TestServer.open(
-                Encryption.OPTIONAL,
-                _ -> context,
-                builder -> builder.limits(Limits.with(limits -> limits.maxConnections(500))))) {
+        try (var port =
+                TestServer.open(Encryption.OPTIONAL, _ -> context, builder -> builder.pool(Tunings.descriptors(500)))) {
             for (int i = 0; i < 3000; i++) {
                 Socket socket = connect(port);
                 sockets.add(socket);
@@ -511,8 +512,25 @@ class TlsTest {
     }
 
     @Test
+    void partial_record_is_charged_until_its_connection_closes() throws Exception {
+        ResourcePool pool = ResourcePool.unlimited();
+        try (var port = TestServer.open(Encryption.REQUIRED, _ -> serverContext(), builder -> builder.pool(pool))) {
+            try (Socket socket = connect(port)) {
+                var tls = (SSLSocket) jdkTrusting(certificate.getCertificate())
+                        .getSocketFactory()
+                        .createSocket(socket, "localhost", socket.getPort(), false);
+                tls.startHandshake();
+                byte[] header = {23, 3, 3, 0x40, 0}; // 16 KiB of application data
+                socket.getOutputStream().write(Arrays.copyOf(header, 15_000));
+                Awaitility.await().until(() -> pool.used(Resource.OFF_HEAP, Use.BUFFERS) >= 15_000);
+            }
+            Awaitility.await().until(() -> pool.used(Resource.OFF_HEAP) == 0);
+        }
+    }
+
+    @Test
     void handshake_timeout_spares_connections_that_may_be_plaintext() throws Exception {
-        var tuning = Tunings.handshakes(Duration.ofMillis(500), 100);
+        var tuning = Tunings.handshakeTimeout(Duration.ofMillis(500));
         try (var port = TestServer.open(Encryption.OPTIONAL, _ -> serverContext(), builder -> builder.tuning(tuning));
                 var tlsPort =
                         TestServer.open(Encryption.REQUIRED, _ -> serverContext(), builder -> builder.tuning(tuning));

@@ -97,6 +97,8 @@ public final class EchoHandlers {
 
     /** Sends one message of the requested size regardless of writability, and leaves the call open. */
     public RawCall.Listener flood(RawCall call, Http2Headers headers) {
+        call.memory().connection().markAuthenticated("");
+        call.memory().connection().admit();
         calls.add(call);
         return new ListenerAdapter() {
             @Override

@@ -14,7 +14,6 @@ public final class Limits {
     private int maxMessageBytes = WireLimits.defaults().maxMessageBytes();
     private int maxHeaderListBytes = WireLimits.defaults().maxHeaderListBytes();
     private long maxConcurrentStreams = WireLimits.defaults().maxConcurrentStreams();
-    private int maxConnections = WireLimits.defaults().maxConnections();
     private Duration keepaliveMinTime = WireLimits.defaults().keepaliveMinTime();
     private Duration keepaliveInterval = WireLimits.defaults().keepaliveInterval();
     private Duration keepaliveTimeout = WireLimits.defaults().keepaliveTimeout();
@@ -29,7 +28,6 @@ public final class Limits {
                 limits.maxMessageBytes,
                 limits.maxHeaderListBytes,
                 limits.maxConcurrentStreams,
-                limits.maxConnections,
                 limits.keepaliveMinTime,
                 limits.keepaliveInterval,
                 limits.keepaliveTimeout,
@@ -46,10 +44,6 @@ public final class Limits {
 
     public void maxConcurrentStreams(long value) {
         maxConcurrentStreams = value;
-    }
-
-    public void maxConnections(int value) {
-        maxConnections = value;
     }
 
     public void keepaliveMinTime(Duration value) {

@@ -4,35 +4,40 @@
  */
 package dev.nightjar.wire.testing;
 
+import dev.nightjar.wire.memory.Resource;
+import dev.nightjar.wire.memory.ResourcePool;
 import dev.nightjar.wire.transport.PortConfig;
 import dev.nightjar.wire.transport.PortConfig.Tuning;
-import dev.nightjar.wire.transport.ResponseLimiter;
 import java.time.Duration;
 
 /** Creates {@link PortConfig.Tuning}s that differ from the defaults. */
 public final class Tunings {
-    private static final Tuning DEFAULTS = Tuning.defaults();
+    public static final Tuning DEFAULTS = Tuning.of(Long.MAX_VALUE);
 
     private Tunings() {}
 
-    public static Tuning handshakes(Duration timeout, int maxPending) {
-        return new Tuning(timeout, maxPending, DEFAULTS.headerTimeout(), DEFAULTS.responses(), DEFAULTS.maxRstFrames());
+    public static Tuning handshakeTimeout(Duration timeout) {
+        return new Tuning(timeout, DEFAULTS.headerTimeout(), DEFAULTS.maxLargeResponseBytes(), DEFAULTS.maxRstFrames());
     }
 
     public static Tuning headerTimeout(Duration timeout) {
-        return with(timeout, DEFAULTS.responses(), DEFAULTS.maxRstFrames());
+        return new Tuning(
+                DEFAULTS.handshakeTimeout(), timeout, DEFAULTS.maxLargeResponseBytes(), DEFAULTS.maxRstFrames());
     }
 
-    public static Tuning responses(ResponseLimiter.Limits limits) {
-        return with(DEFAULTS.headerTimeout(), limits, DEFAULTS.maxRstFrames());
+    public static Tuning maxLargeResponseBytes(long bytes) {
+        return new Tuning(DEFAULTS.handshakeTimeout(), DEFAULTS.headerTimeout(), bytes, DEFAULTS.maxRstFrames());
     }
 
     public static Tuning maxRstFrames(int frames) {
-        return with(DEFAULTS.headerTimeout(), DEFAULTS.responses(), frames);
+        return new Tuning(
+                DEFAULTS.handshakeTimeout(), DEFAULTS.headerTimeout(), DEFAULTS.maxLargeResponseBytes(), frames);
     }
 
-    private static Tuning with(Duration headerTimeout, ResponseLimiter.Limits responses, int maxRstFrames) {
-        return new Tuning(
-                DEFAULTS.handshakeTimeout(), DEFAULTS.maxPendingHandshakes(), headerTimeout, responses, maxRstFrames);
+    /** Returns a pool that limits only the number of connections. */
+    public static ResourcePool descriptors(int limit) {
+        ResourcePool pool = ResourcePool.unlimited();
+        pool.setLimit(Resource.DESCRIPTORS, limit);
+        return pool;
     }
 }

@@ -15,7 +15,6 @@ import dev.nightjar.wire.testing.Tunings;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
-import io.netty.handler.codec.http2.DefaultHttp2Headers;
 import io.netty.handler.codec.http2.Http2Headers;
 import java.io.IOException;
 import java.util.Queue;
@@ -30,16 +29,16 @@ class ResponseLimiterTest {
 
     private static final int INITIAL_WINDOW = 4; // SETTINGS_INITIAL_WINDOW_SIZE
     private static final int LARGE_WINDOW = 1 << 30;
-    private static final int MAX_QUEUED_BYTES = 1_000_000;
     private static final int MAX_LARGE_BYTES = 400_000;
     private static final int CALLS = 300;
 
     /** Calls to {@link #large} that have acquired capacity and await their response. */
     private final Queue<RawCall> admitted = new ConcurrentLinkedQueue<>();
 
-    private TestServer open(int waitingCalls) {
-        var limits = new ResponseLimiter.Limits(MAX_QUEUED_BYTES, MAX_LARGE_BYTES, waitingCalls);
-        return TestServer.open(Tunings.responses(limits), builder -> builder.addMethod("test.Echo/Large", this::large));
+    private TestServer open() {
+        return TestServer.open(
+                Tunings.maxLargeResponseBytes(MAX_LARGE_BYTES),
+                builder -> builder.addMethod("test.Echo/Large", this::large));
     }
 
     /** Acquires the number of bytes in the request, and leaves the response to the test. */
@@ -69,7 +68,7 @@ class ResponseLimiterTest {
 
     @Test
     void large_responses_wait_until_the_client_reads() throws Exception {
-        try (var port = open(CALLS)) {
+        try (var port = open()) {
             var client = port.rawClient().sendPreface(INITIAL_WINDOW, 0);
             for (int i = 0; i < CALLS; i++) {
                 client.call(2 * i + 1, "/test.Echo/Large", Bytes.of("150000"));
@@ -96,7 +95,7 @@ class ResponseLimiterTest {
 
     @Test
     void small_calls_proceed_while_large_responses_wait() throws Exception {
-        try (var port = open(CALLS)) {
+        try (var port = open()) {
             var client = port.rawClient().sendPreface(INITIAL_WINDOW, 0);
             for (int stream = 1; stream < 9; stream += 2) {
                 client.call(stream, "/test.Echo/Large", Bytes.of("200000"));
@@ -111,7 +110,7 @@ class ResponseLimiterTest {
 
     @Test
     void response_of_any_size_is_admitted_when_it_is_the_only_one() throws Exception {
-        try (var port = open(CALLS)) {
+        try (var port = open()) {
             var client = port.rawClient().sendPreface();
             client.call(1, "/test.Echo/Large", Bytes.of("2000000000"));
             client.call(3, "/test.Echo/Large", Bytes.of("2000000000"));
@@ -124,7 +123,7 @@ class ResponseLimiterTest {
 
     @Test
     void cancelled_call_releases_its_reservation() throws Exception {
-        try (var port = open(CALLS)) {
+        try (var port = open()) {
             var client = port.rawClient().sendPreface();
             for (int stream = 1; stream < 7; stream += 2) {
                 client.call(stream, "/test.Echo/Large", Bytes.of("400000"));
@@ -145,61 +144,8 @@ class ResponseLimiterTest {
     }
 
     @Test
-    void call_on_a_full_connection_starts_once_the_client_reads() throws Exception {
-        try (var port = open(CALLS)) {
-            var client = port.rawClient().sendPreface(INITIAL_WINDOW, 0);
-            client.call(1, "/test.Echo/Flood", Bytes.of("1500000"));
-            client.sync();
-            client.call(3, "/test.Echo/Collect", Bytes.of("x"));
-            client.windowUpdate(3, 1000);
-            assertThat(client.sync()).noneMatch(frame -> frame.stream() == 3);
-            client.windowUpdate(0, LARGE_WINDOW).windowUpdate(1, LARGE_WINDOW);
-            var respond = client.readResponse(3);
-            assertThat(respond.status()).isEqualTo("0");
-            assertThat(Bytes.text(respond.body())).endsWith("1 1");
-        }
-    }
-
-    @Test
-    void full_connection_rejects_http_requests_with_503() throws Exception {
-        try (var port = open(CALLS)) {
-            var client = port.rawClient().sendPreface(INITIAL_WINDOW, 0);
-            client.call(1, "/test.Echo/Flood", Bytes.of("1500000"));
-            client.sync();
-            var get = new DefaultHttp2Headers()
-                    .method("GET")
-                    .scheme("http")
-                    .authority("test")
-                    .path("/metrics");
-            client.headers(3, get, true).windowUpdate(3, 1000);
-            assertThat(client.await(H2Client.HEADERS).headers()).containsEntry(":status", "503");
-        }
-    }
-
-    private static void assertConnectionFull(H2Client.Response rejected) {
-        assertThat(rejected.status()).isEqualTo("8");
-        assertThat(rejected.message()).isEqualTo("too many unread responses on this connection");
-    }
-
-    @Test
-    void calls_beyond_the_wait_queue_limit_are_rejected() throws Exception {
-        try (var port = open(2)) {
-            var client = port.rawClient().sendPreface(INITIAL_WINDOW, 0);
-            for (int stream = 1; stream < 9; stream += 2) {
-                client.call(stream, "/test.Echo/Large", Bytes.of("400000"));
-            }
-            assertConnectionFull(client.readResponse(7));
-            client.call(9, "/test.Echo/Flood", Bytes.of("1500000"));
-            for (int stream = 11; stream < 17; stream += 2) {
-                client.call(stream, "/test.Echo/Unary", Bytes.of("x"));
-            }
-            assertConnectionFull(client.readResponse(15));
-        }
-    }
-
-    @Test
     void stalled_connection_does_not_block_another() throws Exception {
-        try (var port = open(CALLS)) {
+        try (var port = open()) {
             var stalled = port.rawClient().sendPreface(INITIAL_WINDOW, 0);
             stalled.call(1, "/test.Echo/Flood", Bytes.of("1500000"));
             stalled.sync();
@@ -211,7 +157,7 @@ class ResponseLimiterTest {
 
     @Test
     void reading_client_receives_all_large_responses() throws Exception {
-        try (var port = open(CALLS)) {
+        try (var port = open()) {
             var client = port.rawClient().sendPreface(INITIAL_WINDOW, LARGE_WINDOW);
             client.windowUpdate(0, LARGE_WINDOW);
             for (int i = 0; i < CALLS; i++) {

@@ -5,7 +5,6 @@
 package dev.nightjar.verify.backup;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
 import dev.nightjar.api.etcdserverpb.LeaseRevokeRequest;
@@ -17,10 +16,13 @@ import dev.nightjar.api.etcdserverpb.SnapshotResponse;
 import dev.nightjar.api.etcdserverpb.TxnRequest;
 import dev.nightjar.api.mvccpb.KeyValue;
 import dev.nightjar.verify.driver.ApiClient;
+import dev.nightjar.verify.driver.Await;
 import dev.nightjar.verify.driver.FreshServer;
+import dev.nightjar.verify.driver.ServerHttp;
 import dev.nightjar.verify.driver.ServerKind;
 import dev.nightjar.verify.driver.ServerUnderTest;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Iterator;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -99,7 +101,7 @@ class SnapshotUnderLoadTest {
     }
 
     @Test
-    void fifth_concurrent_snapshot_is_rejected_until_one_completes() {
+    void fifth_concurrent_snapshot_waits_until_one_completes() {
         ByteString value = ByteString.copyFrom(new byte[10_000]);
         var _ = fresh.api().fill(1000, i -> ApiClient.putRequest("key" + i, value));
         Path file = fresh.server().dataDirectory().resolveSibling("fifth");
@@ -109,13 +111,19 @@ class SnapshotUnderLoadTest {
                 var _ = startSnapshot(slow);
             }
             Iterator<SnapshotResponse> fourth = startSnapshot(otherClient);
-            assertThatThrownBy(() -> Snapshots.save(fresh.api(), file))
-                    .hasMessage("RESOURCE_EXHAUSTED: etcdserver: too many requests");
+            var fifth = CompletableFuture.supplyAsync(() -> Snapshots.save(fresh.api(), file));
+            Await.until(
+                    "the fifth call arrives",
+                    Duration.ofMinutes(1),
+                    () -> ServerHttp.metricSum(
+                                    fresh.server().endpoint(), "grpc_server_msg_received_total", "\"Snapshot\"")
+                            == 5);
+            assertThat(fifth).isNotDone();
 
             fourth.forEachRemaining(
                     chunk -> assertThat(chunk.getBlob().isEmpty()).isFalse());
 
-            assertThat(Snapshots.save(fresh.api(), file)).isNotEmptyFile();
+            assertThat(fifth.join()).isNotEmptyFile();
         }
     }
 

@@ -92,7 +92,7 @@ class GatewayChunkTest {
     void huge_chunk_is_not_held_in_memory_for_clients_that_do_not_read() throws IOException {
         assumeTrue(fresh.kind().isNightjar(), "etcd holds the whole message for each client");
         int keys = 30;
-        for (int i = 0; i < keys; i++) { // concurrent puts would exceed the request budget of this heap
+        for (int i = 0; i < keys; i++) {
             var _ = fresh.api().kv().put(ApiClient.putRequest("k" + i, MEGABYTE));
         }
         List<InputStream> watches = new ArrayList<>();

@@ -16,7 +16,7 @@ public enum SecurityMode {
     CERTIFICATE;
 
     /** Returns the server flags for this mode. */
-    List<String> flags(CertificateFiles files) {
+    public List<String> flags(CertificateFiles files) {
         if (this == PLAIN) {
             return List.of();
         }

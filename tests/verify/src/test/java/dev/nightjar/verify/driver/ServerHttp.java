@@ -11,6 +11,7 @@ import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.time.Duration;
+import java.util.stream.Stream;
 
 /** Sends plain HTTP requests to the client port of a server. Thread-safe. */
 public final class ServerHttp {
@@ -57,12 +58,13 @@ public final class ServerHttp {
                 .orElseThrow(() -> new AssertionError("no metric " + name));
     }
 
-    /** Returns the sum of a metric over all its labels, or 0 if it has no series. */
-    public static double metricSum(String endpoint, String name) {
+    /** Returns the sum of the series of a metric that have all the given labels, such as {@code use="calls"}; or 0. */
+    public static double metricSum(String endpoint, String name, String... labels) {
         return send(endpoint, "GET", "/metrics", "")
                 .body()
                 .lines()
                 .filter(line -> line.startsWith(name + " ") || line.startsWith(name + "{"))
+                .filter(line -> Stream.of(labels).allMatch(line::contains))
                 .mapToDouble(line -> Double.parseDouble(line.substring(line.lastIndexOf(' ') + 1)))
                 .sum();
     }

@@ -146,12 +146,13 @@ class LayeringTest {
     /** Each row lists a module, one of its packages, and the allowed dependencies within that module. */
     @ParameterizedTest
     @CsvSource({
-        "wire, wire.transport, wire",
-        "wire, wire.http1, wire wire.transport",
-        "wire, wire.http2, wire wire.transport",
-        "wire, wire.grpc, wire wire.transport wire.http2",
-        "wire, wire.client, wire wire.grpc",
-        "wire, wire.inprocess, wire wire.grpc",
+        "wire, wire.memory, ''",
+        "wire, wire.transport, wire wire.memory",
+        "wire, wire.http1, wire wire.memory wire.transport",
+        "wire, wire.http2, wire wire.memory wire.transport",
+        "wire, wire.grpc, wire wire.memory wire.transport wire.http2",
+        "wire, wire.client, wire wire.memory wire.grpc",
+        "wire, wire.inprocess, wire wire.memory wire.grpc",
         "core, core.storage, ''",
         "core, core.bbolt, ''",
         "core, core.backup, core core.bbolt core.storage core.mvcc core.lease core.auth core.cluster core.apply",

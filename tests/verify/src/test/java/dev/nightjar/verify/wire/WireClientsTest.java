@@ -85,7 +85,6 @@ class WireClientsTest {
                 MAX_MESSAGE_BYTES,
                 defaults.maxHeaderListBytes(),
                 defaults.maxConcurrentStreams(),
-                defaults.maxConnections(),
                 defaults.keepaliveMinTime(),
                 defaults.keepaliveInterval(),
                 defaults.keepaliveTimeout(),

@@ -31,6 +31,21 @@ public final class KeyIndex implements AutoCloseable {
     /** The off-heap bytes that deleting a key without history adds, until it is compacted. */
     public static final int DELETE_BYTES = KeyHistory.HEADER_BYTES + KeyHistory.PAIR_BYTES;
 
+    /** A longer key is kept on the heap. */
+    public static final int MAX_INLINE_KEY_BYTES = LeafPages.MAX_INLINE_KEY_BYTES;
+
+    /** The off-heap bytes of a key without its own, in a full page. */
+    public static final int MIN_KEY_BYTES = LeafPages.SLOT_BYTES;
+
+    /** The same in a page that is about half full. */
+    public static final int KEY_BYTES = 2 * MIN_KEY_BYTES;
+
+    /** The off-heap bytes of an older revision of a key. */
+    public static final int MIN_REVISION_BYTES = KeyHistory.PAIR_BYTES;
+
+    /** The off-heap bytes that a further revision of a key adds on average; see {@link #offHeapBytes}. */
+    public static final int REVISION_BYTES = 4 * MIN_REVISION_BYTES;
+
     private final StampedLock lock = new StampedLock();
     private final LeafPages pages = new LeafPages();
     private final LeafEditor editor = new LeafEditor(pages);

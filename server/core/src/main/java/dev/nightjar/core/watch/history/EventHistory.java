@@ -55,7 +55,7 @@ public class EventHistory {
     /** Replaced by a larger array before {@code head} would wrap around to {@code tail}. */
     private volatile AtomicReferenceArray<Change> slots;
 
-    private long bytes;
+    private volatile long bytes;
     private volatile long tail;
     private volatile long head;
     private volatile long oldest;
@@ -105,6 +105,11 @@ public class EventHistory {
         }
     }
 
+    /** Returns the bytes charged for the ring's changes. */
+    public long bytes() {
+        return bytes;
+    }
+
     /**
      * Evicts revisions below {@code neededRevision} while the ring exceeds its trimmed size. Apply thread only.
      */
@@ -115,11 +120,6 @@ public class EventHistory {
     /** Returns the oldest revision in the ring, or the next one to be appended if it is empty. */
     public long oldestRevision() {
         return oldest;
-    }
-
-    /** Returns the bytes charged for the ring's changes. Apply thread only. */
-    long bytes() {
-        return bytes;
     }
 
     /**
@@ -184,7 +184,7 @@ public class EventHistory {
         for (Change change : changes) {
             ring.setRelease(slot(position++, ring), change);
         }
-        bytes += size;
+        bytes = bytes() + size;
         head = position;
         newest = revision;
     }
@@ -225,7 +225,7 @@ public class EventHistory {
         while (position < end && oldest < keptRevision && (bytes > bytesLeft || end - position > changesLeft)) {
             long revision = ring.getPlain(slot(position, ring)).revision();
             while (position < end && ring.getPlain(slot(position, ring)).revision() == revision) {
-                bytes -= chargedBytes(ring.getPlain(slot(position++, ring)));
+                bytes = bytes() - chargedBytes(ring.getPlain(slot(position++, ring)));
             }
             oldest = revision + 1;
         }

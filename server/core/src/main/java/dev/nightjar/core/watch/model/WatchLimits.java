@@ -70,21 +70,13 @@ public record WatchLimits(
     /**
      * Bounds one watch stream.
      *
-     * @param watchersPerStream further watchers are rejected
-     * @param watchersPerConnection the same over all streams of a connection, with each watcher counted once per range
      * @param responseBytes a response with several revisions ends with the revision that reaches this size
      * @param fragmentBytes a response of this size is split if the watcher allows fragments
      * @param compactedIds IDs remembered after cancellation by compaction, to acknowledge the client's own cancel
      *     request
      * @param queuedResponses responses that wait for a slow client before its watchers become victims
      */
-    public record Stream(
-            int watchersPerStream,
-            int watchersPerConnection,
-            long responseBytes,
-            long fragmentBytes,
-            int compactedIds,
-            int queuedResponses) {
-        public static final Stream DEFAULT = new Stream(10_000_000, 10_000_000, 48 << 10, 2 << 20, 1024, 1024);
+    public record Stream(long responseBytes, long fragmentBytes, int compactedIds, int queuedResponses) {
+        public static final Stream DEFAULT = new Stream(48 << 10, 2 << 20, 1024, 1024);
     }
 }

@@ -11,10 +11,12 @@ import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.jraft.RaftFiles;
 import dev.nightjar.core.backup.DatabaseSummary;
 import dev.nightjar.core.backup.EtcdWal;
+import dev.nightjar.core.backup.StateSize;
 import dev.nightjar.core.backup.StoreRestore;
 import dev.nightjar.core.bbolt.Database;
 import dev.nightjar.core.bbolt.MalformedDatabaseException;
 import dev.nightjar.core.storage.log.SegmentLog;
+import dev.nightjar.server.budget.ResourceBudget;
 import dev.nightjar.server.config.Version;
 import java.io.IOException;
 import java.lang.foreign.Arena;
@@ -64,6 +66,7 @@ public final class EtcdImport implements AutoCloseable {
     private final Path root;
     private final @Nullable Path logDirectory;
     private final Path wal;
+    private final ResourceBudget budget;
     private final Arena arena = Arena.ofConfined();
     private final DirectoryGuard guard = new DirectoryGuard(_ -> {});
 
@@ -72,7 +75,8 @@ public final class EtcdImport implements AutoCloseable {
 
     private List<String> memberFlags;
 
-    private EtcdImport(Path dataDir, @Nullable Path logDirectory, List<String> memberFlags) {
+    private EtcdImport(Path dataDir, @Nullable Path logDirectory, List<String> memberFlags, ResourceBudget budget) {
+        this.budget = budget;
         this.dataDir = dataDir;
         this.root = dataDir.resolve(DataDirectory.MEMBER);
         this.logDirectory = logDirectory;
@@ -87,9 +91,10 @@ public final class EtcdImport implements AutoCloseable {
      * @param memberFlags the flags that {@code snapshot restore} needs to recreate this member, as {@code --name=value}
      * @throws UnusableFilesException if the data cannot be imported, with the commands to use instead
      */
-    public static void runIfNeeded(Path dataDir, @Nullable Path logDirectory, List<String> memberFlags, PeerCheck peers)
+    public static void runIfNeeded(
+            Path dataDir, @Nullable Path logDirectory, List<String> memberFlags, ResourceBudget budget, PeerCheck peers)
             throws UnusableFilesException {
-        try (EtcdImport task = new EtcdImport(dataDir, logDirectory, memberFlags)) {
+        try (EtcdImport task = new EtcdImport(dataDir, logDirectory, memberFlags, budget)) {
             task.run(peers);
         } catch (IOException e) {
             throw UnusableFilesException.of(dataDir, e);
@@ -147,6 +152,11 @@ public final class EtcdImport implements AutoCloseable {
             requireNotEmptied(database);
             List<Member> members = requireWholeCluster(log, database, peers);
             requireComplete(log, database);
+            StateSize size = StateSize.estimate(Database.open(file, _ -> {}));
+            String shortage = budget.checkImport(size, members.size());
+            if (shortage != null) {
+                throw refusal(shortage);
+            }
             guard.requireInPlace();
             try (DirectoryLock _ = DataDirectory.lock(root)) {
                 convert(file, database, log, members);

@@ -15,9 +15,7 @@ import dev.nightjar.core.apply.Registries;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.Retention;
-import dev.nightjar.server.budget.ResourceBudget.Share;
 import dev.nightjar.server.node.datadir.NodeFiles;
-import dev.nightjar.server.node.datadir.NodeFiles.StoreLimits;
 import dev.nightjar.server.node.proposal.PendingWrite;
 import dev.nightjar.server.node.proposal.Proposer;
 import dev.nightjar.server.node.proposal.ReadBarrier;
@@ -34,14 +32,14 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Rejects writes that exceed the backend quota or the cluster's disks, and raises the {@code NOSPACE} alarm for these
- * and for memory. A full disk rejects nothing while a majority of the voters has free space; this member then falls
+ * Rejects writes that exceed the backend quota or the cluster's disks, and raises the {@code NOSPACE} alarm for these.
+ * A full disk rejects nothing while a majority of the voters has free space; this member then falls
  * behind and the others continue.
  *
  * <p>Garbage does not raise the alarm: a write that only garbage keeps out waits for it; see {@link SpaceRequest}.
  *
  * <p>A read replica's own limits never raise the alarm. It ignores its quota, and the voters apply theirs to its writes
- * after the fact. If it runs out of memory, it only fails its health checks.
+ * after the fact.
  *
  * <p>Thread-safe, except for the periodic checks, which are confined to the ticker.
  */
@@ -71,16 +69,11 @@ public final class StoreQuota implements Proposer.SpaceGuard {
     private final Supplier<CompletableFuture<Boolean>> isClusterOutOfSpace;
     private final Executor tasks;
     private final long quotaBytes;
-    private final long heapQuotaBytes;
-    private final long indexQuotaBytes;
-    private long lastHeapBytes;
-    private long lastIndexBytes;
+    private final StateLimit state;
     private long lastAdditions;
 
     /** The unfinished check of the writes that read replicas have added. */
     private @Nullable SpaceRequest replicaWrites;
-
-    private volatile boolean replicaOutOfMemory;
 
     /** Whether a write has waited for a compaction since the last {@link #checkReaders}. */
     private final AtomicBoolean compactionAwaited = new AtomicBoolean();
@@ -102,6 +95,9 @@ public final class StoreQuota implements Proposer.SpaceGuard {
      */
     private record Shortage(String reason, Supplier<Boolean> persists) {}
 
+    /** The backend quota, and the limit on memory. */
+    public record Limits(long quotaBytes, StateLimit state) {}
+
     /** @param isClusterOutOfSpace completes with whether the voters that have free space are fewer than a majority
      * @param tasks runs checks that may block
      */
@@ -113,7 +109,7 @@ public final class StoreQuota implements Proposer.SpaceGuard {
             Consumer<PendingWrite> proposer,
             Supplier<CompletableFuture<Boolean>> isClusterOutOfSpace,
             Executor tasks,
-            StoreLimits limits) {
+            Limits limits) {
         this.files = files;
         this.isMerging = isMerging;
         this.registries = registries;
@@ -122,10 +118,7 @@ public final class StoreQuota implements Proposer.SpaceGuard {
         this.isClusterOutOfSpace = isClusterOutOfSpace;
         this.tasks = tasks;
         this.quotaBytes = limits.quotaBytes();
-        this.heapQuotaBytes = limits.budget().bytes(Share.STATE);
-        this.indexQuotaBytes = limits.budget().indexBytes();
-        this.lastHeapBytes = heapBytes();
-        this.lastIndexBytes = files.store().indexBytes();
+        this.state = limits.state();
     }
 
     /** Returns null if a write of the given size can proceed at once; otherwise the request that decides on it. */
@@ -193,26 +186,6 @@ public final class StoreQuota implements Proposer.SpaceGuard {
         }
     }
 
-    /**
-     * Raises the alarm if the replicated state on the heap (leases, leased keys and long keys) grows beyond its
-     * share, or the key index beyond its limit. Each member checks its own memory, so the smallest that is not a read
-     * replica sets the limit. Only growth triggers the alarm: a deleted key is freed by a compaction at a later
-     * revision, which requires another write.
-     */
-    public void checkMemory(Executor ticker) {
-        long heapBytes = heapBytes();
-        long indexBytes = files.store().indexBytes();
-        if (heapBytes > heapQuotaBytes && heapBytes > lastHeapBytes) {
-            onMemoryExceeded("leases and long keys have reached their memory limit", ticker);
-        } else if (indexBytes > indexQuotaBytes && indexBytes > lastIndexBytes) {
-            onMemoryExceeded("the key index has reached its memory limit", ticker);
-        } else if (!exceedsMemory() || isAlarmRaised()) {
-            replicaOutOfMemory = false;
-        }
-        lastHeapBytes = heapBytes;
-        lastIndexBytes = indexBytes;
-    }
-
     /** Evicts the readers that retain more than the quota, the disk and the memory for the index can spare. */
     public void checkReaders(RetentionLimiter readers) {
         MvccStore store = files.store();
@@ -221,9 +194,7 @@ public final class StoreQuota implements Proposer.SpaceGuard {
         long historyBytes = limit.historyBytes();
         if (compactionAwaited.getAndSet(false) || isAlarmRaised()) {
             historyBytes = 0;
-        } else if (diskFull
-                || !isWellBelow(store.indexBytes(), indexQuotaBytes)
-                || !isWellBelow(heapBytes(), heapQuotaBytes)) {
+        } else if (diskFull || state.isScarce()) {
             historyBytes = Math.min(historyBytes, SCARCE_RETENTION_BYTES);
         }
         long maxDeletedBytes = diskFull ? SCARCE_RETENTION_BYTES : limit.deletedBytes();
@@ -231,28 +202,6 @@ public final class StoreQuota implements Proposer.SpaceGuard {
         if (deletedBytes > maxDeletedBytes || store.compaction().indexCompactedRevision() < store.compactedRevision()) {
             readers.enforce(new Retention(historyBytes, maxDeletedBytes), deletedBytes);
         }
-    }
-
-    private void onMemoryExceeded(String reason, Executor ticker) {
-        // A new replica knows its role only once it has caught up.
-        readBarrier.await(ticker, error -> {
-            if (error != null || isAlarmRaised()) {
-                return; // further growth triggers another attempt
-            }
-            if (!isReplica()) {
-                var _ = proposeAlarm(new Shortage(reason, this::exceedsMemory), ticker);
-            } else if (!replicaOutOfMemory) {
-                replicaOutOfMemory = true;
-                LOG.atError()
-                        .addKeyValue("reason", reason)
-                        .log("the read replica needs more memory; failing health checks");
-            }
-        });
-    }
-
-    /** Returns whether this member is a read replica whose memory limits the data has outgrown before the voters'. */
-    public boolean isReplicaOutOfMemory() {
-        return replicaOutOfMemory;
     }
 
     private boolean isAlarmRaised() {
@@ -278,9 +227,7 @@ public final class StoreQuota implements Proposer.SpaceGuard {
 
     /** Returns whether this member could accept a write of the given size, and would then still have a margin. */
     Headroom headroom(long writeBytes) {
-        boolean belowQuotas = isWellBelow(files.store().sizeBytes() + writeBytes, quotaBytes)
-                && isWellBelow(heapBytes(), heapQuotaBytes)
-                && isWellBelow(files.store().indexBytes(), indexQuotaBytes);
+        boolean belowQuotas = isWellBelow(files.store().sizeBytes() + writeBytes, quotaBytes);
         return new Headroom(belowQuotas, !files.reserve().isFull());
     }
 
@@ -294,20 +241,12 @@ public final class StoreQuota implements Proposer.SpaceGuard {
         return bytes <= limitBytes - limitBytes / HEADROOM_DIVISOR;
     }
 
-    private long heapBytes() {
-        return files.store().heapBytes() + registries.lessor().heapBytes();
-    }
-
     private boolean exceedsQuota(long costBytes) {
         return files.store().sizeBytes() + costBytes >= quotaBytes;
     }
 
     private QuotaUsage usage() {
         return QuotaUsage.of(files.store(), quotaBytes, isReplica());
-    }
-
-    private boolean exceedsMemory() {
-        return heapBytes() > heapQuotaBytes || files.store().indexBytes() > indexQuotaBytes;
     }
 
     private Shortage quotaShortage(long costBytes) {

@@ -71,7 +71,7 @@ public final class MembershipRequests {
             Proposer.Timeouts timeouts) {
         this.self = self;
         this.consensus = consensus;
-        this.readBarrier = new ReadBarrier(consensus, tasks, () -> closed, timeouts.request(), 0); // needs no permits
+        this.readBarrier = new ReadBarrier(consensus, tasks, () -> closed, timeouts.request());
         this.registry = registry;
         this.network = network;
         this.queries = queries;

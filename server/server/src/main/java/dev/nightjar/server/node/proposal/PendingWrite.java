@@ -34,6 +34,7 @@ public abstract class PendingWrite {
     private Caller caller = Caller.ANONYMOUS;
     private @Nullable SpaceGuard spaceGuard;
     private @Nullable Tracer tracer;
+    private Runnable onFinished = () -> {};
     private long submittedNanos;
     private long applyStartNanos;
     private long applyEndNanos;
@@ -69,6 +70,15 @@ public abstract class PendingWrite {
     public final PendingWrite withCaller(Caller caller) {
         this.caller = caller;
         return this;
+    }
+
+    public final Caller caller() {
+        return caller;
+    }
+
+    /** Sets an action that runs before {@link #complete}. Must be called before the write is submitted. */
+    public final void onFinished(Runnable action) {
+        onFinished = action;
     }
 
     /** Enables tracing. Must be called before the write is submitted. */
@@ -130,13 +140,15 @@ public abstract class PendingWrite {
         }
         finished = true;
         try {
+            onFinished.run();
             complete(result);
         } catch (RuntimeException e) {
             LOG.atError().setCause(e).log("failed to respond to a {}", type);
         }
     }
 
-    final void fail(ApiError error) {
+    /** Fails a write on its event loop. */
+    public final void fail(ApiError error) {
         if (error == ApiError.NO_SPACE && spaceGuard != null) {
             spaceGuard.onRejected(eventLoop, reported -> finish(new Result.Failed(reported)));
         } else {

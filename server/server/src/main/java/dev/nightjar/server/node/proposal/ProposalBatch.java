@@ -56,9 +56,9 @@ final class ProposalBatch {
             };
         }
 
-        /** Returns the bytes that may be queued or in flight, given the memory for data writes. */
-        long maxPendingBytes(long dataBytes) {
-            return Math.min(128L << 20, dataBytes) / (this == DATA ? 1 : 16);
+        /** Returns the bytes that may be in flight, given the limit for data writes. */
+        long maxBytesInFlight(long dataBytes) {
+            return Math.min(32L << 20, dataBytes) / (this == DATA ? 1 : 16);
         }
     }
 

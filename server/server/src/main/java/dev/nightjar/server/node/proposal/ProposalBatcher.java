@@ -35,7 +35,7 @@ import java.util.function.Predicate;
  * in flight, and with them the time that an urgent entry spends behind data writes in the log.
  *
  * <p>Writes that fill an entry by themselves have a separate queue. The two queues alternate, so small writes do not
- * wait behind a backlog of large ones. A write that exceeds the limits fails with {@link ApiError#TOO_MANY_REQUESTS}.
+ * wait behind a backlog of large ones. The queues need no limit, because a write stays charged to its call.
  */
 final class ProposalBatcher implements ProposalBatch.Listener {
     static final int MAX_BATCH_WRITES = 200;
@@ -44,9 +44,6 @@ final class ProposalBatcher implements ProposalBatch.Listener {
     static final int MAX_BATCH_BYTES = 64 * 1024;
 
     static final int MAX_WRITE_BYTES = ConsensusConfig.Limits.DEFAULT.maxEntryBytes() - CommandCodec.ENTRY_HEADER_BYTES;
-
-    /** The same as etcd's {@code maxGapBetweenApplyAndCommitIndex}. */
-    static final int MAX_PENDING_WRITES = 5000;
 
     /** A quarter of what a leader accepts from all members together. */
     private static final int MAX_ENTRIES_IN_FLIGHT = 256;
@@ -61,14 +58,12 @@ final class ProposalBatcher implements ProposalBatch.Listener {
     private final LongSupplier nanoTime;
     private final ScheduledExecutorService timer;
     private final SpaceGuard spaceGuard;
-    private final long maxPendingBytes;
 
     private final Queue<PendingWrite> smallWrites = new ConcurrentLinkedQueue<>();
     private final Queue<PendingWrite> largeWrites = new ConcurrentLinkedQueue<>();
     private final AtomicInteger queuedWrites = new AtomicInteger();
     private final AtomicLong queuedBytes = new AtomicLong();
     private final AtomicInteger pendingWrites = new AtomicInteger();
-    private final AtomicLong pendingBytes = new AtomicLong();
     private final AtomicBoolean lingerTimerSet = new AtomicBoolean();
     private volatile boolean closed;
 
@@ -86,23 +81,21 @@ final class ProposalBatcher implements ProposalBatch.Listener {
     @GuardedBy("window")
     private long lastSentNanos;
 
-    /** @param maxPendingBytes the limit on queued and in-flight bytes; a single write may exceed it */
+    /** @param maxBytesInFlight a single write may exceed it */
     ProposalBatcher(
             PendingProposals proposals,
             Consumer<ProposalBatch> router,
             LongSupplier nanoTime,
             ScheduledExecutorService timer,
             SpaceGuard spaceGuard,
-            long maxPendingBytes,
+            long maxBytesInFlight,
             Duration electionTimeout) {
         this.proposals = proposals;
         this.router = router;
         this.nanoTime = nanoTime;
         this.timer = timer;
         this.spaceGuard = spaceGuard;
-        this.maxPendingBytes = maxPendingBytes;
-        // Only a quarter may be in flight, because an entry in flight is copied several times.
-        this.window = new CongestionWindow(maxPendingBytes / 4, electionTimeout);
+        this.window = new CongestionWindow(maxBytesInFlight, electionTimeout);
     }
 
     /** Queues a write. The entry is formed in a later task, so writes read in one event loop iteration share it. */
@@ -116,13 +109,7 @@ final class ProposalBatcher implements ProposalBatch.Listener {
             write.fail(ApiError.REQUEST_TOO_LARGE);
             return;
         }
-        long bytesBefore = pendingBytes.getAndAdd(bytes);
-        boolean tooManyBytes = bytesBefore > 0 && bytesBefore + bytes > maxPendingBytes;
-        if (pendingWrites.incrementAndGet() > MAX_PENDING_WRITES || tooManyBytes) {
-            subtractPending(1, bytes);
-            write.fail(ApiError.TOO_MANY_REQUESTS);
-            return;
-        }
+        pendingWrites.incrementAndGet();
         write.markSubmitted(nanoTime.getAsLong());
         (bytes < MAX_BATCH_BYTES ? smallWrites : largeWrites).add(write);
         long queuedBytesBefore = queuedBytes.getAndAdd(bytes);
@@ -164,7 +151,7 @@ final class ProposalBatcher implements ProposalBatch.Listener {
     @Override
     public void onReleased(ProposalBatch batch) {
         proposals.remove(batch);
-        subtractPending(batch.writes().size(), batch.bytes());
+        pendingWrites.addAndGet(-batch.writes().size());
     }
 
     private void drain() {
@@ -268,7 +255,7 @@ final class ProposalBatcher implements ProposalBatch.Listener {
             for (PendingWrite next = queue.peek(); next != null && condition.test(next); next = queue.peek()) {
                 PendingWrite write = queue.remove();
                 subtractQueued(1, write.encodedBytes());
-                subtractPending(1, write.encodedBytes());
+                pendingWrites.decrementAndGet();
                 write.eventLoop().execute(() -> write.fail(error));
             }
         }
@@ -277,10 +264,5 @@ final class ProposalBatcher implements ProposalBatch.Listener {
     private void subtractQueued(int writes, long bytes) {
         queuedWrites.addAndGet(-writes);
         queuedBytes.addAndGet(-bytes);
-    }
-
-    private void subtractPending(int writes, long bytes) {
-        pendingWrites.addAndGet(-writes);
-        pendingBytes.addAndGet(-bytes);
     }
 }

@@ -41,8 +41,8 @@ public final class Proposer {
     /** The election timeout, and how long a request may wait for Raft. */
     public record Timeouts(Duration election, Duration request) {}
 
-    /** @param pendingBytes the limit on data writes that are queued or in flight */
-    public record Limits(Timeouts timeouts, long pendingBytes) {}
+    /** @param bytesInFlight the limit on data writes that are in flight */
+    public record Limits(Timeouts timeouts, long bytesInFlight) {}
 
     /** Restricts writes while the disk is full or nearly full. Thread-safe. */
     public interface SpaceGuard {
@@ -79,7 +79,7 @@ public final class Proposer {
         this.router = new ProposalRouter(pending, consensus, appender, network, System::nanoTime, timeouts.request());
 
         for (ProposalClass proposalClass : ProposalClass.values()) {
-            long maxBytes = proposalClass.maxPendingBytes(limits.pendingBytes());
+            long maxBytes = proposalClass.maxBytesInFlight(limits.bytesInFlight());
             batchers.put(
                     proposalClass,
                     new ProposalBatcher(

@@ -14,7 +14,6 @@ import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.Executor;
-import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
@@ -23,13 +22,10 @@ import org.jspecify.annotations.Nullable;
 /**
  * Delays a linearizable read until this member has applied every write that was acknowledged before it (Raft's
  * ReadIndex). A failed barrier is retried until the timeout, so reads survive an election. Thread-safe; each call is
- * made on the event loop that receives the callback.
+ * made on the event loop that receives the callback. Callers bound the number of their reads, usually by memory.
  */
 public final class ReadBarrier {
     private static final long RETRY_MILLIS = 50;
-
-    /** The estimated memory of a waiting read without its call. */
-    private static final int READ_BYTES = 256;
 
     private final Consensus consensus;
     private final TaskRunner tasks;
@@ -38,16 +34,7 @@ public final class ReadBarrier {
     private final LongAdder timeouts = new LongAdder();
     private final LongAdder retries = new LongAdder();
 
-    /** Bounds the waiting reads, because those of cancelled calls no longer count against the request budget. */
-    private final Semaphore permits;
-
-    public ReadBarrier(
-            Consensus consensus,
-            TaskRunner tasks,
-            BooleanSupplier isStopped,
-            Duration requestTimeout,
-            long memoryBytes) {
-        this.permits = new Semaphore(Math.clamp(memoryBytes / READ_BYTES, 1, Integer.MAX_VALUE));
+    public ReadBarrier(Consensus consensus, TaskRunner tasks, BooleanSupplier isStopped, Duration requestTimeout) {
         this.consensus = consensus;
         this.tasks = tasks;
         this.isStopped = isStopped;
@@ -56,17 +43,10 @@ public final class ReadBarrier {
 
     /** Calls back with null once the barrier has passed, or with an error. The callback may run before this returns. */
     public void await(Executor eventLoop, Consumer<@Nullable ApiError> callback) {
-        if (!permits.tryAcquire()) {
-            callback.accept(ApiError.TOO_MANY_REQUESTS);
-            return;
-        }
-        await(eventLoop, requestTimeout, error -> {
-            permits.release();
-            callback.accept(error);
-        });
+        await(eventLoop, requestTimeout, callback);
     }
 
-    /** Waits with a custom timeout and without a permit; the caller must bound the number of its reads. */
+    /** Waits with a custom timeout. */
     public void await(Executor eventLoop, Duration timeout, Consumer<@Nullable ApiError> callback) {
         attempt(eventLoop, callback, System.nanoTime() + timeout.toNanos());
     }

@@ -28,6 +28,7 @@ import dev.nightjar.core.auth.AuthView;
 import dev.nightjar.server.node.ReadPath;
 import dev.nightjar.server.node.WritePath;
 import dev.nightjar.server.rpc.AccessPolicy;
+import dev.nightjar.server.rpc.FairExecutor;
 import dev.nightjar.server.rpc.HeaderWriter;
 import dev.nightjar.server.rpc.ProtoEncoding;
 import dev.nightjar.server.rpc.RequestObserver;
@@ -38,6 +39,7 @@ import dev.nightjar.server.security.token.PasswordHasher;
 import dev.nightjar.server.security.token.TokenProvider;
 import io.grpc.MethodDescriptor;
 import java.util.Arrays;
+import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -65,8 +67,12 @@ public final class AuthServer implements ServiceRegistry.Service {
     private final TokenProvider tokens;
 
     private final PasswordHasher passwords;
+    private final FairExecutor workers;
 
     private final RequestSizeLimit sizeLimit;
+
+    /** How and where passwords are hashed. */
+    public record Passwords(PasswordHasher hasher, Executor workers) {}
 
     public AuthServer(
             ReadPath reads,
@@ -75,7 +81,7 @@ public final class AuthServer implements ServiceRegistry.Service {
             HeaderWriter headers,
             RequestObserver observer,
             TokenProvider tokens,
-            PasswordHasher passwords,
+            Passwords passwords,
             RequestSizeLimit sizeLimit) {
         this.reads = reads;
         this.writes = writes;
@@ -83,7 +89,8 @@ public final class AuthServer implements ServiceRegistry.Service {
         this.headers = headers;
         this.observer = observer;
         this.tokens = tokens;
-        this.passwords = passwords;
+        this.passwords = passwords.hasher();
+        this.workers = new FairExecutor(passwords.workers());
         this.sizeLimit = sizeLimit;
     }
 
@@ -122,6 +129,7 @@ public final class AuthServer implements ServiceRegistry.Service {
 
     private void userAdd(UnaryCall call, AuthUserAddRequest request) {
         passwords.hash(
+                workers.of(call.raw()),
                 request,
                 hashed -> call.eventLoop().execute(() -> change(call, AuthChange.USER_ADD, hashed)),
                 error -> failOnEventLoop(call, error));
@@ -129,6 +137,7 @@ public final class AuthServer implements ServiceRegistry.Service {
 
     private void userChangePassword(UnaryCall call, AuthUserChangePasswordRequest request) {
         passwords.hash(
+                workers.of(call.raw()),
                 request,
                 hashed -> call.eventLoop().execute(() -> change(call, AuthChange.USER_CHANGE_PASSWORD, hashed)),
                 error -> failOnEventLoop(call, error));
@@ -184,12 +193,13 @@ public final class AuthServer implements ServiceRegistry.Service {
         AuthView view = view();
         AtomicBoolean aborted = new AtomicBoolean();
         call.onAbort(() -> aborted.set(true));
-        passwords.verify(
-                view,
-                request,
-                aborted::get,
-                () -> call.eventLoop().execute(() -> logIn(call, request, view)),
-                error -> rejectLogin(call, request.getName(), error));
+        passwords.verify(workers.of(call.raw()), view, request, aborted::get, error -> {
+            if (error == null) {
+                call.eventLoop().execute(() -> logIn(call, request, view));
+            } else {
+                rejectLogin(call, request.getName(), error);
+            }
+        });
     }
 
     private static void rejectLogin(UnaryCall call, String user, ApiError error) {

@@ -41,6 +41,7 @@ import dev.nightjar.server.node.maintenance.MaintenanceObserver;
 import dev.nightjar.server.node.proposal.PendingWrite;
 import dev.nightjar.server.rpc.AccessPolicy;
 import dev.nightjar.server.rpc.Authorization;
+import dev.nightjar.server.rpc.CallSemaphore;
 import dev.nightjar.server.rpc.CallTasks;
 import dev.nightjar.server.rpc.ChunkSender;
 import dev.nightjar.server.rpc.ChunkedResponse.MinReadRate;
@@ -49,7 +50,6 @@ import dev.nightjar.server.rpc.HeaderWriter;
 import dev.nightjar.server.rpc.ServiceRegistry;
 import dev.nightjar.server.rpc.UnaryCall;
 import dev.nightjar.wire.RawCall;
-import io.grpc.Metadata;
 import io.grpc.Status;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -58,7 +58,6 @@ import java.util.List;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BiConsumer;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
@@ -85,7 +84,7 @@ public final class MaintenanceServer implements ServiceRegistry.Service {
     private final MaintenanceObserver observer;
     private final HeaderWriter headers;
     private final Duration maxThrottleDelay;
-    private final AtomicInteger activeSnapshots = new AtomicInteger();
+    private final CallSemaphore snapshots = new CallSemaphore(MAX_CONCURRENT_SNAPSHOTS);
 
     /** @param maxThrottleDelay the longest delay between two steps of a snapshot while clients write */
     public MaintenanceServer(
@@ -320,32 +319,13 @@ public final class MaintenanceServer implements ServiceRegistry.Service {
     }
 
     private RawCall.Listener snapshot(RawCall call, Authorization authorization) {
-        if (activeSnapshots.incrementAndGet() > MAX_CONCURRENT_SNAPSHOTS) {
-            activeSnapshots.decrementAndGet();
-            call.finish(Errors.status(ApiError.TOO_MANY_REQUESTS), new Metadata());
-            return RawCall.Listener.NOOP;
-        }
-        SnapshotCall.Permit permit = new SnapshotCall.Permit() {
-            @Override
-            public boolean isContended() {
-                return activeSnapshots.get() >= MAX_CONCURRENT_SNAPSHOTS;
-            }
-
-            @Override
-            public void release(boolean complete, long nanos) {
-                activeSnapshots.decrementAndGet();
-                if (complete) {
-                    observer.onBackupSent(nanos);
-                }
-            }
-        };
         return new SnapshotCall(
                 call,
                 authorization,
                 new ChunkSender.Readers(reads.executor(), 1),
                 () -> StoreBackup.take(reads.store(), registries),
                 MinReadRate.DEFAULT,
-                permit,
+                new SnapshotCall.Shared(snapshots, observer::onBackupSent),
                 maxThrottleDelay,
                 reads.store()::publishedRevision);
     }

@@ -13,6 +13,7 @@ import dev.nightjar.core.backup.StoreBackup;
 import dev.nightjar.core.mvcc.Retention;
 import dev.nightjar.server.node.maintenance.RetentionLimiter.Registration;
 import dev.nightjar.server.rpc.Authorization;
+import dev.nightjar.server.rpc.CallSemaphore;
 import dev.nightjar.server.rpc.ChunkSender;
 import dev.nightjar.server.rpc.ChunkedResponse;
 import dev.nightjar.server.rpc.ChunkedResponse.MinReadRate;
@@ -27,6 +28,7 @@ import java.nio.ByteBuffer;
 import java.security.MessageDigest;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
+import java.util.function.LongConsumer;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -59,26 +61,25 @@ final class SnapshotCall extends ServerStreamCall<SnapshotRequest> implements Ch
     static final Status BLOCKS_OTHERS = Status.RESOURCE_EXHAUSTED.withDescription(
             "etcdserver: the snapshot was read too slowly, other clients wait for the end of it");
 
-    /** One of the limited number of concurrent snapshots. */
-    interface Permit {
-        /** Returns whether no further snapshot can start until one ends. */
-        boolean isContended();
-
-        /** Called once, on the event loop, with the duration of the call. */
-        void release(boolean complete, long nanos);
-    }
+    /**
+     * What the snapshots of a member share.
+     *
+     * @param onComplete receives the duration of a successful call, in nanoseconds
+     */
+    record Shared(CallSemaphore permits, LongConsumer onComplete) {}
 
     private final ChunkSender sender;
     private final Registration registration;
     private final Supplier<StoreBackup> source;
-    private final Permit permit;
+    private final Shared shared;
+    private final MinReadRate minReadRate;
     private final Throttle throttle;
     private final LongSupplier revision;
     private final long startNanos = System.nanoTime();
     private final MessageDigest digest = SnapshotFile.digest();
 
     private volatile @Nullable StoreBackup backup;
-    private boolean requested;
+    private boolean started;
     private boolean authorized;
     private boolean measured;
     private long remainingBytes;
@@ -98,28 +99,37 @@ final class SnapshotCall extends ServerStreamCall<SnapshotRequest> implements Ch
             ChunkSender.Readers readers,
             Supplier<StoreBackup> source,
             MinReadRate minReadRate,
-            Permit permit,
+            Shared shared,
             Duration maxThrottleDelay,
             LongSupplier revision) {
         super(call, authorization, SnapshotRequest.parser(), "a snapshot");
         this.sender = new ChunkSender(call, readers, this);
         this.registration = authorization.limitRetention(this::retention, () -> finish(ChunkedResponse.TOO_SLOW));
         this.source = source;
-        this.permit = permit;
+        this.shared = shared;
+        this.minReadRate = minReadRate;
         this.throttle = new Throttle(THROTTLE_DELAY_FACTOR, maxThrottleDelay);
         this.revision = revision;
-        minReadRate.monitor(call, () -> sentBytes, this::isClosed, this::onTooSlow);
     }
 
     @Override
     protected void onRequest(SnapshotRequest request) {
-        requested = true;
+        shared.permits.acquire(call, this::start);
+    }
+
+    private void start() {
+        if (isClosed()) {
+            shared.permits.release();
+            return;
+        }
+        started = true;
+        minReadRate.monitor(call, () -> sentBytes, this::isClosed, this::onTooSlow);
         sender.advance();
     }
 
     @Override
     public void onWritable() {
-        if (requested) {
+        if (started) {
             sender.advance();
         }
     }
@@ -128,7 +138,12 @@ final class SnapshotCall extends ServerStreamCall<SnapshotRequest> implements Ch
     protected void onClose(boolean ok) {
         registration.close();
         sender.close();
-        permit.release(ok, System.nanoTime() - startNanos);
+        if (started) {
+            shared.permits.release();
+        }
+        if (ok) {
+            shared.onComplete.accept(System.nanoTime() - startNanos);
+        }
     }
 
     @Override
@@ -228,6 +243,7 @@ final class SnapshotCall extends ServerStreamCall<SnapshotRequest> implements Ch
     @Override
     public void close() {
         StoreBackup open = backup;
+        backup = null; // a timer may refer to this call for a while
         if (open != null) {
             open.close();
         }
@@ -242,7 +258,7 @@ final class SnapshotCall extends ServerStreamCall<SnapshotRequest> implements Ch
         if (sender.isBusy()) {
             return; // the server is the bottleneck, not the client
         }
-        if (permit.isContended()) {
+        if (shared.permits.hasWaiters()) {
             finish(BLOCKS_OTHERS);
         } else {
             registration.onTooSlow();

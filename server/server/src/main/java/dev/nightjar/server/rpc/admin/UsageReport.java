@@ -74,6 +74,10 @@ final class UsageReport {
         }
     }
 
+    int limit() {
+        return limit;
+    }
+
     /** Returns an upper bound of the response's size: three lists, and the other fields. */
     int maxResponseBytes() {
         return (3 * limit + 1) * MAX_ROW_BYTES;

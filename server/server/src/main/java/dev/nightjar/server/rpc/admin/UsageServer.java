@@ -7,18 +7,21 @@ package dev.nightjar.server.rpc.admin;
 import dev.nightjar.api.v1.AdminGrpc;
 import dev.nightjar.api.v1.DescribeUsageRequest;
 import dev.nightjar.api.v1.DescribeUsageResponse;
+import dev.nightjar.api.v1.MemoryUsage;
 import dev.nightjar.common.Throttle;
-import dev.nightjar.core.ApiError;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.UsageScan;
 import dev.nightjar.server.rpc.AccessPolicy;
 import dev.nightjar.server.rpc.Authorization;
+import dev.nightjar.server.rpc.CallSemaphore;
 import dev.nightjar.server.rpc.ServiceRegistry;
 import dev.nightjar.server.rpc.UnaryCall;
+import dev.nightjar.wire.memory.Resource;
+import dev.nightjar.wire.memory.ResourcePool;
+import dev.nightjar.wire.memory.Use;
 import io.grpc.Status;
 import java.time.Duration;
 import java.util.concurrent.Executor;
-import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -36,17 +39,30 @@ public final class UsageServer implements ServiceRegistry.Service {
     /** While clients write, a scan takes a fifth of one thread's time. */
     private static final int THROTTLE_DELAY_FACTOR = 4;
 
+    /** A longer user name is cut. */
+    private static final int MAX_USER_CHARS = 64;
+
+    private static final int MAX_CLIENT_BYTES = 300;
+
     private final long memberId;
     private final MvccStore store;
+    private final ResourcePool pool;
     private final long quotaBytes;
     private final Executor readers;
     private final Duration maxThrottleDelay;
-    private final Semaphore scans = new Semaphore(MAX_CONCURRENT_SCANS);
+    private final CallSemaphore scans = new CallSemaphore(MAX_CONCURRENT_SCANS);
 
     /** @param quotaBytes the quota to report, or -1 if there is none */
-    public UsageServer(long memberId, MvccStore store, long quotaBytes, Executor readers, Duration maxThrottleDelay) {
+    public UsageServer(
+            long memberId,
+            MvccStore store,
+            ResourcePool pool,
+            long quotaBytes,
+            Executor readers,
+            Duration maxThrottleDelay) {
         this.memberId = memberId;
         this.store = store;
+        this.pool = pool;
         this.quotaBytes = quotaBytes;
         this.readers = readers;
         this.maxThrottleDelay = maxThrottleDelay;
@@ -67,7 +83,32 @@ public final class UsageServer implements ServiceRegistry.Service {
         }
         call.reauthorizeBeforeResponse(Authorization.Check.NONE);
         Job job = new Job(call, new UsageScan(store, request.getPrefix().toByteArray()), report);
-        call.raw().reserveResponse(report.maxResponseBytes(), () -> call.runStep(job::start));
+        call.raw()
+                .reserveResponse(
+                        report.maxResponseBytes() + (long) report.limit() * MAX_CLIENT_BYTES,
+                        () -> scans.acquire(call.raw(), () -> call.runStep(job::start)));
+    }
+
+    private MemoryUsage describeMemory(int limit) {
+        MemoryUsage.Builder memory = MemoryUsage.newBuilder()
+                .setHeapBytes(pool.used(Resource.HEAP))
+                .setHeapLimitBytes(pool.limit(Resource.HEAP))
+                .setOffHeapBytes(pool.used(Resource.OFF_HEAP))
+                .setOffHeapLimitBytes(pool.limit(Resource.OFF_HEAP))
+                .setLeaseBytes(pool.used(Resource.HEAP, Use.STATE))
+                .setIndexBytes(Math.max(store.indexBytes(), pool.used(Resource.OFF_HEAP, Use.STATE)));
+        for (ResourcePool.ClientUsage usage : pool.largestClients(limit)) {
+            String user = usage.client().user();
+            memory.addLargestClientsBuilder()
+                    .setHost(usage.client().host())
+                    .setUser(user.substring(0, Math.min(user.length(), MAX_USER_CHARS)))
+                    .setConnections(usage.connections())
+                    .setConnectionBytes(usage.bytes(Use.NEW_CONNECTIONS, Use.CONNECTIONS))
+                    .setStreamBytes(usage.bytes(Use.STREAMS, Use.CACHES))
+                    .setRequestBytes(usage.bytes(Use.CALLS, Use.BUFFERS, Use.REQUESTS))
+                    .setResponseBytes(usage.bytes(Use.RESPONSES, Use.CURSORS));
+        }
+        return memory.build();
     }
 
     /** One call. It passes between its event loop and the reader threads, and is used by one of them at a time. */
@@ -85,12 +126,8 @@ public final class UsageServer implements ServiceRegistry.Service {
         }
 
         void start() {
-            if (scans.tryAcquire()) {
-                call.onRelease(scans::release);
-                submitSlice();
-            } else {
-                call.fail(ApiError.TOO_MANY_REQUESTS);
-            }
+            call.onRelease(scans::release);
+            submitSlice();
         }
 
         private void submitSlice() {
@@ -117,6 +154,7 @@ public final class UsageServer implements ServiceRegistry.Service {
                     .setDbSize(store.sizeBytes())
                     .setDbSizeInUse(store.sizeInUseBytes())
                     .setDbSizeQuota(quotaBytes)
+                    .setMemory(describeMemory(report.limit()))
                     .build();
             return () -> call.runFinalStep(() -> call.respond(response));
         }

@@ -10,6 +10,7 @@ import dev.nightjar.core.ApiError;
 import dev.nightjar.core.watch.stats.WatchStats;
 import dev.nightjar.server.rpc.AccessPolicy;
 import dev.nightjar.server.rpc.Authorization;
+import dev.nightjar.server.rpc.CallSemaphore;
 import dev.nightjar.server.rpc.ProtoEncoding;
 import dev.nightjar.server.rpc.ServiceRegistry;
 import dev.nightjar.server.rpc.UnaryCall;
@@ -19,7 +20,6 @@ import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeoutException;
 import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
@@ -35,7 +35,7 @@ public final class WatcherListServer implements ServiceRegistry.Service {
     private final long memberId;
     private final IntFunction<CompletableFuture<WatchStats>> watchStats;
     private final Executor executor;
-    private final Semaphore listings = new Semaphore(MAX_CONCURRENT_LISTINGS);
+    private final CallSemaphore listings = new CallSemaphore(MAX_CONCURRENT_LISTINGS);
 
     /**
      * @param watchStats collects the stats of at most the given number of watchers
@@ -62,13 +62,14 @@ public final class WatcherListServer implements ServiceRegistry.Service {
         call.reauthorizeBeforeResponse(Authorization.Check.NONE);
         call.raw()
                 .reserveResponse(
-                        WatcherListing.MAX_RESPONSE_BYTES, () -> call.runStep(() -> startListing(call, limit)));
+                        WatcherListing.MAX_RESPONSE_BYTES,
+                        () -> listings.acquire(call.raw(), () -> call.runStep(() -> startListing(call, limit))));
     }
 
     /** The shards collect their watchers in short tasks; merging and encoding run outside the event loops. */
     private void startListing(UnaryCall call, int limit) {
-        if (!listings.tryAcquire()) {
-            call.fail(ApiError.TOO_MANY_REQUESTS);
+        if (call.isClosed()) {
+            listings.release();
             return;
         }
         var _ = watchStats
@@ -88,7 +89,7 @@ public final class WatcherListServer implements ServiceRegistry.Service {
             return;
         }
         switch (Objects.requireNonNull(failure).getCause()) {
-            case RejectedExecutionException _ -> call.fail(ApiError.TOO_MANY_REQUESTS);
+            case RejectedExecutionException _ -> call.fail(ApiError.STOPPED);
             case TimeoutException _ -> call.fail(ApiError.TIMEOUT);
             case null, default -> call.failInternal(failure);
         }

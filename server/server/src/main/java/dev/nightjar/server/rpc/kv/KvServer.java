@@ -5,6 +5,7 @@
 package dev.nightjar.server.rpc.kv;
 
 import com.google.protobuf.InvalidProtocolBufferException;
+import com.google.protobuf.UnsafeByteOperations;
 import dev.nightjar.api.etcdserverpb.CompactionRequest;
 import dev.nightjar.api.etcdserverpb.DeleteRangeRequest;
 import dev.nightjar.api.etcdserverpb.KVGrpc;
@@ -32,6 +33,7 @@ import dev.nightjar.core.mvcc.RevisionCompactedException;
 import dev.nightjar.server.node.RaftStatus;
 import dev.nightjar.server.node.ReadPath;
 import dev.nightjar.server.node.WritePath;
+import dev.nightjar.server.node.maintenance.StateGrowth;
 import dev.nightjar.server.node.maintenance.StoreMaintenance.CompactionWaiter;
 import dev.nightjar.server.node.proposal.PendingWrite;
 import dev.nightjar.server.rpc.AccessPolicy;
@@ -46,8 +48,8 @@ import dev.nightjar.server.rpc.UnaryCall;
 import dev.nightjar.server.rpc.kv.ResponseAdmission.Estimate;
 import dev.nightjar.server.rpc.kv.ResponseAdmission.Estimator;
 import dev.nightjar.wire.RawCall;
-import dev.nightjar.wire.RequestBudget;
-import dev.nightjar.wire.ResponsePool;
+import dev.nightjar.wire.memory.CallAccount;
+import dev.nightjar.wire.memory.ResourcePool;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
@@ -87,7 +89,6 @@ public final class KvServer implements ServiceRegistry.Service {
     private final KvEncoder encoder;
     private final ChunkSender.Readers chunkReaders;
     private final LargeResponseSender largeResponses;
-    private final ResponseAdmission admission;
     private final ReadEstimate readEstimate;
     private final TxnLimits txnLimits;
 
@@ -109,7 +110,6 @@ public final class KvServer implements ServiceRegistry.Service {
         this.encoder = new KvEncoder(headers);
         this.chunkReaders = new ChunkSender.Readers(reads.executor(), MAX_CHUNK_READS);
         this.largeResponses = new LargeResponseSender(reads.executor(), chunkReaders, reads.responseBudget(), encoder);
-        this.admission = new ResponseAdmission(reads.responseBudget());
         this.readEstimate = new ReadEstimate(reads.store());
         this.txnLimits = new TxnLimits(maxTxnOps, readEstimate);
     }
@@ -125,7 +125,6 @@ public final class KvServer implements ServiceRegistry.Service {
                         authorization,
                         reads,
                         encoder,
-                        admission,
                         chunkReaders,
                         Math.min(sizeLimit.bytes(), MAX_STREAM_CHUNK_BYTES)));
         registry.rawUnary(KVGrpc.getPutMethod(), AccessPolicy.USER, this::put);
@@ -171,11 +170,14 @@ public final class KvServer implements ServiceRegistry.Service {
         }
         long cost = RequestChecks.putCost(put.key().length, put.value().remaining());
         Estimate estimate = invalid == null && put.prevKv() ? newEstimator().estimatePrevKv(put.key()) : Estimate.SMALL;
+        StateGrowth growth = StateGrowth.of(UnsafeByteOperations.unsafeWrap(put.key()), put.lease());
         call.afterQuotaCheck(
                 writes,
                 cost,
                 call::fail,
-                invalid != null ? () -> call.fail(invalid) : () -> write(call, CommandType.PUT, body, estimate));
+                invalid != null
+                        ? () -> call.fail(invalid)
+                        : () -> write(call, CommandType.PUT, body, growth, estimate));
     }
 
     private void deleteRange(UnaryCall call, ByteBuf message) {
@@ -189,7 +191,12 @@ public final class KvServer implements ServiceRegistry.Service {
         if (invalid != null) {
             call.fail(invalid);
         } else if (authorizeWrite(call, null, permissions -> permissions.check(request))) {
-            write(call, CommandType.DELETE_RANGE, body, newEstimator().estimate(request));
+            write(
+                    call,
+                    CommandType.DELETE_RANGE,
+                    body,
+                    StateGrowth.NONE,
+                    newEstimator().estimate(request));
         }
     }
 
@@ -217,8 +224,8 @@ public final class KvServer implements ServiceRegistry.Service {
             writeTxn(call, request, body, orTooLarge(invalid, message), check);
         } else if (invalid != null) {
             call.fail(invalid);
-        } else if (!call.raw().tryRetain(body.length + TxnLimits.parsedBytes(request))) {
-            call.finish(RequestBudget.TOO_MANY_BYTES); // a read retains the parsed request while it waits
+        } else if (!call.raw().memory().request().tryRetain(body.length + TxnLimits.parsedBytes(request))) {
+            call.finish(ResourcePool.TOO_MANY_BYTES); // a read retains the parsed request while it waits
         } else {
             read(call, RequestChecks.isSerializable(request), check, () -> readTxn(call, request));
         }
@@ -236,7 +243,8 @@ public final class KvServer implements ServiceRegistry.Service {
             step = () -> call.fail(ApiError.TOO_MANY_OPS);
         } else {
             Estimate estimate = newEstimator().estimate(request);
-            step = () -> write(call, CommandType.TXN, body, estimate);
+            StateGrowth growth = StateGrowth.of(request);
+            step = () -> write(call, CommandType.TXN, body, growth, estimate);
         }
         call.afterQuotaCheck(writes, RequestChecks.cost(request), call::fail, step);
     }
@@ -251,7 +259,7 @@ public final class KvServer implements ServiceRegistry.Service {
         } else if (request.getPhysical()) {
             compactPhysically(call, request);
         } else {
-            write(call, CommandType.COMPACTION, request.toByteArray(), Estimate.SMALL);
+            write(call, CommandType.COMPACTION, request.toByteArray(), StateGrowth.NONE, Estimate.SMALL);
         }
     }
 
@@ -276,8 +284,10 @@ public final class KvServer implements ServiceRegistry.Service {
                 respond(call, result);
             }
         };
-        admission.admit(
-                call, Estimate.SMALL, () -> propose(call, CommandType.COMPACTION, request.toByteArray(), callback));
+        ResponseAdmission.admit(
+                call,
+                Estimate.SMALL,
+                () -> propose(call, CommandType.COMPACTION, request.toByteArray(), StateGrowth.NONE, callback));
     }
 
     private void onCompacted(UnaryCall call, @Nullable ApiError error) {
@@ -314,11 +324,12 @@ public final class KvServer implements ServiceRegistry.Service {
         return call.authorizeWrite(check);
     }
 
-    private void write(UnaryCall call, CommandType type, byte[] body, Estimate estimate) {
-        admission.admit(call, estimate, () -> propose(call, type, body, result -> respond(call, result)));
+    private void write(UnaryCall call, CommandType type, byte[] body, StateGrowth growth, Estimate estimate) {
+        ResponseAdmission.admit(
+                call, estimate, () -> propose(call, type, body, growth, result -> respond(call, result)));
     }
 
-    private void propose(UnaryCall call, CommandType type, byte[] body, Consumer<Result> callback) {
+    private void propose(UnaryCall call, CommandType type, byte[] body, StateGrowth growth, Consumer<Result> callback) {
         if (!call.reauthorize()) {
             call.release();
             return;
@@ -335,7 +346,7 @@ public final class KvServer implements ServiceRegistry.Service {
         if (call.isTraced()) {
             pending.setTracer(call::recordStep);
         }
-        writes.submit(pending.withCaller(call.caller()));
+        writes.submit(pending.withCaller(call.caller()), growth);
     }
 
     private void respond(UnaryCall call, Result result) {
@@ -387,21 +398,18 @@ public final class KvServer implements ServiceRegistry.Service {
                 respond(call, result);
             };
         };
-        admission.admit(call, newEstimator().estimate(request), () -> call.offload(reads.executor(), work));
+        ResponseAdmission.admit(call, newEstimator().estimate(request), () -> call.offload(reads.executor(), work));
     }
 
-    /** Reads nothing until the client has consumed enough of its earlier responses. */
     private void readRange(UnaryCall call, RangeQuery query) {
-        call.raw().reserveResponse(0, () -> {
-            Runnable next = DiskReads.<@Nullable Runnable>ifCached(
-                    () -> observeRange(call, () -> readInline(call, query)),
-                    () -> () -> offloadRange(call, query, reads.coldExecutor()));
-            if (next == null) {
-                offloadRange(call, query, reads.executor());
-            } else {
-                next.run();
-            }
-        });
+        Runnable next = DiskReads.<@Nullable Runnable>ifCached(
+                () -> observeRange(call, () -> readInline(call, query)),
+                () -> () -> offloadRange(call, query, reads.coldExecutor()));
+        if (next == null) {
+            offloadRange(call, query, reads.executor());
+        } else {
+            next.run();
+        }
     }
 
     private void offloadRange(UnaryCall call, RangeQuery query, Executor readers) {
@@ -411,7 +419,7 @@ public final class KvServer implements ServiceRegistry.Service {
                 ? 2 * LargeResponseSender.MAX_COMPRESSED_BYTES
                 : LargeResponseSender.MAX_UNCHUNKED_BYTES;
         Runnable read = () -> call.offload(readers, () -> readLarge(call, query));
-        admission.admitRange(call, new Estimate(responseBytes, readEstimate.cursorBytes(query)), read);
+        ResponseAdmission.admitRange(call, new Estimate(responseBytes, readEstimate.cursorBytes(query)), read);
     }
 
     /** Returns the step that sends the response, or null, without having copied values, if the range is large. */
@@ -433,8 +441,8 @@ public final class KvServer implements ServiceRegistry.Service {
 
     private static boolean tryReserveInline(UnaryCall call, long bytes) {
         long minBytes =
-                bytes <= ResponsePool.SMALL_BYTES ? bytes : 0; // a larger response rather takes chunks than waits
-        return bytes <= ResponsePool.EXEMPT_BYTES
+                bytes <= CallAccount.SMALL_BYTES ? bytes : 0; // a larger response rather takes chunks than waits
+        return bytes <= CallAccount.EXEMPT_BYTES
                 || (bytes <= LargeResponseSender.MAX_UNCHUNKED_BYTES
                         && call.raw().memory().tryReserve(minBytes, bytes) == bytes);
     }

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.rpc.kv;
 
+import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.mvcc.ChunkedRead;
 import dev.nightjar.core.mvcc.RangeCursor.ReadTooLargeException;
@@ -90,7 +91,7 @@ final class LargeResponseSender {
 
     /**
      * Reads and sends a deferred response, and takes ownership of it. The command has already been applied, so this
-     * waits for memory and reader threads where a plain read would be rejected.
+     * waits for memory where a plain read would be rejected.
      */
     void respond(UnaryCall call, Result.Deferred result) {
         respond(call, result, MAX_MEMORY_RETRIES);
@@ -101,7 +102,8 @@ final class LargeResponseSender {
             result.discard();
             call.release();
         } else if (!CallTasks.tryOffload(call.raw(), readers, () -> measure(call, result, retries))) {
-            CallTasks.retryLater(call.raw(), () -> respond(call, result, retries));
+            result.discard();
+            call.runFinalStep(() -> call.fail(ApiError.STOPPED));
         }
     }
 

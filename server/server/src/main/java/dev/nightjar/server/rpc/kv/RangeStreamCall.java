@@ -37,7 +37,6 @@ final class RangeStreamCall extends ServerStreamCall<RangeRequest> implements Ch
 
     private final ReadPath reads;
     private final KvEncoder encoder;
-    private final ResponseAdmission admission;
     private final ChunkSender sender;
     private final Registration registration;
     private final int targetBytes;
@@ -57,13 +56,11 @@ final class RangeStreamCall extends ServerStreamCall<RangeRequest> implements Ch
             Authorization authorization,
             ReadPath reads,
             KvEncoder encoder,
-            ResponseAdmission admission,
             ChunkSender.Readers readers,
             int targetBytes) {
         super(call, authorization, RangeRequest.parser(), "a range stream");
         this.reads = reads;
         this.encoder = encoder;
-        this.admission = admission;
         this.targetBytes = targetBytes;
         sender = new ChunkSender(call, readers, this);
         this.registration = authorization.limitRetention(this::retention, () -> finish(ChunkedResponse.TOO_SLOW));
@@ -108,7 +105,7 @@ final class RangeStreamCall extends ServerStreamCall<RangeRequest> implements Ch
 
     @Override
     public void onWritable() {
-        if (chunker != null && admission.tryHoldCursor(call, sortBytes)) {
+        if (chunker != null && call.memory().tryHoldCursor(sortBytes)) {
             sender.advance();
         }
     }

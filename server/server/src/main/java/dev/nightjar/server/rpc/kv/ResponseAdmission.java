@@ -13,8 +13,7 @@ import dev.nightjar.core.apply.RangeQueries;
 import dev.nightjar.core.mvcc.RangeQuery;
 import dev.nightjar.core.mvcc.ResponseBudget;
 import dev.nightjar.server.rpc.UnaryCall;
-import dev.nightjar.wire.RawCall;
-import dev.nightjar.wire.ResponsePool;
+import dev.nightjar.wire.memory.CallAccount;
 import java.util.List;
 import java.util.function.Predicate;
 import java.util.function.ToLongFunction;
@@ -22,8 +21,8 @@ import java.util.function.ToLongFunction;
 /**
  * Makes KV calls wait until their connection and the server have memory for their responses. Thread-safe.
  *
- * <p>A cursor keeps the addresses that it has buffered or sorted until its client has read the response. They are held
- * in a pool of their own, a part of the {@link ResponseBudget}, so that calls wait for that budget instead of failing.
+ * <p>A cursor keeps the addresses that it has buffered or sorted until its client has read the response. Their heap is
+ * reserved too, which raises the {@link ResponseBudget}, so that calls wait for that budget instead of failing.
  */
 final class ResponseAdmission {
 
@@ -37,38 +36,29 @@ final class ResponseAdmission {
         static final Estimate SMALL = new Estimate(0, 0);
     }
 
-    private final ResponsePool cursors;
-
-    ResponseAdmission(ResponseBudget budget) {
-        cursors = new ResponsePool(budget.limitBytes() / 4 * 3);
-    }
+    private ResponseAdmission() {}
 
     /** Runs a command or a transaction, which copies a small response without regard to its reservation. */
-    void admit(UnaryCall call, Estimate estimate, Runnable task) {
-        admit(call, estimate, ResponsePool.SMALL_BYTES, task);
+    static void admit(UnaryCall call, Estimate estimate, Runnable task) {
+        admit(call, estimate, CallAccount.SMALL_BYTES, task);
     }
 
     /** Runs a range, which can be sent in chunks whatever its size. */
-    void admitRange(UnaryCall call, Estimate estimate, Runnable task) {
-        admit(call, estimate, ResponsePool.MIN_CHUNK_BYTES, task);
+    static void admitRange(UnaryCall call, Estimate estimate, Runnable task) {
+        admit(call, estimate, CallAccount.MIN_CHUNK_BYTES, task);
     }
 
-    private void admit(UnaryCall call, Estimate estimate, long minBytes, Runnable task) {
+    private static void admit(UnaryCall call, Estimate estimate, long minBytes, Runnable task) {
         long bytes = estimate.responseBytes;
-        if (Math.max(bytes, estimate.cursorBytes) <= ResponsePool.EXEMPT_BYTES) {
-            call.raw().reserveResponse(0, task);
+        if (Math.max(bytes, estimate.cursorBytes) <= CallAccount.EXEMPT_BYTES) {
+            task.run();
             return;
         }
-        Predicate<ResponsePool.Account> tryReserve = memory -> tryHoldCursor(call.raw(), estimate.cursorBytes)
+        Predicate<CallAccount> tryReserve = memory -> memory.tryHoldCursor(estimate.cursorBytes)
                 && memory.tryReserve(Math.clamp(bytes, 1, minBytes), bytes) > 0;
         call.raw()
                 .reserveResponse(
-                        bytes > ResponsePool.SMALL_BYTES ? bytes : 0, () -> call.afterReserving(tryReserve, task));
-    }
-
-    /** See {@link ResponsePool.Account#tryHold}. */
-    boolean tryHoldCursor(RawCall call, long bytes) {
-        return call.memory().tryHold(cursors, bytes);
+                        bytes > CallAccount.SMALL_BYTES ? bytes : 0, () -> call.afterReserving(tryReserve, task));
     }
 
     /**

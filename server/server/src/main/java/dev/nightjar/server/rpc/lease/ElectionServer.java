@@ -34,7 +34,7 @@ import dev.nightjar.server.rpc.ServerStreamCall;
 import dev.nightjar.server.rpc.ServiceRegistry;
 import dev.nightjar.server.rpc.UnaryCall;
 import dev.nightjar.wire.RawCall;
-import dev.nightjar.wire.RequestBudget;
+import dev.nightjar.wire.memory.ResourcePool;
 import io.grpc.Status;
 import java.nio.ByteBuffer;
 import java.util.Objects;
@@ -167,8 +167,10 @@ public final class ElectionServer implements ServiceRegistry.Service {
 
         @Override
         protected void onRequest(LeaderRequest request) {
-            if (!call.tryRetain((long) LockQueue.NAME_COPIES * request.getName().size())) {
-                finish(RequestBudget.TOO_MANY_BYTES);
+            if (!call.memory()
+                    .request()
+                    .tryRetain((long) LockQueue.NAME_COPIES * request.getName().size())) {
+                finish(ResourcePool.TOO_MANY_BYTES);
                 return;
             }
             name = request.getName();
@@ -183,7 +185,7 @@ public final class ElectionServer implements ServiceRegistry.Service {
 
         private void findLeader() {
             if (!isClosed() && !CallTasks.tryOffload(call, reads.executor(), this::readLeader)) {
-                fail(ApiError.TOO_MANY_REQUESTS);
+                fail(ApiError.STOPPED);
             }
         }
 

@@ -21,7 +21,8 @@ import dev.nightjar.server.rpc.HeaderWriter;
 import dev.nightjar.server.rpc.ProtoEncoding;
 import dev.nightjar.server.rpc.RequestObserver;
 import dev.nightjar.wire.RawCall;
-import dev.nightjar.wire.ResponsePool;
+import dev.nightjar.wire.memory.CallAccount;
+import dev.nightjar.wire.memory.RequestReservation;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
@@ -41,10 +42,17 @@ final class KeepAliveStream implements RawCall.Listener {
     /** A later barrier is useless, because the lease's last log entry no longer covers the renewal by then. */
     private static final Duration BARRIER_TIMEOUT = Duration.ofSeconds(1);
 
+    /** The heap of a pending renewal with its barrier or proposal. */
+    private static final int RENEWAL_BYTES = 256;
+
     private static final int TAG_ID = 0x10;
     private static final int TAG_TTL = 0x18;
 
     private final RawCall call;
+
+    /** Keeps the pending renewals charged, even beyond the end of the stream. */
+    private final RequestReservation request;
+
     private final ReadPath reads;
     private final RaftStatus raft;
     private final Lessor lessor;
@@ -88,6 +96,7 @@ final class KeepAliveStream implements RawCall.Listener {
             Authorization authorization) {
         this.authorization = authorization;
         this.call = call;
+        this.request = call.memory().request();
         this.reads = reads;
         this.raft = raft;
         this.renewer = renewer;
@@ -98,6 +107,7 @@ final class KeepAliveStream implements RawCall.Listener {
 
     @Override
     public void onMessage(ByteBuf message) {
+        var _ = tryCharge(); // the delivery has replaced the charge, and the stream may end below
         if (rejectIfDenied(Authorization.Check.NONE)) { // before parsing
             return;
         }
@@ -150,7 +160,9 @@ final class KeepAliveStream implements RawCall.Listener {
 
     /** Precedes a renewal from memory: this member may have been deposed, or may not have applied a revocation yet. */
     private void confirmWithBarrier(Renewal renewal) {
+        request.addTasks(1);
         reads.barrier().await(call.eventLoop(), BARRIER_TIMEOUT, error -> {
+            request.addTasks(-1);
             if (error == null) {
                 renewal.afterBarrier = true;
                 retry(renewal);
@@ -167,7 +179,9 @@ final class KeepAliveStream implements RawCall.Listener {
             return;
         }
         renewal.afterBarrier = true;
+        request.addTasks(1);
         reads.barrier().await(call.eventLoop(), error -> {
+            request.addTasks(-1);
             if (error == null) {
                 retry(renewal);
             } else {
@@ -184,7 +198,9 @@ final class KeepAliveStream implements RawCall.Listener {
     }
 
     private void propose(Renewal renewal) {
+        request.addTasks(1);
         renewer.renew(renewal.id, (ttlSeconds, error) -> {
+            request.addTasks(-1);
             if (error == null) {
                 complete(renewal, ttlSeconds);
                 flush();
@@ -237,8 +253,13 @@ final class KeepAliveStream implements RawCall.Listener {
 
     private void updateReading() {
         // Renewals must not wait for memory that other calls hold.
-        boolean reading = call.queuedBytes() <= ResponsePool.EXEMPT_BYTES || call.isWritable();
-        call.setAutoRead(!closed && pending.size() < MAX_PENDING && reading);
+        boolean reading = call.queuedBytes() <= CallAccount.EXEMPT_BYTES || call.isWritable();
+        boolean charged = tryCharge();
+        call.setAutoRead(!closed && pending.size() < MAX_PENDING && reading && charged);
+    }
+
+    private boolean tryCharge() {
+        return !closed && request.tryRetain((long) RENEWAL_BYTES * pending.size());
     }
 
     @Override

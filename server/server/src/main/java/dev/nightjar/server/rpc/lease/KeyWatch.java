@@ -8,12 +8,12 @@ import dev.nightjar.core.mvcc.Change;
 import dev.nightjar.core.mvcc.RangeQuery;
 import dev.nightjar.core.watch.WatchSink;
 import dev.nightjar.core.watch.WatchStream;
+import dev.nightjar.core.watch.WatcherMemory;
 import dev.nightjar.core.watch.model.EventBatch;
 import dev.nightjar.core.watch.model.WatchCreate;
 import dev.nightjar.core.watch.model.WatchOptions;
 import dev.nightjar.core.watch.stats.ClientInfo;
 import dev.nightjar.server.node.WatchShards;
-import dev.nightjar.server.rpc.watch.WatchServer;
 import dev.nightjar.wire.RawCall;
 import io.grpc.Status;
 import io.netty.channel.EventLoop;
@@ -38,7 +38,7 @@ final class KeyWatch implements WatchSink {
      * @param until receives each change and returns true to stop watching
      * @param onDone runs when {@code until} stops the watch or when the watch is lost, for example to compaction; the
      *     caller must then read the current state
-     * @param onError ends the call if there is no memory for the watch
+     * @param onError ends the call if the watch is rejected
      */
     KeyWatch(
             WatchShards shards,
@@ -54,8 +54,8 @@ final class KeyWatch implements WatchSink {
         this.writable = writable;
         this.until = until;
         this.onDone = onDone;
-        this.stream = shards.get(eventLoop).openStream(this, WatchServer.quota(call, shards));
-        call.markWaiting();
+        this.stream = shards.get(eventLoop).openStream(this, WatcherMemory.UNMETERED);
+        call.memory().keepRequest(); // it covers the key
     }
 
     void start(RangeQuery range, long startRevision) {
@@ -100,11 +100,6 @@ final class KeyWatch implements WatchSink {
     @Override
     public void rejected(String reason, long revision) {
         eventLoop.execute(() -> abort(Status.UNAVAILABLE.withDescription(reason)));
-    }
-
-    @Override
-    public void evicted() {
-        abort(WatchServer.EVICTED);
     }
 
     private void abort(Status status) {

@@ -29,6 +29,7 @@ import dev.nightjar.core.lease.Lessor;
 import dev.nightjar.server.node.RaftStatus;
 import dev.nightjar.server.node.ReadPath;
 import dev.nightjar.server.node.WritePath;
+import dev.nightjar.server.node.maintenance.StateGrowth;
 import dev.nightjar.server.node.proposal.RenewalRouter.LeaseRenewer;
 import dev.nightjar.server.rpc.AccessPolicy;
 import dev.nightjar.server.rpc.Authorization;
@@ -166,7 +167,8 @@ public final class LeaseServer implements ServiceRegistry.Service {
             Consumer<ApiError> onError,
             Consumer<Result.Leased> onSuccess) {
         long startNanos = System.nanoTime();
-        call.propose(writes, type, body, result -> {
+        StateGrowth growth = type == CommandType.LEASE_GRANT ? StateGrowth.LEASE : StateGrowth.NONE;
+        call.propose(writes, type, body, growth, result -> {
             ApiError error = result.errorOrNull();
             observer.onWrite(type.label(), error, System.nanoTime() - startNanos);
             if (error != null) {

@@ -31,11 +31,12 @@ import dev.nightjar.core.mvcc.RangeResult;
 import dev.nightjar.server.node.ReadPath;
 import dev.nightjar.server.node.WatchShards;
 import dev.nightjar.server.node.WritePath;
+import dev.nightjar.server.node.maintenance.StateGrowth;
 import dev.nightjar.server.node.proposal.PendingWrite;
 import dev.nightjar.server.rpc.Authorization;
 import dev.nightjar.server.rpc.RequestSizeLimit;
 import dev.nightjar.server.rpc.UnaryCall;
-import dev.nightjar.wire.RequestBudget;
+import dev.nightjar.wire.memory.ResourcePool;
 import io.grpc.Status;
 import java.nio.ByteBuffer;
 import java.util.List;
@@ -154,8 +155,8 @@ public final class LockQueue {
      * @param onAcquired receives the entry and the store's revision when it was enqueued
      */
     void acquire(UnaryCall call, ByteString name, long lease, ByteString value, ObjLongConsumer<Entry> onAcquired) {
-        if (!call.raw().tryRetain((long) NAME_COPIES * name.size() + 2L * value.size())) {
-            call.finish(RequestBudget.TOO_MANY_BYTES);
+        if (!call.raw().memory().request().tryRetain((long) NAME_COPIES * name.size() + 2L * value.size())) {
+            call.finish(ResourcePool.TOO_MANY_BYTES);
         } else if (call.authorizeWrite(readPermission(name))) {
             ObjLongConsumer<Entry> onEnqueued =
                     (entry, revision) -> awaitHead(call, name, entry, () -> onAcquired.accept(entry, revision));
@@ -289,7 +290,8 @@ public final class LockQueue {
     }
 
     private void propose(UnaryCall call, CommandType type, MessageLite request, Consumer<Result> onSuccess) {
-        call.propose(writes, type, request.toByteArray(), result -> {
+        StateGrowth growth = request instanceof TxnRequest txn ? StateGrowth.of(txn) : StateGrowth.NONE;
+        call.propose(writes, type, request.toByteArray(), growth, result -> {
             if (result instanceof Result.Failed failed) {
                 fail(call, failed.error().text());
             } else {

@@ -11,6 +11,7 @@ import dev.nightjar.core.mvcc.Retention;
 import dev.nightjar.core.watch.WatchShard;
 import dev.nightjar.core.watch.WatchSink;
 import dev.nightjar.core.watch.WatchStream;
+import dev.nightjar.core.watch.WatcherMemory;
 import dev.nightjar.core.watch.model.EventBatch;
 import dev.nightjar.core.watch.model.WatchCreate;
 import dev.nightjar.core.watch.model.WatchOptions;
@@ -63,7 +64,7 @@ final class ChangeFeed implements WatchSink {
         assembler = new ChangeAssembler(
                 call, responses, options.keysOnly() ? EventFormat.KEYS_ONLY : EventFormat.WITH_VALUES);
         shard = shards.get(call.eventLoop());
-        stream = shard.openReservedStream(this);
+        stream = shard.openStream(this, WatcherMemory.UNMETERED);
     }
 
     /** Creates the watcher for the changes after a revision. The subscription restarts if they have been compacted. */

@@ -9,14 +9,9 @@ import dev.nightjar.api.v1.SubscribeRequest;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.ProtoParser.TooManyElementsException;
 import dev.nightjar.core.auth.AuthView;
-import dev.nightjar.core.range.KeyRangeSet;
-import dev.nightjar.core.watch.WatchShard;
-import dev.nightjar.core.watch.WatcherQuota;
-import dev.nightjar.core.watch.WatcherReservation;
-import dev.nightjar.core.watch.stats.ClientInfo;
+import dev.nightjar.core.watch.WatcherMemory;
 import dev.nightjar.server.rpc.Authorization;
 import dev.nightjar.server.rpc.ServerStreamCall;
-import dev.nightjar.server.rpc.watch.WatchServer;
 import dev.nightjar.wire.RawCall;
 import io.grpc.Status;
 import io.grpc.StatusException;
@@ -27,10 +22,11 @@ import org.jspecify.annotations.Nullable;
  * to the call's event loop.
  */
 final class SubscribeCall extends ServerStreamCall<SubscribeRequest> {
+    /** The heap beyond that of a watch stream. The watcher is charged until the call ends, so that no reset can fail. */
+    private static final int SUBSCRIPTION_BYTES = 1 << 10;
 
     private final SubscribeContext context;
     private @Nullable Subscriber subscriber;
-    private Runnable releaseWatcher = () -> {};
 
     SubscribeCall(RawCall call, Authorization authorization, SubscribeContext context) {
         super(call, authorization, SubscribeRequest.parser(), "a subscription");
@@ -61,40 +57,13 @@ final class SubscribeCall extends ServerStreamCall<SubscribeRequest> {
             if (!retryAfterBarrier()) {
                 fail(denied);
             }
-        } else if (tryReserveWatcher(options.ranges())) {
+        } else if (tryAddWatcher(WatcherMemory.bytesOf(options.ranges()) + SUBSCRIPTION_BYTES)) {
+            call.memory().request().release();
             ReadPermission permission =
                     new ReadPermission(options, authorization.caller().user(), view);
             subscriber = new Subscriber(call, authorization, options, permission, context, this::finish);
             subscriber.open();
         }
-    }
-
-    /**
-     * Counts the subscription as a watcher until the call ends, so that no reset can fail at a limit. Ends the call if
-     * it returns false.
-     */
-    private boolean tryReserveWatcher(KeyRangeSet ranges) {
-        WatchShard shard = context.shards().get(call.eventLoop());
-        WatcherQuota quota = WatchServer.quota(call, context.shards());
-        WatcherReservation reservation = shard.newReservation(quota, this::client, () -> finish(WatchServer.EVICTED));
-        String exceededLimit = reservation.admit(ranges);
-        if (exceededLimit != null) {
-            finish(
-                    reservation.isEvicted()
-                            ? WatchServer.EVICTED
-                            : Status.RESOURCE_EXHAUSTED.withDescription(exceededLimit));
-            return false;
-        }
-        reservation.acquire(ranges);
-        releaseWatcher = () -> reservation.release(ranges);
-        // The keys now count as watcher memory. The request budget would evict the call as an unfinished request.
-        var _ = call.tryRetain(0);
-        return true;
-    }
-
-    private ClientInfo client() {
-        return new ClientInfo(
-                WatchServer.clientAddress(call), authorization.caller().user(), true, false);
     }
 
     @Override
@@ -106,7 +75,6 @@ final class SubscribeCall extends ServerStreamCall<SubscribeRequest> {
 
     @Override
     protected void onClose(boolean ok) {
-        releaseWatcher.run();
         if (subscriber != null) {
             subscriber.close();
         }

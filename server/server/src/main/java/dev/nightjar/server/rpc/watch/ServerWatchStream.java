@@ -13,7 +13,7 @@ import dev.nightjar.core.auth.Access;
 import dev.nightjar.core.watch.WatchShard;
 import dev.nightjar.core.watch.WatchSink;
 import dev.nightjar.core.watch.WatchStream;
-import dev.nightjar.core.watch.WatcherQuota;
+import dev.nightjar.core.watch.WatcherMemory;
 import dev.nightjar.core.watch.model.EventBatch;
 import dev.nightjar.core.watch.model.WatchCreate;
 import dev.nightjar.core.watch.model.WatchOptions;
@@ -27,6 +27,7 @@ import dev.nightjar.server.rpc.watch.WatchEncoder.EventHead;
 import dev.nightjar.server.rpc.watch.WatchEncoder.Flags;
 import dev.nightjar.server.rpc.watch.WatchEncoder.ResponseBuffer;
 import dev.nightjar.wire.RawCall;
+import dev.nightjar.wire.memory.StreamReservation.Admission;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
@@ -50,7 +51,7 @@ import org.slf4j.LoggerFactory;
  * <p>While the call is not {@linkplain #isWritable writable}, the shard holds events back
  * and reading is paused, so that control responses cannot accumulate either.
  */
-final class ServerWatchStream implements RawCall.Listener, WatchSink {
+final class ServerWatchStream implements RawCall.Listener, WatchSink, WatcherMemory {
     /** The buffer is flushed at this size, while it is still in the CPU cache. */
     private static final int FLUSH_BYTES = 32 * 1024;
 
@@ -97,7 +98,6 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink {
             WatchEncoder encoder,
             ResponseBuffer.Pool buffers,
             WatchShard shard,
-            WatcherQuota quota,
             RequestObserver observer,
             Authorization authorization) {
         this.call = call;
@@ -105,7 +105,7 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink {
         this.encoder = encoder;
         this.observer = observer;
         this.authorization = authorization;
-        this.stream = shard.openStream(this, quota);
+        this.stream = shard.openStream(this, this);
         // Unavailable makes clients reconnect.
         this.registration = authorization.limitRetention(
                 stream::retention,
@@ -142,11 +142,32 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink {
         ApiError denied = authorization.check(
                 permissions -> permissions.view().checkKeys(permissions.caller(), Access.READ, key, rangeEnd));
         if (denied == null) {
-            stream.create(new WatchCreate(
+            create(new WatchCreate(
                     key, rangeEnd, request.getStartRevision(), request.getWatchId(), toOptions(request)));
         } else if (!authorization.retryAfterBarrier(false)) {
             stream.reject(Errors.text(denied));
         }
+    }
+
+    private void create(WatchCreate request) {
+        Admission admission = authorization.admitWatcher(WatcherMemory.bytesOf(request.ranges()));
+        if (admission == Admission.GRANTED) {
+            stream.create(request);
+        } else if (admission == Admission.REFUSED && stream.isEmpty()) {
+            finish(Errors.status(ApiError.NO_MEMORY_FOR_STREAM)); // unlike a rejection, this makes clients retry
+        } else if (admission == Admission.REFUSED) {
+            stream.reject(ApiError.NO_MEMORY_FOR_STREAM.text());
+        }
+    }
+
+    @Override
+    public void addWatchers(long bytes) {
+        call.memory().stream().add(bytes);
+    }
+
+    @Override
+    public boolean tryAddQueued(long bytes, boolean optional) {
+        return call.memory().tryAddCache(bytes, optional);
     }
 
     @Override
@@ -319,11 +340,6 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink {
     @Override
     public long queuedBytes() {
         return call.queuedBytes();
-    }
-
-    @Override
-    public void evicted() {
-        finish(WatchServer.EVICTED);
     }
 
     @Override

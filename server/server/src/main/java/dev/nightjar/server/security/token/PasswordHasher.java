@@ -23,14 +23,14 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Hashes and verifies passwords on a worker pool. Thread-safe.
+ * Hashes and verifies passwords on the workers that the caller gives, never an event loop. Thread-safe.
  *
- * <p>One bcrypt operation takes about 50 ms, and its callback runs on the worker. Results that need no hashing,
- * including rejection by a full queue, are reported on the calling thread.
+ * <p>One bcrypt operation takes about 50 ms, and its callback runs on the worker. Results that need no hashing are reported on the calling thread.
  *
  * <p>Requests pass through this class before they are proposed, so that only hashes reach the Raft log. Authorize a
  * request first, or any client could keep the workers busy.
@@ -45,28 +45,30 @@ public final class PasswordHasher {
 
     private final int cost;
     private final Supplier<SecureRandom> random;
-    private final Executor workers;
 
     /**
      * Creates a password hasher.
      *
      * @param cost the bcrypt cost of new hashes, 4 to 31
      * @param random supplied lazily, because creating the first {@code SecureRandom} is slow
-     * @param workers a small pool with a bounded queue; never an event loop
      */
-    public PasswordHasher(int cost, Supplier<SecureRandom> random, Executor workers) {
+    public PasswordHasher(int cost, Supplier<SecureRandom> random) {
         this.cost = cost;
         this.random = random;
-        this.workers = workers;
     }
 
     /** Replaces the request's password with its hash. A {@code no_password} user gets no hash. */
-    public void hash(AuthUserAddRequest request, Consumer<AuthUserAddRequest> onSuccess, Consumer<ApiError> onError) {
+    public void hash(
+            Executor workers,
+            AuthUserAddRequest request,
+            Consumer<AuthUserAddRequest> onSuccess,
+            Consumer<ApiError> onError) {
         AuthUserAddRequest.Builder hashed = request.toBuilder().clearPassword().clearHashedPassword();
         if (request.getOptions().getNoPassword()) {
             onSuccess.accept(hashed.build());
         } else {
             hash(
+                    workers,
                     request.getPassword(),
                     hash -> onSuccess.accept(hashed.setHashedPassword(hash).build()),
                     onError);
@@ -78,6 +80,7 @@ public final class PasswordHasher {
      * may carry a hash.
      */
     public void hash(
+            Executor workers,
             AuthUserChangePasswordRequest request,
             Consumer<AuthUserChangePasswordRequest> onSuccess,
             Consumer<ApiError> onError) {
@@ -86,18 +89,20 @@ public final class PasswordHasher {
         } else {
             AuthUserChangePasswordRequest.Builder hashed = request.toBuilder().clearPassword();
             hash(
+                    workers,
                     request.getPassword(),
                     hash -> onSuccess.accept(hashed.setHashedPassword(hash).build()),
                     onError);
         }
     }
 
-    private void hash(String password, Consumer<String> onSuccess, Consumer<ApiError> onError) {
+    private void hash(Executor workers, String password, Consumer<String> onSuccess, Consumer<ApiError> onError) {
         byte[] bytes = password.getBytes(UTF_8);
         if (bytes.length > MAX_PASSWORD_BYTES) {
             onError.accept(ApiError.PASSWORD_TOO_LONG);
         } else {
             submit(
+                    workers,
                     () -> onSuccess.accept(Base64.getEncoder().encodeToString(Bcrypt.hash(cost, random.get(), bytes))),
                     onError);
         }
@@ -122,43 +127,45 @@ public final class PasswordHasher {
      * Verifies a password against the user's hash in {@code view}. If the password changes before the login is applied,
      * it must be verified again.
      *
-     * @param cancelled whether the call was cancelled; if so, the work is skipped and no callback runs
+     * @param cancelled whether the call was cancelled; if so, the work is skipped and the callback does not run
+     * @param callback receives null if the password is correct
      */
     public void verify(
+            Executor workers,
             AuthView view,
             AuthenticateRequest request,
             BooleanSupplier cancelled,
-            Runnable onSuccess,
-            Consumer<ApiError> onError) {
+            Consumer<@Nullable ApiError> callback) {
         String user = request.getName();
         if (!view.enabled()) {
-            onError.accept(ApiError.AUTH_NOT_ENABLED);
+            callback.accept(ApiError.AUTH_NOT_ENABLED);
         } else if (view.isNoPasswordUser(user)) {
-            onError.accept(ApiError.NO_PASSWORD_USER);
+            callback.accept(ApiError.NO_PASSWORD_USER);
         } else {
             byte[] stored = view.passwordHash(user);
             byte[] hash = stored == null ? new byte[0] : stored;
             submit(
+                    workers,
                     () -> {
                         if (cancelled.getAsBoolean()) {
                             return;
                         }
                         if (Bcrypt.matches(cost, request.getPassword().getBytes(UTF_8), hash)) {
-                            onSuccess.run();
+                            callback.accept(null);
                         } else {
                             LOG.atInfo().addKeyValue("user-name", user).log("invalid password");
-                            onError.accept(ApiError.AUTH_FAILED);
+                            callback.accept(ApiError.AUTH_FAILED);
                         }
                     },
-                    onError);
+                    callback);
         }
     }
 
-    private void submit(Runnable task, Consumer<ApiError> onError) {
+    private void submit(Executor workers, Runnable task, Consumer<? super ApiError> onError) {
         try {
             workers.execute(task);
         } catch (RejectedExecutionException e) {
-            onError.accept(ApiError.TOO_MANY_REQUESTS);
+            onError.accept(ApiError.STOPPED);
         }
     }
 

@@ -16,6 +16,7 @@ import dev.nightjar.server.node.Node;
 import dev.nightjar.server.node.NodeSettings;
 import dev.nightjar.server.node.TestNodes;
 import dev.nightjar.wire.EventLoops;
+import dev.nightjar.wire.memory.ResourcePool;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -59,7 +60,8 @@ final class MemberInitializerTest {
                                 false,
                                 TestNodes.DEFAULT_COMPACTION,
                                 new NodeSettings.ReadReplicas(false, 0),
-                                ResourceBudget.of(0)),
+                                ResourceBudget.of(0),
+                                ResourcePool.unlimited()),
                         loops.all(),
                         TestNodes.noNetwork(),
                         MemberDisk.REAL,

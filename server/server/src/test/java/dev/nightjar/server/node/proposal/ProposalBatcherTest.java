@@ -14,7 +14,6 @@ import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.mvcc.ResponseBudget;
 import dev.nightjar.server.Polling;
 import dev.nightjar.server.node.TestNodes;
-import dev.nightjar.server.node.proposal.ProposalBatch.ProposalClass;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -29,7 +28,7 @@ import org.junit.jupiter.api.Test;
 
 final class ProposalBatcherTest {
     private static final long SECOND = 1_000_000_000L;
-    private static final int MAX_PENDING_BYTES = 32 << 20;
+    private static final int MAX_BYTES_IN_FLIGHT = 8 << 20;
 
     private final ManualEventLoop loop = new ManualEventLoop();
     private final List<ProposalBatch> sent = new ArrayList<>();
@@ -38,7 +37,7 @@ final class ProposalBatcherTest {
     private final FakeSpaceGuard spaceGuard = new FakeSpaceGuard();
     private final PendingProposals proposals = newProposals();
     private final ProposalBatcher batcher = new ProposalBatcher(
-            proposals, sent::add, () -> nowNanos, timer, spaceGuard, MAX_PENDING_BYTES, Duration.ofSeconds(1));
+            proposals, sent::add, () -> nowNanos, timer, spaceGuard, MAX_BYTES_IN_FLIGHT, Duration.ofSeconds(1));
     private final List<Result> outcomes = new ArrayList<>();
 
     private static PendingProposals newProposals() {
@@ -188,11 +187,11 @@ final class ProposalBatcherTest {
                     .as("%s is proposed at once", type)
                     .filteredOn(batch -> batch.writes().getFirst().type() == type)
                     .hasSize(1);
-            while (outcomes.isEmpty()) {
+            for (int i = 0; i < 2000; i++) { // more than may be in flight
                 proposer.submit(PendingWrite.of(type, body, loop, outcomes::add));
                 loop.run();
             }
-            assertThat(outcomes).containsExactly(failed(ApiError.TOO_MANY_REQUESTS));
+            assertThat(outcomes).isEmpty();
         }
     }
 
@@ -212,44 +211,19 @@ final class ProposalBatcherTest {
     }
 
     @Test
-    void write_count_limit_rejects_further_writes() {
-        submit(ProposalBatcher.MAX_PENDING_WRITES);
-        assertThat(outcomes).isEmpty();
-        assertThat(batcher.pendingWrites()).isEqualTo(ProposalBatcher.MAX_PENDING_WRITES);
-        submit(1);
-        assertThat(outcomes).containsExactly(failed(ApiError.TOO_MANY_REQUESTS));
-        sent.removeFirst().release();
-        submit(1);
-        assertThat(outcomes).hasSize(1);
-    }
-
-    @Test
-    void byte_limit_rejects_writes_until_bytes_are_released() {
-        int size = (1 << 20) - CommandCodec.COMMAND_HEADER_BYTES;
-        int maxWrites = MAX_PENDING_BYTES >> 20;
-        for (int i = 0; i < maxWrites; i++) {
-            submit(size, loop);
+    void writes_beyond_the_window_wait_until_they_time_out() {
+        for (int i = 0; i < 100; i++) {
+            submit(1 << 20, loop);
         }
-        loop.run();
+        submit(10_000);
         assertThat(outcomes).isEmpty();
-        submit(1, loop);
-        assertThat(outcomes).containsExactly(failed(ApiError.TOO_MANY_REQUESTS));
-        assertThat(batcher.pendingWrites()).isEqualTo(maxWrites);
-        sent.removeFirst().release();
-        submit(size, loop);
-        assertThat(outcomes).hasSize(1);
+
         nowNanos += 7 * SECOND;
         batcher.expire(SECOND);
         loop.run();
-        submit(size, loop);
-        assertThat(outcomes).as("only writes in flight remain").doesNotContain(failed(ApiError.STOPPED));
-        assertThat(outcomes.getLast()).isEqualTo(failed(ApiError.TIMEOUT));
-    }
 
-    @Test
-    void byte_limit_scales_with_the_heap() {
-        assertThat(ProposalClass.DATA.maxPendingBytes(32L << 20)).isEqualTo(32L << 20);
-        assertThat(ProposalClass.DATA.maxPendingBytes(8L << 30)).isEqualTo(128L << 20);
+        assertThat(outcomes).containsOnly(failed(ApiError.TIMEOUT));
+        assertThat(batcher.pendingWrites()).isEqualTo(10_100 - outcomes.size());
     }
 
     @Test
@@ -366,7 +340,7 @@ final class ProposalBatcherTest {
                 System::nanoTime,
                 new ScheduledThreadPoolExecutor(0),
                 spaceGuard,
-                MAX_PENDING_BYTES,
+                MAX_BYTES_IN_FLIGHT,
                 Duration.ofSeconds(1));
         int writers = 3;
         int writes = 3000;

@@ -28,8 +28,7 @@ class ReadBarrierTest {
         ThreadTracker threads = new ThreadTracker();
         try (ExecutorService loop = Executors.newSingleThreadExecutor();
                 TaskRunner tasks = new TaskRunner(threads, "barrier-test")) {
-            ReadBarrier barrier =
-                    new ReadBarrier(withoutLeader, tasks, () -> false, Duration.ofMillis(300), Long.MAX_VALUE);
+            ReadBarrier barrier = new ReadBarrier(withoutLeader, tasks, () -> false, Duration.ofMillis(300));
             List<CompletableFuture<@Nullable ApiError>> reads = new ArrayList<>();
             for (int i = 0; i < READS; i++) {
                 CompletableFuture<@Nullable ApiError> read = new CompletableFuture<>();

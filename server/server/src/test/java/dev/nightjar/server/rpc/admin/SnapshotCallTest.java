@@ -18,6 +18,7 @@ import dev.nightjar.core.lease.LeaseTable;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.server.Polling;
 import dev.nightjar.server.TestStore;
+import dev.nightjar.server.rpc.CallSemaphore;
 import dev.nightjar.server.rpc.ChunkSender;
 import dev.nightjar.server.rpc.ChunkedResponse;
 import dev.nightjar.server.rpc.FakeCall;
@@ -31,6 +32,7 @@ import java.lang.foreign.MemorySegment;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -52,20 +54,7 @@ final class SnapshotCallTest {
     private final Queue<Runnable> work = new ArrayDeque<>();
     private final LeaseTable leases = new LeaseTable();
     private MvccStore store;
-    private volatile boolean contended;
-    private int releases;
-
-    private final SnapshotCall.Permit permit = new SnapshotCall.Permit() {
-        @Override
-        public boolean isContended() {
-            return contended;
-        }
-
-        @Override
-        public void release(boolean complete, long nanos) {
-            releases++;
-        }
-    };
+    private final CallSemaphore permits = new CallSemaphore(1);
 
     @BeforeEach
     void open() throws IOException {
@@ -93,7 +82,7 @@ final class SnapshotCallTest {
                 new ChunkSender.Readers(work::add, 1),
                 () -> StoreBackup.take(store, new Registries(store, leases, LoginListener.NONE)),
                 minReadRate,
-                permit,
+                new SnapshotCall.Shared(permits, _ -> {}),
                 Throttle.DEFAULT_MAX_DELAY,
                 store::publishedRevision);
     }
@@ -141,7 +130,7 @@ final class SnapshotCallTest {
         onLoop(call::onWritable);
         finish();
         assertThat(fake.finalStatus).isEqualTo(Status.OK);
-        assertThat(releases).isEqualTo(1);
+        assertThat(acquirePermit()).isDone();
         assertThat(keysSent()).isEqualTo(KEYS);
         assertThat(fake.buffers).allMatch(buffer -> buffer.refCnt() == 0);
         TestStore.fill(store, KEYS, "new");
@@ -159,7 +148,7 @@ final class SnapshotCallTest {
         step();
         assertThat(TestStore.compact(store)).isTrue();
         assertThat(work).isEmpty();
-        assertThat(releases).isEqualTo(1);
+        assertThat(acquirePermit()).isDone();
     }
 
     @Test
@@ -187,20 +176,37 @@ final class SnapshotCallTest {
         var _ = start(STRICT);
         fake.writable = false;
         measure();
-        contended = true;
+        CompletableFuture<?> other = acquirePermit();
         awaitEnd();
         assertThat(fake.finalStatus).isEqualTo(SnapshotCall.BLOCKS_OTHERS);
-        assertThat(releases).isEqualTo(1);
+        assertThat(other).succeedsWithin(1, TimeUnit.MINUTES);
         TestStore.fill(store, KEYS, "new");
         assertThat(TestStore.compact(store)).isTrue();
     }
 
     @Test
-    void client_that_sends_no_request_is_disconnected_when_it_blocks_others() throws Exception {
+    void client_that_sends_no_request_takes_no_permit() throws Exception {
         var _ = call(STRICT);
-        contended = true;
-        awaitEnd();
-        assertThat(fake.finalStatus).isEqualTo(SnapshotCall.BLOCKS_OTHERS);
-        assertThat(releases).isEqualTo(1);
+        assertThat(acquirePermit()).isDone();
+    }
+
+    @Test
+    void call_that_is_canceled_while_it_waits_passes_its_permit_on() throws Exception {
+        assertThat(acquirePermit()).isDone();
+        SnapshotCall call = start(STRICT);
+        onLoop(() -> call.onCancel(Status.CANCELLED));
+        CompletableFuture<?> next = acquirePermit();
+        assertThat(next).isNotDone();
+
+        permits.release();
+
+        assertThat(next).succeedsWithin(1, TimeUnit.MINUTES);
+        assertThat(work).isEmpty();
+    }
+
+    private CompletableFuture<?> acquirePermit() throws Exception {
+        var acquired = new CompletableFuture<Boolean>();
+        onLoop(() -> permits.acquire(new FakeCall(loop), () -> acquired.complete(true)));
+        return acquired;
     }
 }

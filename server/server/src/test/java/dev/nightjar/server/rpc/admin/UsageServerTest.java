@@ -19,6 +19,7 @@ import dev.nightjar.core.mvcc.WriteTxn;
 import dev.nightjar.server.TestStore;
 import dev.nightjar.server.rpc.FakeCall;
 import dev.nightjar.server.rpc.UnaryCall;
+import dev.nightjar.wire.memory.ResourcePool;
 import io.grpc.Status;
 import io.netty.channel.DefaultEventLoop;
 import io.netty.util.concurrent.GlobalEventExecutor;
@@ -76,7 +77,7 @@ final class UsageServerTest {
     @BeforeEach
     void open() throws IOException {
         store = TestStore.open(directory);
-        server = new UsageServer(1, store, -1, readers::add, Duration.ofHours(1));
+        server = new UsageServer(1, store, ResourcePool.unlimited(), -1, readers::add, Duration.ofHours(1));
     }
 
     @AfterEach
@@ -190,7 +191,7 @@ final class UsageServerTest {
     }
 
     @Test
-    void concurrent_scans_are_limited_and_a_canceled_one_stops_after_its_slice() {
+    void further_scans_wait_and_a_canceled_one_stops_after_its_slice() {
         TestStore.fill(store, MANY_KEYS, "");
         List<UnaryCall> calls = new ArrayList<>();
         for (int i = 0; i < UsageServer.MAX_CONCURRENT_SCANS; i++) {
@@ -198,13 +199,18 @@ final class UsageServerTest {
             server.describeUsage(calls.getLast(), ALL);
             readers.remove().run();
         }
-        assertThat(start(ALL).status().getCode()).isEqualTo(Status.Code.RESOURCE_EXHAUSTED);
+        int running = readers.size();
+        FakeCall waiting = start(ALL);
+        assertThat(readers).hasSize(running);
 
         calls.forEach(call -> call.onCancel(Status.CANCELLED));
         calls.forEach(_ -> readers.remove().run());
 
-        assertThat(readers).isEmpty();
-        calls.forEach(_ -> assertThat(start(ALL).finalStatus).isNull());
+        assertThat(readers).hasSize(1);
+        while (!readers.isEmpty()) {
+            readers.remove().run();
+        }
+        assertThat(waiting.status().isOk()).isTrue();
     }
 
     @Test

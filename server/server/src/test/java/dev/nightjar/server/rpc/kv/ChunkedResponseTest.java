@@ -18,7 +18,8 @@ import dev.nightjar.server.rpc.ChunkedResponse;
 import dev.nightjar.server.rpc.FakeCall;
 import dev.nightjar.server.rpc.HeaderWriter;
 import dev.nightjar.server.rpc.UnaryCall;
-import dev.nightjar.wire.ResponsePool;
+import dev.nightjar.wire.memory.CallAccount;
+import dev.nightjar.wire.memory.Resource;
 import io.grpc.Status;
 import io.netty.channel.DefaultEventLoop;
 import java.io.IOException;
@@ -188,7 +189,7 @@ final class ChunkedResponseTest {
 
     @Test
     void response_waits_for_memory_and_reader_threads() throws Exception {
-        Runnable release = fake.exhaust(fake.pool, ResponsePool.MIN_CHUNK_BYTES);
+        Runnable release = fake.exhaust(fake.pool, CallAccount.MIN_CHUNK_BYTES);
         fake.onMemoryAvailable = call::onWritable;
         send(ChunkedResponse.MinReadRate.DEFAULT);
         assertThat(reads).isEmpty();
@@ -222,7 +223,7 @@ final class ChunkedResponseTest {
         fake.canAllocate = false;
         read();
         assertThat(fake.status().isOk()).isFalse();
-        assertThat(fake.pool.usedBytes()).isZero();
+        assertThat(fake.pool.used(Resource.OFF_HEAP)).isZero();
         compactPast();
         assertThat(TestStore.compact(store)).isTrue();
     }

@@ -64,7 +64,7 @@ final class LargeResponseSenderTest {
     private final FakeCall fake = new FakeCall(loop);
     private final UnaryCall call = fake.newUnaryCall();
     private final ResponseBudget budget = new ResponseBudget(1 << 20);
-    private volatile boolean readersBusy;
+    private volatile boolean readersStopped;
     private volatile boolean released;
     private final LargeResponseSender sender = new LargeResponseSender(
             this::read, new ChunkSender.Readers(this::read, 1), budget, new KvEncoder(new HeaderWriter(1, 2, () -> 3)));
@@ -77,7 +77,7 @@ final class LargeResponseSenderTest {
         store = TestStore.open(directory);
         applier = new Applier(
                 store,
-                new WatchableStore(store.changes(), WatchLimits.DEFAULT, WatchObserver.NONE, Long.MAX_VALUE),
+                new WatchableStore(store.changes(), WatchLimits.DEFAULT, WatchObserver.NONE),
                 new Registries(store, new LeaseTable(), LoginListener.NONE),
                 budget,
                 Applier.ApplyObserver.NONE);
@@ -96,8 +96,8 @@ final class LargeResponseSenderTest {
     }
 
     private void read(Runnable task) {
-        if (readersBusy) {
-            throw new RejectedExecutionException("busy");
+        if (readersStopped) {
+            throw new RejectedExecutionException("stopped");
         }
         task.run();
     }
@@ -185,15 +185,12 @@ final class LargeResponseSenderTest {
     }
 
     @Test
-    void response_waits_for_a_reader_thread() throws Exception {
-        readersBusy = true;
+    void response_is_discarded_when_the_readers_have_stopped() throws Exception {
+        readersStopped = true;
         respond(deleteAll());
-        assertThat(loop.schedule(() -> fake.finalStatus == null, 100, TimeUnit.MILLISECONDS)
-                        .get())
-                .isTrue();
-        readersBusy = false;
         awaitEnd();
-        assertThat(fake.finalStatus).isEqualTo(Status.OK);
+        assertThat(String.valueOf(fake.finalStatus)).contains("server stopped");
+        assertThat(blocksCompaction()).isFalse();
     }
 
     @Test

@@ -16,8 +16,8 @@ import dev.nightjar.api.v1.Event;
 import dev.nightjar.api.v1.SubscribeResponse;
 import dev.nightjar.server.Polling;
 import dev.nightjar.server.rpc.ChunkedResponse.MinReadRate;
-import dev.nightjar.wire.ResponsePool;
 import dev.nightjar.wire.inprocess.InProcessResponses;
+import dev.nightjar.wire.memory.CallAccount;
 import io.grpc.Status;
 import java.nio.file.Path;
 import java.util.List;
@@ -83,18 +83,19 @@ final class SlowSubscriberTest {
     }
 
     @Test
-    void a_reader_that_waits_for_its_reset_keeps_its_share_of_the_watcher_limit() throws Exception {
-        try (TestMember member = new TestMember(directory, STRICT, 1)) {
+    void a_reader_that_waits_for_its_reset_keeps_the_memory_of_its_watcher() throws Exception {
+        try (TestMember member = new TestMember(directory, STRICT)) {
             member.fill("a", 2000, 1000);
             TestSubscription subscription = member.subscribe(prefixes("a"));
             subscription.next();
+            member.exhaustLongLivedMemory();
             long revision = member.deletePrefix("a");
             member.compact(revision, true);
 
             TestSubscription rejected = member.subscribe(prefixes("b"));
 
             assertThat(rejected.responses.take(TestSubscription.TIMEOUT_NANOS)).isNull();
-            assertThat(rejected.end().getCode()).isEqualTo(Status.Code.RESOURCE_EXHAUSTED);
+            assertThat(rejected.end().getCode()).isEqualTo(Status.Code.UNAVAILABLE);
             assertThat(describe(subscription.readTo(revision))).endsWith("reset COMPACTED", "synced @" + revision);
 
             subscription.responses.cancel();
@@ -120,7 +121,7 @@ final class SlowSubscriberTest {
 
     @Test
     void a_reader_whose_pin_would_fill_the_quota_is_reset_and_writes_continue() throws Exception {
-        try (TestMember member = new TestMember(directory, PATIENT, TestMember.MAX_WATCHERS, 8 << 20)) {
+        try (TestMember member = new TestMember(directory, PATIENT, 8 << 20)) {
             member.fill("a", 2000, 1000);
             TestSubscription subscription = member.subscribe(prefixes("a"));
             subscription.next();
@@ -138,7 +139,7 @@ final class SlowSubscriberTest {
 
     @Test
     void a_reader_that_pins_deleted_keys_gives_way_to_a_write() throws Exception {
-        try (TestMember member = new TestMember(directory, PATIENT, TestMember.MAX_WATCHERS, 8 << 20)) {
+        try (TestMember member = new TestMember(directory, PATIENT, 8 << 20)) {
             member.fill("a", 70, 100_000);
             TestSubscription subscription = member.subscribe(prefixes("a"));
             subscription.next();
@@ -155,7 +156,7 @@ final class SlowSubscriberTest {
 
     @Test
     void a_watcher_that_holds_deleted_files_is_told_to_reconnect() throws Exception {
-        try (TestMember member = new TestMember(directory, PATIENT, TestMember.MAX_WATCHERS, 32 << 20)) {
+        try (TestMember member = new TestMember(directory, PATIENT, 32 << 20)) {
             member.fill("a", 200, 100_000);
             WatchRequest.Builder request = WatchRequest.newBuilder();
             request.getCreateRequestBuilder()
@@ -206,7 +207,7 @@ final class SlowSubscriberTest {
 
             assertThat(entries(small)).hasSize(100);
             assertThat(small)
-                    .allMatch(response -> response.getSnapshot().getSerializedSize() <= ResponsePool.MIN_CHUNK_BYTES);
+                    .allMatch(response -> response.getSnapshot().getSerializedSize() <= CallAccount.MIN_CHUNK_BYTES);
             assertThat(large.responses.poll()).isNull();
 
             release.run();
@@ -216,7 +217,7 @@ final class SlowSubscriberTest {
 
     @Test
     void a_reader_whose_changes_are_evicted_is_reset_and_then_follows_again() throws Exception {
-        try (TestMember member = new TestMember(directory, PATIENT, TestMember.MAX_WATCHERS, 8 << 20)) {
+        try (TestMember member = new TestMember(directory, PATIENT, 8 << 20)) {
             TestSubscription subscription =
                     member.subscribe(prefixes("a").setPrevKv(true)).synced();
             subscription.responses.setPaused(true);

@@ -5,7 +5,6 @@
 package dev.nightjar.server.rpc.subscribe;
 
 import static dev.nightjar.server.rpc.subscribe.TestMember.MAX_REQUEST_BYTES;
-import static dev.nightjar.server.rpc.subscribe.TestMember.MAX_WATCHERS;
 import static dev.nightjar.server.rpc.subscribe.TestMember.bytes;
 import static dev.nightjar.server.rpc.subscribe.TestMember.prefixes;
 import static dev.nightjar.server.rpc.subscribe.TestSubscription.TIMEOUT_NANOS;
@@ -352,19 +351,20 @@ final class SubscribeTest {
     }
 
     @Test
-    void a_burst_of_subscribers_succeeds_up_to_the_watcher_limit() throws Exception {
+    void a_burst_of_subscribers_succeeds_until_memory_is_full() throws Exception {
         member.put("a", "1");
         List<TestSubscription> subscriptions = Stream.generate(() -> member.subscribe(prefixes("a")))
-                .limit(MAX_WATCHERS)
+                .limit(10_001)
                 .toList();
         for (TestSubscription subscription : subscriptions) {
             assertThat(subscription.readTo(2)).hasSize(3);
         }
 
+        member.exhaustLongLivedMemory();
         Status status = member.subscribe(prefixes("a")).end();
 
-        assertThat(status.getCode()).isEqualTo(Status.Code.RESOURCE_EXHAUSTED);
-        assertThat(status.getDescription()).contains("too many watchers");
+        assertThat(status.getCode()).isEqualTo(Status.Code.UNAVAILABLE);
+        assertThat(status.getDescription()).contains("no memory for more streams");
         assertThat(member.node.store().pinnedRevisions()).isZero();
     }
 

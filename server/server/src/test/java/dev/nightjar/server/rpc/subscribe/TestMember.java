@@ -51,11 +51,13 @@ import dev.nightjar.server.security.token.PasswordHasher;
 import dev.nightjar.server.security.token.TokenProvider;
 import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.RawHandler;
-import dev.nightjar.wire.RequestBudget;
-import dev.nightjar.wire.ResponsePool;
 import dev.nightjar.wire.WireObserver;
 import dev.nightjar.wire.inprocess.InProcessChannel;
 import dev.nightjar.wire.inprocess.InProcessResponses;
+import dev.nightjar.wire.memory.CallAccount;
+import dev.nightjar.wire.memory.Resource;
+import dev.nightjar.wire.memory.ResourcePool;
+import dev.nightjar.wire.memory.Use;
 import io.grpc.MethodDescriptor;
 import java.io.ByteArrayInputStream;
 import java.nio.file.Path;
@@ -73,7 +75,6 @@ import org.jspecify.annotations.Nullable;
 final class TestMember implements AutoCloseable {
     private static final long CLUSTER_ID = 3;
     static final int MAX_REQUEST_BYTES = 2 << 20;
-    static final int MAX_WATCHERS = 10_001;
 
     /** So small that a lagging subscriber reads its history from the store. */
     private static final long HISTORY_BYTES = 64 << 10;
@@ -84,9 +85,7 @@ final class TestMember implements AutoCloseable {
     private static final MemberId SELF = new MemberId(5);
 
     final Node node;
-    /** Whether calls report that direct memory is exhausted. */
-    final ResponsePool responses = new ResponsePool(256 << 20);
-
+    private final ResourcePool pool = new ResourcePool(1L << 30, 1L << 30, 256 << 20, System::nanoTime);
     private final EventLoops loops = EventLoops.create(1);
     private final InProcessChannel channel;
 
@@ -94,14 +93,10 @@ final class TestMember implements AutoCloseable {
     private Map<String, String> credentials = Map.of();
 
     TestMember(Path directory, MinReadRate minReadRate) throws Exception {
-        this(directory, minReadRate, MAX_WATCHERS);
+        this(directory, minReadRate, 1 << 30);
     }
 
-    TestMember(Path directory, MinReadRate minReadRate, int maxWatchers) throws Exception {
-        this(directory, minReadRate, maxWatchers, 1 << 30);
-    }
-
-    TestMember(Path directory, MinReadRate minReadRate, int maxWatchers, long quotaBytes) throws Exception {
+    TestMember(Path directory, MinReadRate minReadRate, long quotaBytes) throws Exception {
         TokenProvider tokens = TokenProvider.create(
                 new ServerConfig.Auth("simple", Duration.ofMinutes(5), 4),
                 SecureRandom::new,
@@ -110,11 +105,7 @@ final class TestMember implements AutoCloseable {
         Node.Observers observers = new Node.Observers(
                 LogObserver.NONE, WatchObserver.NONE, MaintenanceObserver.NONE, ApplyObserver.NONE, tokens);
         node = Node.start(
-                settings(directory, maxWatchers, quotaBytes),
-                loops.all(),
-                TestNodes.noNetwork(),
-                MemberDisk.REAL,
-                observers);
+                settings(directory, quotaBytes), loops.all(), TestNodes.noNetwork(), MemberDisk.REAL, observers);
         node.publish(List.of()).join();
         ReadPath reads = node.reads();
         WatchShards shards = node.watchShards();
@@ -123,49 +114,28 @@ final class TestMember implements AutoCloseable {
         HeaderWriter headers = new HeaderWriter(CLUSTER_ID, SELF.value(), node::term);
         RequestObserver observer = new NoopRequestObserver();
         RequestSizeLimit sizeLimit = new RequestSizeLimit(SELF.value(), MAX_REQUEST_BYTES);
-        PasswordHasher passwords = new PasswordHasher(4, SecureRandom::new, node.passwordExecutor());
+        var passwords = new AuthServer.Passwords(new PasswordHasher(4, SecureRandom::new), node.passwordExecutor());
         Map<String, RawHandler> handlers = new ServiceRegistry(
                         new CallInterceptor(() -> false, _ -> true, (_, _) -> {}),
                         new Authenticator(
-                                registries,
-                                node,
-                                reads.barrier(),
-                                node.retentionLimiter(),
-                                node.budget(),
-                                tokens,
-                                false,
-                                null),
+                                registries, node, reads.barrier(), node.retentionLimiter(), tokens, false, null),
                         Duration.ofHours(1))
                 .add(new KvServer(reads, node, node, authView, headers, observer, sizeLimit, 10_000))
                 .add(new AuthServer(reads, node, authView, headers, observer, tokens, passwords, sizeLimit))
                 .add(new WatchServer(shards, headers, observer))
                 .add(new SubscriptionServer(reads, shards, registries, observer, MAX_REQUEST_BYTES, minReadRate))
                 .handlers();
-        channel = new InProcessChannel(
-                handlers,
-                loops,
-                new WireObserver() {},
-                RequestBudget.unlimited(),
-                responses,
-                2 * MAX_REQUEST_BYTES,
-                256 << 20);
+        channel = new InProcessChannel(handlers, loops, new WireObserver() {}, pool, 2 * MAX_REQUEST_BYTES, 256 << 20);
     }
 
-    private static NodeSettings settings(Path directory, int maxWatchers, long quotaBytes) {
+    private NodeSettings settings(Path directory, long quotaBytes) {
         WatchLimits defaults = WatchLimits.DEFAULT;
-        WatchLimits.Stream stream = defaults.stream();
         WatchLimits limits = new WatchLimits(
                 HISTORY_BYTES,
                 defaults.dispatch(),
                 defaults.catchUp(),
                 defaults.revision(),
-                new WatchLimits.Stream(
-                        stream.watchersPerStream(),
-                        maxWatchers,
-                        stream.responseBytes(),
-                        stream.fragmentBytes(),
-                        stream.compactedIds(),
-                        stream.queuedResponses()),
+                defaults.stream(),
                 PROGRESS_INTERVAL,
                 defaults.maxThrottleDelay());
         return new NodeSettings(
@@ -182,12 +152,19 @@ final class TestMember implements AutoCloseable {
                 false,
                 TestNodes.DEFAULT_COMPACTION,
                 new NodeSettings.ReadReplicas(false, 0),
-                ResourceBudget.of(0));
+                ResourceBudget.of(0),
+                pool);
+    }
+
+    /** Leaves no memory for further streams or watchers. */
+    void exhaustLongLivedMemory() {
+        long usedBytes = pool.used(Resource.HEAP, Use.STREAMS) + pool.used(Resource.HEAP, Use.STATE);
+        pool.setServerUse(Resource.HEAP, Use.CONNECTIONS, pool.longLivedLimit(Resource.HEAP) - usedBytes);
     }
 
     /** Leaves memory only for small chunks, and returns the action that frees the rest. */
     Runnable exhaustMemory() {
-        return new FakeCall(loops.all().getFirst()).exhaust(responses, ResponsePool.SMALL_BYTES + 1);
+        return new FakeCall(loops.all().getFirst()).exhaust(pool, CallAccount.SMALL_BYTES + 1);
     }
 
     static ByteString bytes(String text) {

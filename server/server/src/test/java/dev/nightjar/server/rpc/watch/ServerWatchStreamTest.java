@@ -17,7 +17,6 @@ import dev.nightjar.core.watch.WatchEnvironment;
 import dev.nightjar.core.watch.WatchObserver;
 import dev.nightjar.core.watch.WatchShard;
 import dev.nightjar.core.watch.WatchableStore;
-import dev.nightjar.core.watch.WatcherQuota;
 import dev.nightjar.core.watch.model.WatchLimits;
 import dev.nightjar.server.TestStore;
 import dev.nightjar.server.rpc.FakeCall;
@@ -57,7 +56,7 @@ final class ServerWatchStreamTest {
     @BeforeEach
     void open() throws IOException {
         store = TestStore.open(directory);
-        watches = new WatchableStore(store.changes(), WatchLimits.DEFAULT, WatchObserver.NONE, Long.MAX_VALUE);
+        watches = new WatchableStore(store.changes(), WatchLimits.DEFAULT, WatchObserver.NONE);
         shard = watches.openShard(
                 new WatchEnvironment(loop::add, Runnable::run, (task, nanos) -> {}, () -> 0, new SplittableRandom(1)));
     }
@@ -68,8 +67,7 @@ final class ServerWatchStreamTest {
     }
 
     private void watch(FakeCall call, String key) {
-        var stream = new ServerWatchStream(
-                call, encoder, buffers, shard, new WatcherQuota(10), new NoopRequestObserver(), NoAuth.INSTANCE);
+        var stream = new ServerWatchStream(call, encoder, buffers, shard, new NoopRequestObserver(), NoAuth.INSTANCE);
         WatchRequest request = WatchRequest.newBuilder()
                 .setCreateRequest(WatchCreateRequest.newBuilder().setKey(ByteString.copyFromUtf8(key)))
                 .build();

@@ -18,7 +18,7 @@ import dev.nightjar.core.watch.WatchObserver;
 import dev.nightjar.core.watch.WatchSink;
 import dev.nightjar.core.watch.WatchStream;
 import dev.nightjar.core.watch.WatchableStore;
-import dev.nightjar.core.watch.WatcherQuota;
+import dev.nightjar.core.watch.WatcherMemory;
 import dev.nightjar.core.watch.model.EventBatch;
 import dev.nightjar.core.watch.model.WatchCreate;
 import dev.nightjar.core.watch.model.WatchLimits;
@@ -205,13 +205,12 @@ final class WatchEncoderTest {
 
     private EncodingSink encode(int valueBytes) throws IOException {
         try (MvccStore store = TestStore.open(directory)) {
-            WatchableStore watches =
-                    new WatchableStore(store.changes(), WatchLimits.DEFAULT, WatchObserver.NONE, Long.MAX_VALUE);
+            WatchableStore watches = new WatchableStore(store.changes(), WatchLimits.DEFAULT, WatchObserver.NONE);
             List<Runnable> loop = new ArrayList<>();
             EncodingSink encoding = new EncodingSink();
             WatchStream stream = watches.openShard(new WatchEnvironment(
                             loop::add, Runnable::run, (task, nanos) -> {}, () -> 0, new SplittableRandom(1)))
-                    .openStream(encoding, new WatcherQuota(10));
+                    .openStream(encoding, WatcherMemory.UNMETERED);
             stream.create(
                     new WatchCreate(bytes("k"), new byte[0], 0, 1, new WatchOptions(false, false, false, true, false)));
             WriteTxn put = store.begin();

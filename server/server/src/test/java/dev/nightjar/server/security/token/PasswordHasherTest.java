@@ -22,7 +22,6 @@ import java.security.SecureRandom;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -37,7 +36,7 @@ class PasswordHasherTest {
     @TempDir
     private Path directory;
 
-    private final PasswordHasher passwords = new PasswordHasher(COST, SecureRandom::new, Runnable::run);
+    private final PasswordHasher passwords = new PasswordHasher(COST, SecureRandom::new);
     private final List<ApiError> errors = new ArrayList<>();
     private MvccStore store;
     private AuthStore auth;
@@ -59,6 +58,7 @@ class PasswordHasherTest {
 
     private void add(String name, String password) {
         passwords.hash(
+                Runnable::run,
                 AuthUserAddRequest.newBuilder()
                         .setName(name)
                         .setPassword(password)
@@ -73,6 +73,7 @@ class PasswordHasherTest {
 
     private void change(String name, String password, String hashedPassword) {
         passwords.hash(
+                Runnable::run,
                 AuthUserChangePasswordRequest.newBuilder()
                         .setName(name)
                         .setPassword(password)
@@ -102,11 +103,16 @@ class PasswordHasherTest {
         boolean[] accepted = {false};
         int before = errors.size();
         passwords.verify(
+                Runnable::run,
                 auth.view(),
                 PasswordHasher.trim(auth.view(), login(name, password)),
                 () -> false,
-                () -> accepted[0] = true,
-                errors::add);
+                error -> {
+                    accepted[0] = error == null;
+                    if (error != null) {
+                        errors.add(error);
+                    }
+                });
         assertThat(errors).hasSize(before + (accepted[0] ? 0 : 1));
         return accepted[0];
     }
@@ -173,6 +179,7 @@ class PasswordHasherTest {
     @Test
     void no_password_user_cannot_log_in_with_a_password() {
         passwords.hash(
+                Runnable::run,
                 AuthUserAddRequest.newBuilder()
                         .setName("n")
                         .setPassword("ignored")
@@ -188,9 +195,8 @@ class PasswordHasherTest {
     @Test
     void unknown_user_costs_as_much_as_a_wrong_password() {
         List<Runnable> work = new ArrayList<>();
-        PasswordHasher deferred = new PasswordHasher(COST, SecureRandom::new, work::add);
-        deferred.verify(auth.view(), login("nobody", "x"), () -> false, () -> {}, errors::add);
-        deferred.verify(auth.view(), login("root", "x"), () -> false, () -> {}, errors::add);
+        passwords.verify(work::add, auth.view(), login("nobody", "x"), () -> false, errors::add);
+        passwords.verify(work::add, auth.view(), login("root", "x"), () -> false, errors::add);
         assertThat(work).hasSize(2);
         work.forEach(Runnable::run);
         assertThat(errors).containsExactly(ApiError.AUTH_FAILED, ApiError.AUTH_FAILED);
@@ -207,20 +213,9 @@ class PasswordHasherTest {
     void password_is_not_verified_for_a_cancelled_call() {
         List<Runnable> work = new ArrayList<>();
         AtomicBoolean cancelled = new AtomicBoolean();
-        PasswordHasher deferred = new PasswordHasher(COST, SecureRandom::new, work::add);
-        deferred.verify(auth.view(), login("root", "x"), cancelled::get, () -> {}, errors::add);
+        passwords.verify(work::add, auth.view(), login("root", "x"), cancelled::get, errors::add);
         cancelled.set(true);
         work.forEach(Runnable::run);
         assertThat(errors).isEmpty();
-    }
-
-    @Test
-    void request_is_rejected_when_the_worker_queue_is_full() {
-        PasswordHasher busy = new PasswordHasher(COST, SecureRandom::new, _ -> {
-            throw new RejectedExecutionException();
-        });
-        busy.verify(auth.view(), login("root", "x"), () -> false, () -> {}, errors::add);
-        busy.hash(AuthUserAddRequest.getDefaultInstance(), _ -> {}, errors::add);
-        assertThat(errors).containsExactly(ApiError.TOO_MANY_REQUESTS, ApiError.TOO_MANY_REQUESTS);
     }
 }

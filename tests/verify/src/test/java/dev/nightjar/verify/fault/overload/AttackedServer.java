@@ -58,7 +58,8 @@ final class AttackedServer implements AutoCloseable {
     /** The memory options are those of {@code memory.sh}. The optimizing compiler would keep the server from idling. */
     static final List<String> FLAGS = List.of(
             "-Xmx184m",
-            "-XX:MaxDirectMemorySize=92m",
+            "-XX:MaxDirectMemorySize=184m",
+            "-Dnightjar.maxOffHeapBytes=" + (184 << 20),
             "-XX:TieredStopAtLevel=1",
             "--bcrypt-cost=4",
             "--auth-token-ttl=3600");

@@ -54,6 +54,7 @@ final class Attacker implements AutoCloseable {
     private final int port;
     private final ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor();
     private final List<Connection> connections = new ArrayList<>();
+    private volatile long lastWriteNanos = System.nanoTime();
 
     Attacker(int port) {
         this.port = port;
@@ -68,15 +69,23 @@ final class Attacker implements AutoCloseable {
      * Runs a script on {@code count} concurrent connections and waits until each has finished it or was disconnected.
      */
     void run(int count, Script script) {
+        start(count, script).orTimeout(2, TimeUnit.MINUTES).join();
+    }
+
+    /** Like {@link #run}, but does not wait. */
+    CompletableFuture<Void> start(int count, Script script) {
         List<CompletableFuture<Void>> sent = new ArrayList<>();
         for (int i = 0; i < count; i++) {
             Connection connection = new Connection();
             connections.add(connection);
             sent.add(CompletableFuture.runAsync(() -> connection.runScript(script), threads));
         }
-        CompletableFuture.allOf(sent.toArray(CompletableFuture[]::new))
-                .orTimeout(2, TimeUnit.MINUTES)
-                .join();
+        return CompletableFuture.allOf(sent.toArray(CompletableFuture[]::new));
+    }
+
+    /** Returns whether the server has accepted nothing on any connection for two seconds. */
+    boolean isBlocked() {
+        return System.nanoTime() - lastWriteNanos > TimeUnit.SECONDS.toNanos(2);
     }
 
     /** Returns whether the first few KiB received on any reading connection contain {@code text}. */
@@ -184,6 +193,7 @@ final class Attacker implements AutoCloseable {
 
         Connection sendBytes(byte[] bytes) throws IOException {
             out.write(bytes);
+            lastWriteNanos = System.nanoTime();
             return this;
         }
 

@@ -56,9 +56,9 @@ class ConnectionFloodTest {
                 assertThat(bystander.next().getEventsCount()).isEqualTo(1);
             }
             flood(server, client -> client.http2().headers(Attacker.grpc("/etcdserverpb.Watch/Watch"), 0));
-            assertThat(metric("nightjar_connection_evictions_total")).isGreaterThan(CONNECTIONS);
+            assertThat(metric("nightjar_resource_evictions_total")).isGreaterThan(CONNECTIONS);
             assertThat(server.output().lines())
-                    .anyMatch(line -> line.contains("connection limit reached"))
+                    .anyMatch(line -> line.contains(PoolMetrics.EVICTION_MESSAGE) && line.contains("descriptors"))
                     .noneMatch(line -> line.contains("Too many open files"));
         }
     }

@@ -31,7 +31,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Concurrent puts whose total size exceeds the heap. The server must reject the excess and commit the rest. */
+/** Concurrent puts whose total size exceeds the heap. They wait for memory, and none is rejected. */
 @OnEveryServer(ClusterSize.ONE)
 @Timeout(value = 5, unit = TimeUnit.MINUTES)
 @Tag("timing")
@@ -43,11 +43,7 @@ class LargePutsTest {
     /** Possible on a slow disk. Such a put may or may not be committed. */
     private static final String TIMED_OUT = "UNAVAILABLE: etcdserver: request timed out";
 
-    private static final Set<String> ALLOWED_OUTCOMES = Set.of(
-            WRITTEN,
-            TIMED_OUT,
-            "RESOURCE_EXHAUSTED: etcdserver: too many requests",
-            "RESOURCE_EXHAUSTED: too many unfinished requests");
+    private static final Set<String> ALLOWED_OUTCOMES = Set.of(WRITTEN, TIMED_OUT);
 
     private static final int CLIENTS = 4;
     private static final int PUTS_PER_CLIENT = 90;
@@ -60,7 +56,7 @@ class LargePutsTest {
     }
 
     @Test
-    void puts_beyond_heap_capacity_are_rejected_and_the_rest_are_committed() throws Exception {
+    void puts_beyond_heap_capacity_wait_and_are_committed() throws Exception {
         assumeTrue(fresh.kind().isNightjar(), "etcd does not limit the memory of in-flight requests");
         ByteString value = ByteString.copyFrom(new byte[1 << 20]);
         List<ApiClient> clients = new ArrayList<>();
@@ -81,7 +77,7 @@ class LargePutsTest {
             clients.forEach(ApiClient::close);
         }
         LOG.info("{}", outcomes);
-        assertThat(outcomes).containsKey(WRITTEN).hasSizeGreaterThan(1);
+        assertThat(outcomes).containsKey(WRITTEN);
         assertThat(ALLOWED_OUTCOMES).containsAll(outcomes.keySet());
         int written = outcomes.getOrDefault(WRITTEN, 0);
         assertThat(countKeys()).isBetween(written, written + outcomes.getOrDefault(TIMED_OUT, 0));

@@ -17,8 +17,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Floods a member that has no quorum. A read stays pending until the request timeout, even after its call was cancelled
- * and released its share of the request budget.
+ * Floods a member that has no quorum. A read stays pending until the request timeout, even after its call was
+ * cancelled.
  */
 @Tag("timing")
 class LeaderlessFloodTest {
@@ -65,7 +65,25 @@ class LeaderlessFloodTest {
                     client.headers(headers, 0).data(empty, Attacker.END_STREAM).reset();
                 }
             });
-            Await.until("reads are rejected", Duration.ofSeconds(20), () -> attacker.received("too many requests"));
+            Await.until("reads are rejected", Duration.ofSeconds(20), () -> attacker.received("too many open calls"));
+        }
+    }
+
+    @Test
+    void renewals_of_failed_streams_stay_charged() throws Exception {
+        byte[] renewalsThenGarbage = new byte[5 * 1000 + 1];
+        renewalsThenGarbage[5 * 1000 - 1] = 1; // a message of one zero byte
+        try (Attacker attacker = new Attacker(cluster.server(0).clientPort())) {
+            attacker.run(1, client -> {
+                client.startReading().http2();
+                for (int i = 0; i < 50; i++) {
+                    client.headers(Attacker.grpc("/etcdserverpb.Lease/LeaseKeepAlive"), 0)
+                            .data(renewalsThenGarbage, 0);
+                }
+            });
+            PoolMetrics pool = new PoolMetrics(cluster.server(0));
+            Await.until("the charge", Duration.ofSeconds(20), () -> pool.used("heap", "requests") > 10_000_000);
+            Await.until("the release", Duration.ofMinutes(1), () -> pool.used("heap", "requests") == 0);
         }
     }
 }

@@ -4,6 +4,8 @@
  */
 package dev.nightjar.verify.fault.overload;
 
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
 import com.google.protobuf.ByteString;
 import dev.nightjar.api.etcdserverpb.DeleteRangeRequest;
 import dev.nightjar.api.etcdserverpb.PutRequest;
@@ -62,5 +64,25 @@ final class ManyKeys {
         for (Future<TxnResponse> pending : inFlight) {
             var _ = pending.get();
         }
+    }
+
+    /** Writes long keys, and asserts that they are rejected for lack of memory before they take 128 MiB. */
+    static void writeUntilOutOfMemory(ApiClient api, int keyBytes, long lease) {
+        ByteString padding = ByteString.copyFrom(new byte[keyBytes]);
+        int keysPerTxn = Math.min(128, (256 << 10) / keyBytes);
+        assertThatThrownBy(() -> {
+                    for (int next = 0; (long) next * keyBytes < 128 << 20; ) {
+                        TxnRequest.Builder txn = TxnRequest.newBuilder();
+                        for (int i = 0; i < keysPerTxn; i++) {
+                            txn.addSuccess(RequestOp.newBuilder()
+                                    .setRequestPut(PutRequest.newBuilder()
+                                            .setKey(key(next++).concat(padding))
+                                            .setLease(lease)));
+                        }
+                        var _ = api.kv().txn(txn.build());
+                    }
+                })
+                .hasMessageContaining("RESOURCE_EXHAUSTED")
+                .hasMessageContaining("memory");
     }
 }

@@ -8,7 +8,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.api.etcdserverpb.AlarmMember;
 import dev.nightjar.api.etcdserverpb.AlarmRequest;
 import dev.nightjar.api.etcdserverpb.CompactionRequest;
 import dev.nightjar.api.etcdserverpb.DefragmentRequest;
@@ -16,7 +15,6 @@ import dev.nightjar.api.etcdserverpb.RangeRequest;
 import dev.nightjar.api.etcdserverpb.TxnRequest;
 import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.Commands;
-import dev.nightjar.verify.driver.Installation;
 import dev.nightjar.verify.driver.ServerHttp;
 import dev.nightjar.verify.driver.ServerKind;
 import dev.nightjar.verify.driver.ServerUnderTest;
@@ -27,10 +25,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import java.util.Map;
-import java.util.UUID;
 import java.util.concurrent.TimeUnit;
-import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -46,7 +41,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Timeout(value = 10, unit = TimeUnit.MINUTES)
 class MemoryLimitTest {
     private static final long MIB = 1 << 20;
-    private static final Path CGROUP_V1 = Path.of("/sys/fs/cgroup/memory");
 
     private final Path directory;
 
@@ -76,7 +70,7 @@ class MemoryLimitTest {
             write("sys/fs/cgroup/" + nameAndContent[0], nameAndContent[1]);
         }
 
-        assertThat(runScript("find_memory_limit .; echo $limit_mib", "")
+        assertThat(LimitedServer.runScript(directory, "find_memory_limit .; echo $limit_mib", "")
                         .output()
                         .strip())
                 .isEqualTo(expectedMib);
@@ -100,7 +94,7 @@ class MemoryLimitTest {
     @Test
     @Tag("timing")
     void server_stays_within_192_mib_under_writes_reads_and_watches() throws IOException {
-        try (LimitedServer limited = new LimitedServer(192);
+        try (LimitedServer limited = new LimitedServer(directory, 192, List.of());
                 ApiClient api = new ApiClient(limited.server.endpoint(), 64 << 20)) {
             limited.server.start();
             ByteString small = ByteString.copyFrom(new byte[2000]);
@@ -133,7 +127,7 @@ class MemoryLimitTest {
         // The index stores the common prefix once per page, but every tombstone repeats it.
         String prefix = ManyKeys.PREFIX + "x".repeat(900);
         int keys = 80_000;
-        try (LimitedServer limited = new LimitedServer(192);
+        try (LimitedServer limited = new LimitedServer(directory, 192, List.of());
                 ApiClient api = new ApiClient(limited.server.endpoint())) {
             limited.server.start();
             for (int first = 0; first < keys; first += 100) {
@@ -147,34 +141,33 @@ class MemoryLimitTest {
             assertThat(api.kv().deleteRange(ManyKeys.deleteRequest().build()).getDeleted())
                     .isEqualTo(keys);
 
-            compactAndDisarm(api);
+            compact(api);
             var _ = api.maintenance().defragment(DefragmentRequest.getDefaultInstance());
             api.put("after", "");
         }
     }
 
     @Test
-    void full_key_index_raises_an_alarm_and_compaction_makes_space() {
-        List<String> flags = List.of("-Dnightjar.maxIndexBytes=" + MIB, ManyKeys.MAX_TXN_OPS_FLAG);
+    void full_key_index_rejects_only_new_keys_until_a_compaction_makes_space() {
+        List<String> flags = List.of("-Dnightjar.maxOffHeapBytes=" + 8 * MIB, ManyKeys.MAX_TXN_OPS_FLAG);
         try (ServerUnderTest server = ServerKind.NIGHTJAR.newServer(directory, flags);
                 ApiClient api = new ApiClient(server.endpoint())) {
             server.start();
 
             api.put("spare", "");
-            // One transaction at a time, because a pipelined one could be applied after the alarm is disarmed.
-            assertThatThrownBy(() -> {
-                        for (int i = 0; i < 500; i++) {
-                            ManyKeys.write(api, ManyKeys.KEYS_PER_TXN);
-                        }
-                    })
-                    .hasMessageContaining("database space exceeded");
-            server.output().await("the key index has reached its memory limit", Duration.ofMinutes(1));
-            assertThat(ServerHttp.get(server, "/metrics").body())
-                    .containsPattern("etcd_debugging_server_alarms\\{alarm_type=\"NOSPACE\",server_id=\"\\w+\"} 1");
+            assertThatThrownBy(() -> ManyKeys.write(api, 1_000_000))
+                    .hasStackTraceContaining("RESOURCE_EXHAUSTED")
+                    .hasStackTraceContaining("memory");
+            server.output().await("the replicated state has reached its memory limit", Duration.ofMinutes(1));
+            api.put("spare", "overwritten");
+            assertThat(api.maintenance()
+                            .alarm(AlarmRequest.getDefaultInstance())
+                            .getAlarmsList())
+                    .isEmpty();
 
             var _ = api.kv().deleteRange(ManyKeys.deleteRequest().build());
             var _ = api.delete("spare"); // a later revision, so that the compaction drops the tombstones
-            compactAndDisarm(api);
+            compact(api);
             var _ = api.fill(1000, i -> ApiClient.putRequest("after/" + i, ManyKeys.VALUE));
             assertThat(ServerHttp.metric(server, "nightjar_store_index_bytes"))
                     .isPositive()
@@ -182,21 +175,12 @@ class MemoryLimitTest {
         }
     }
 
-    private static void compactAndDisarm(ApiClient api) {
+    private static void compact(ApiClient api) {
         var _ = api.kv()
                 .compact(CompactionRequest.newBuilder()
                         .setRevision(api.revision())
                         .setPhysical(true)
                         .build());
-        for (AlarmMember alarm :
-                api.maintenance().alarm(AlarmRequest.getDefaultInstance()).getAlarmsList()) {
-            var _ = api.maintenance()
-                    .alarm(AlarmRequest.newBuilder()
-                            .setAction(AlarmRequest.AlarmAction.DEACTIVATE)
-                            .setMemberID(alarm.getMemberID())
-                            .setAlarm(alarm.getAlarm())
-                            .build());
-        }
     }
 
     private void write(String name, String content) throws IOException {
@@ -206,56 +190,6 @@ class MemoryLimitTest {
     }
 
     private Commands.Result sizeMemory(int limitMib, String javaOptions) {
-        return runScript("limit_mib=" + limitMib + " memory_options=; size_memory; echo $memory_options", javaOptions);
-    }
-
-    private Commands.Result runScript(String commands, String javaOptions) {
-        String script = Installation.home().resolve("lib/memory.sh").toString();
-        return Commands.tryRun(
-                directory,
-                Duration.ofMinutes(1),
-                List.of("sh", "-euc", ". \"$0\"; " + commands, script),
-                Map.of("NIGHTJAR_JAVA_OPTS", javaOptions, "JDK_JAVA_OPTIONS", "", "JAVA_TOOL_OPTIONS", ""));
-    }
-
-    /** A server in a cgroup of its own if one can be created, and otherwise with the JVM options for that limit. */
-    private final class LimitedServer implements AutoCloseable {
-        final ServerUnderTest server;
-        private final @Nullable Path cgroup;
-
-        LimitedServer(int limitMib) throws IOException {
-            cgroup = createCgroup();
-            if (cgroup == null) {
-                String options = sizeMemory(limitMib, "").output().strip();
-                server = Installation.newServer(directory, List.of(options.split(" ", -1)));
-            } else {
-                Files.writeString(cgroup.resolve("memory.limit_in_bytes"), Long.toString(limitMib * MIB));
-                String join = "echo $$ >\"$0/cgroup.procs\" && exec \"$@\"";
-                server = Installation.newServer(directory, List.of(), "sh", "-c", join, cgroup.toString());
-            }
-        }
-
-        /**
-         * Returns a new child of this process's cgroup, or null. Cgroup v2 allows no limits below a cgroup with
-         * processes.
-         */
-        private static @Nullable Path createCgroup() throws IOException {
-            for (String line : Files.readAllLines(Path.of("/proc/self/cgroup"))) {
-                String[] fields = line.split(":", 3);
-                Path parent = Path.of(CGROUP_V1 + fields[2]);
-                if (fields[1].equals("memory") && Files.isWritable(parent)) {
-                    return Files.createDirectory(parent.resolve("nightjar-" + UUID.randomUUID()));
-                }
-            }
-            return null;
-        }
-
-        @Override
-        public void close() throws IOException {
-            server.close();
-            if (cgroup != null) {
-                Files.delete(cgroup);
-            }
-        }
+        return LimitedServer.sizeMemory(directory, limitMib, javaOptions);
     }
 }

@@ -61,15 +61,14 @@ class RequestFloodTest {
     private static final String WATCH = "/etcdserverpb.Watch/Watch";
     private static final String AUTHENTICATE = "/etcdserverpb.Auth/Authenticate";
     private static final String REFLECTION = "/grpc.reflection.v1.ServerReflection/ServerReflectionInfo";
-    private static final String REJECTIONS_METRIC = "nightjar_request_budget_rejections_total";
     private static final String LOGIN_MESSAGES_METRIC = "grpc_server_msg_received_total{grpc_method=\"Authenticate\","
             + "grpc_service=\"etcdserverpb.Auth\",grpc_type=\"unary\"}";
-    private static final String BUDGET_EXHAUSTED_MESSAGE = "request memory budget exhausted";
+    private static final String LIMIT_MESSAGE = "resource limit reached";
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final int MIB = 1 << 20;
 
     @RegisterExtension
-    final FreshServer fresh = new FreshServer(ServerKind.NIGHTJAR, "-Xmx256m", "--bcrypt-cost=6");
+    final FreshServer fresh = new FreshServer(ServerKind.NIGHTJAR, "-Xmx128m", "--bcrypt-cost=6");
 
     private String token = "";
 
@@ -101,7 +100,7 @@ class RequestFloodTest {
 
     @Test
     void survives_unclosed_json_objects_over_http2() throws Exception {
-        byte[] body = ("{\"key\":\"" + "A".repeat(300_000)).getBytes(US_ASCII);
+        byte[] body = ("{\"key\":\"" + "A".repeat(60_000)).getBytes(US_ASCII);
         assertRejectsFlood(300, "", client -> {
             client.startReading().http2();
             for (int i = 0; i < 3; i++) {
@@ -221,7 +220,7 @@ class RequestFloodTest {
         byte[] request = "\0\0\0\0\23\"\21etcdserverpb.Auth".getBytes(US_ASCII); // file_containing_symbol
         assertRejectsFlood(20, "", client -> {
             client.startReading().http2();
-            for (int i = 0; i < 300; i++) {
+            for (int i = 0; i < 1500; i++) {
                 client.headers(grpc(REFLECTION), 0).data(request, 0);
             }
         });
@@ -266,10 +265,7 @@ class RequestFloodTest {
                             .headers(gzipHeaders(WATCH), 0)
                             .data(create, 0));
             Await.until("the watch exists", TIMEOUT, () -> metric("etcd_debugging_mvcc_watcher_total") == 1);
-            Await.until(
-                    "its request is released",
-                    Duration.ofSeconds(8),
-                    () -> metric("nightjar_request_budget_used_bytes") < MIB);
+            Await.until("its request is released", Duration.ofSeconds(8), () -> pool().requestBytes() < MIB);
         }
     }
 
@@ -288,7 +284,7 @@ class RequestFloodTest {
                 .build());
         assertRejectsFlood(2, "", client -> {
             client.startReading().http2();
-            for (int i = 0; i < 3000; i++) {
+            for (int i = 0; i < 15_000; i++) {
                 client.headers(gzipHeaders("/etcdserverpb.KV/Txn"), 0).data(txn, END_STREAM);
             }
         });
@@ -307,8 +303,8 @@ class RequestFloodTest {
                 client.headers(gzipHeaders(method), 0).data(lock, END_STREAM);
             }
         };
-        // While the burst is being decompressed, it can fill the pool with requests as large as a new client's.
-        assertSurvives(40, script, attacker -> attacker.received("too many unfinished") && settledCalls(method) >= 80);
+        assertSurvives(
+                40, script, attacker -> attacker.received("no memory for more streams") && settledCalls(method) >= 80);
     }
 
     /** Returns the number of calls that have ended or are waiting. */
@@ -366,10 +362,12 @@ class RequestFloodTest {
     /** Asserts that the server survives an attack and reports the rejections without flooding its log. */
     private void assertRejectsFlood(int connections, String expectedResponse, Attacker.Script script) throws Exception {
         assertSurvives(
-                connections, script, attacker -> metric(REJECTIONS_METRIC) > 0 && attacker.received(expectedResponse));
-        var _ = fresh.server().output().await(BUDGET_EXHAUSTED_MESSAGE, TIMEOUT);
-        assertThat(fresh.server().output().lines().stream().filter(line -> line.contains(BUDGET_EXHAUSTED_MESSAGE)))
-                .hasSizeLessThanOrEqualTo(2);
+                connections,
+                script,
+                attacker -> pool().rejectionsAndEvictions() > 0 && attacker.received(expectedResponse));
+        var _ = fresh.server().output().await(LIMIT_MESSAGE, TIMEOUT);
+        assertThat(fresh.server().output().lines().stream().filter(line -> line.contains(LIMIT_MESSAGE)))
+                .hasSizeLessThanOrEqualTo(10);
     }
 
     private void assertSurvives(int connections, Attacker.Script script) throws Exception {
@@ -377,7 +375,7 @@ class RequestFloodTest {
     }
 
     /**
-     * Asserts that existing and new clients are served during an attack, and that the request budget is released
+     * Asserts that existing and new clients are served during an attack, and that the memory is released
      * afterwards.
      */
     private void assertSurvives(int connections, Attacker.Script script, Predicate<Attacker> tookEffect)
@@ -395,14 +393,15 @@ class RequestFloodTest {
                 },
                 Thread::startVirtualThread);
         try (Attacker attacker = new Attacker(fresh.server().clientPort())) {
-            attacker.run(connections, script);
+            var sent = attacker.start(connections, script);
+            Await.until("the attack is sent or held back", TIMEOUT, () -> sent.isDone() || attacker.isBlocked());
             Await.until("the attack takes effect", TIMEOUT, () -> tookEffect.test(attacker));
             assertNewClientsAreServed();
         } finally {
             done.set(true);
         }
         puts.join();
-        Await.until("the budget is free", TIMEOUT, () -> metric("nightjar_request_budget_used_bytes") < MIB);
+        Await.until("the memory is free", TIMEOUT, () -> pool().requestBytes() < MIB);
     }
 
     private void assertNewClientsAreServed() {
@@ -413,6 +412,10 @@ class RequestFloodTest {
         assertThat(ServerHttp.send(fresh.server().endpoint(), "POST", "/v3/kv/put", put, "Authorization", token)
                         .body())
                 .contains("revision");
+    }
+
+    private PoolMetrics pool() {
+        return new PoolMetrics(fresh.server());
     }
 
     private double metric(String name) {

@@ -5,16 +5,10 @@
 package dev.nightjar.verify.fault.overload;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import com.google.protobuf.ByteString;
-import dev.nightjar.api.etcdserverpb.AlarmMember;
 import dev.nightjar.api.etcdserverpb.AlarmRequest;
 import dev.nightjar.api.etcdserverpb.LeaseRevokeRequest;
-import dev.nightjar.api.etcdserverpb.PutRequest;
 import dev.nightjar.api.etcdserverpb.RangeRequest;
-import dev.nightjar.api.etcdserverpb.RequestOp;
-import dev.nightjar.api.etcdserverpb.TxnRequest;
 import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.Await;
 import dev.nightjar.verify.driver.Cluster;
@@ -87,56 +81,27 @@ class SmallHeapMemberTest {
     }
 
     @Test
-    void leased_and_long_keys_raise_an_alarm_before_exhausting_the_heap() {
+    void leased_and_long_keys_are_rejected_before_they_exhaust_the_heap() {
         ApiClient api = cluster.api(LARGE);
         long lease = api.grant(3600);
-        fillUntilAlarm(900, lease);
+        fillUntilRejected(900, lease);
         var _ = api.lease()
                 .leaseRevoke(LeaseRevokeRequest.newBuilder().setID(lease).build());
         assertThat(countKeys()).isZero();
-        disarmAndWrite();
 
-        fillUntilAlarm(10_000, 0);
+        fillUntilRejected(10_000, 0);
         restartSmallMember();
         var _ = api.kv().deleteRange(ManyKeys.deleteRequest().build());
         assertThat(countKeys()).isZero();
-        disarmAndWrite();
     }
 
-    private void fillUntilAlarm(int keyBytes, long lease) {
-        ByteString padding = ByteString.copyFrom(new byte[keyBytes]);
-        int keysPerTxn = (256 << 10) / keyBytes;
-        assertThatThrownBy(() -> {
-                    for (int next = 0; (long) next * keyBytes < 128 << 20; ) {
-                        TxnRequest.Builder txn = TxnRequest.newBuilder();
-                        for (int i = 0; i < keysPerTxn; i++) {
-                            txn.addSuccess(RequestOp.newBuilder()
-                                    .setRequestPut(PutRequest.newBuilder()
-                                            .setKey(ManyKeys.key(next++).concat(padding))
-                                            .setLease(lease)));
-                        }
-                        var _ = cluster.api(LARGE).kv().txn(txn.build());
-                    }
-                })
-                .hasMessageContaining("database space exceeded");
-        assertThat(alarm().getMemberID()).isEqualTo(cluster.id(SMALL));
-    }
-
-    private AlarmMember alarm() {
-        return cluster.api(LARGE)
-                .maintenance()
-                .alarm(AlarmRequest.getDefaultInstance())
-                .getAlarms(0);
-    }
-
-    private void disarmAndWrite() {
-        var _ = cluster.api(LARGE)
-                .maintenance()
-                .alarm(AlarmRequest.newBuilder()
-                        .setAction(AlarmRequest.AlarmAction.DEACTIVATE)
-                        .setMemberID(cluster.id(SMALL))
-                        .setAlarm(alarm().getAlarm())
-                        .build());
+    private void fillUntilRejected(int keyBytes, long lease) {
+        ManyKeys.writeUntilOutOfMemory(cluster.api(LARGE), keyBytes, lease);
         assertThat(cluster.api(SMALL).put("other", "value")).isPositive();
+        assertThat(cluster.api(LARGE)
+                        .maintenance()
+                        .alarm(AlarmRequest.getDefaultInstance())
+                        .getAlarmsList())
+                .isEmpty();
     }
 }

@@ -60,21 +60,22 @@ import org.junit.jupiter.params.provider.ValueSource;
 class StalledReadersTest {
     private static final Duration MAX_CPU_TIME = Duration.ofSeconds(10);
     private static final Duration TIMEOUT = Duration.ofMinutes(1);
-    private static final String EVICTIONS = "nightjar_response_pool_evictions_total";
     private static final String WATCHERS = "etcd_debugging_mvcc_watcher_total";
     private static final ByteString KEY = ByteString.copyFromUtf8("key");
 
     private final AttackedServer server;
+    private final PoolMetrics pool;
 
     StalledReadersTest(@TempDir Path directory) {
         server = new AttackedServer(directory);
+        pool = new PoolMetrics(server.process);
     }
 
     @AfterEach
     void assertMemoryIsReleased() {
         server.assertMemorySufficed();
-        Await.until("responses are released", TIMEOUT, () -> metric("nightjar_response_pool_used_bytes") == 0);
-        Await.until("requests are released", TIMEOUT, () -> metric("nightjar_request_budget_used_bytes") < 1 << 20);
+        Await.until("responses are released", TIMEOUT, () -> pool.used("off_heap", "responses") == 0);
+        Await.until("requests are released", TIMEOUT, () -> pool.requestBytes() < 1 << 20);
         var _ = server.root.delete(KEY.toStringUtf8());
     }
 
@@ -153,7 +154,7 @@ class StalledReadersTest {
             }
             attacker.run(600, _ -> {});
             server.assertWithstandsAttack(MAX_CPU_TIME);
-            assertThat(metric("nightjar_request_budget_rejections_total")).isPositive();
+            assertThat(pool.rejectionsAndEvictions()).isPositive();
         }
     }
 
@@ -179,11 +180,11 @@ class StalledReadersTest {
         }
     }
 
-    /** The responses add up to twice the direct memory. */
+    /** The responses add up to twice the memory for them. */
     @Test
     void slow_readers_all_finish() throws IOException {
         ByteString key = AttackedServer.LARGE_KEY;
-        double evictions = metric(EVICTIONS);
+        double evictions = pool.evictions("responses");
         RangeRequest range = RangeRequest.newBuilder().setKey(key).build();
         try (Attacker grpc = server.newAttacker();
                 Attacker json = server.newAttacker()) {
@@ -203,7 +204,7 @@ class StalledReadersTest {
                     TIMEOUT,
                     () -> Math.min(grpc.read(16 << 10), json.read(16 << 10) / 4 * 3)
                             > AttackedServer.LARGE_VALUE_BYTES);
-            assertThat(metric(EVICTIONS)).isEqualTo(evictions);
+            assertThat(pool.evictions("responses")).isEqualTo(evictions);
         }
     }
 
@@ -268,14 +269,14 @@ class StalledReadersTest {
 
     /** Fills the memory with small responses, so that the readers that stalled before are the largest holders. */
     private void evictStalledReaders() throws IOException {
-        double evictions = metric(EVICTIONS);
+        double evictions = pool.evictions("responses");
         RangeRequest get =
                 RangeRequest.newBuilder().setKey(AttackedServer.BYSTANDER_KEY).build();
         try (Attacker attacker = server.newAttacker()) {
             attacker.run(40, Transport.GRPC.script(server.request(KVGrpc.getRangeMethod(), get), 50));
             Await.until("both streams are evicted", TIMEOUT, () -> metric(WATCHERS) == 0);
-            assertThat(metric(EVICTIONS)).isGreaterThanOrEqualTo(evictions + 2);
-            assertThat(server.process.output().await("evicting the largest stalled readers", TIMEOUT))
+            assertThat(pool.evictions("responses")).isGreaterThanOrEqualTo(evictions + 2);
+            assertThat(server.process.output().await("\"use\":\"responses\"", TIMEOUT))
                     .contains(AttackedServer.READER, "127.0.0.1");
         }
     }

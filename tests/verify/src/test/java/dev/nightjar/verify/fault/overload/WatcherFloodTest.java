@@ -53,8 +53,8 @@ class WatcherFloodTest {
             api.put("new", "");
             assertThat(bystander.next().getEventsCount()).isEqualTo(1);
         }
-        assertThat(metric("nightjar_watch_evictions_total")).isEqualTo(2);
-        var _ = fresh.server().output().await("watcher memory is full", TIMEOUT);
+        assertThat(new PoolMetrics(fresh.server()).evictions("streams")).isEqualTo(2);
+        var _ = fresh.server().output().await(PoolMetrics.EVICTION_MESSAGE, TIMEOUT);
     }
 
     /** Creates ever smaller watchers until none fits. */

@@ -2,7 +2,7 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.wire;
+package dev.nightjar.wire.memory;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -13,22 +13,25 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
-/** Drives a pool on an event loop whose tasks and clock the test controls. */
-class ResponsePoolTest {
+/** Drives the responses in a pool on an event loop whose tasks and clock the test controls. */
+class CallAccountTest {
     private static final int MIB = 1 << 20;
-    private static final int CHUNK = ResponsePool.MIN_CHUNK_BYTES;
+    private static final int CHUNK = CallAccount.MIN_CHUNK_BYTES;
 
     private final EmbeddedChannel loop = new EmbeddedChannel();
     private long nowNanos;
-    private final ResponsePool pool = new ResponsePool(24 * MIB, () -> nowNanos);
+    private final ResourcePool pool = new ResourcePool(3 * MIB, 1024 * MIB, 24 * MIB, () -> nowNanos);
     private final List<Call> evicted = new ArrayList<>();
 
-    private final class Call implements ResponsePool.Owner {
-        final ResponsePool.Account memory = pool.open(loop.eventLoop(), loop.remoteAddress(), this);
+    private final class Call implements CallAccount.Owner {
+        final CallAccount memory;
         long wantedBytes;
 
         Call(String user) {
-            memory.setUser(user);
+            ConnectionAccount connection = pool.open(loop.remoteAddress());
+            connection.start(loop.eventLoop(), this::evict);
+            connection.markAuthenticated(user);
+            memory = connection.newCall(0, this);
         }
 
         /** Queues a message now, or when there is memory for it. */
@@ -81,7 +84,7 @@ class ResponsePoolTest {
         assertThat(new Call("a").send(50_000).isWaiting()).isFalse();
         assertThat(send("a", 1000, 50_000).getLast().isWaiting()).isTrue();
         assertThat(new Call("b").send(2 * MIB).isWaiting()).isFalse();
-        assertThat(pool.usedBytes()).isLessThan(pool.limitBytes());
+        assertThat(pool.used(Resource.OFF_HEAP)).isLessThan(24 * MIB);
     }
 
     @Test
@@ -116,7 +119,7 @@ class ResponsePoolTest {
         advanceSeconds(2);
         assertThat(evicted).containsExactly(trickling);
         assertThat(waiter.isWaiting()).isFalse();
-        assertThat(pool.evictions()).isOne();
+        assertThat(pool.evictions(Use.RESPONSES)).isOne();
     }
 
     @Test
@@ -159,22 +162,21 @@ class ResponsePoolTest {
     }
 
     @Test
-    void holder_of_another_pool_is_evicted_for_its_own_stall_but_not_for_the_servers() {
-        ResponsePool cursors = new ResponsePool(3 * MIB, () -> nowNanos);
+    void holder_of_a_cursor_is_evicted_for_its_own_stall_but_not_for_the_servers() {
         Call holder = new Call("a");
         Call waiter = new Call("a");
-        assertThat(holder.memory.tryHold(cursors, MIB)).isTrue();
+        assertThat(holder.memory.tryHoldCursor(MIB)).isTrue();
         assertThat(holder.memory.tryReserve(CHUNK, CHUNK)).isPositive();
-        assertThat(waiter.memory.tryHold(cursors, MIB)).isFalse();
+        assertThat(waiter.memory.tryHoldCursor(MIB)).isFalse();
         advanceSeconds(60);
         assertThat(evicted).isEmpty();
 
         var _ = holder.send(CHUNK);
         advanceSeconds(11);
         assertThat(evicted).containsExactly(holder);
-        assertThat(waiter.memory.tryHold(cursors, MIB)).isTrue();
+        assertThat(waiter.memory.tryHoldCursor(MIB)).isTrue();
         waiter.close();
-        assertThat(cursors.usedBytes() + pool.usedBytes()).isZero();
+        assertThat(pool.used(Resource.HEAP) + pool.used(Resource.OFF_HEAP)).isZero();
     }
 
     @Test
@@ -183,7 +185,7 @@ class ResponsePoolTest {
             call.memory.onQueued(50_000);
         }
         for (int i = 0; i < 5000; i++) {
-            new Call("a").memory.onQueued(ResponsePool.EXEMPT_BYTES);
+            new Call("a").memory.onQueued(CallAccount.EXEMPT_BYTES);
         }
         assertThat(new Call("a").memory.admits(100)).isTrue();
         assertThat(new Call("b").send(MIB).isWaiting()).isFalse();

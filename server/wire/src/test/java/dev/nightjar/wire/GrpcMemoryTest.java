@@ -6,10 +6,15 @@ package dev.nightjar.wire;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.wire.memory.Resource;
+import dev.nightjar.wire.memory.ResourcePool;
+import dev.nightjar.wire.memory.Use;
 import dev.nightjar.wire.server.TestServer;
 import dev.nightjar.wire.testing.Bytes;
 import dev.nightjar.wire.testing.H2Client;
 import dev.nightjar.wire.testing.Limits;
+import io.grpc.Metadata;
+import io.grpc.Status;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.util.Arrays;
@@ -19,62 +24,94 @@ import java.util.zip.GZIPOutputStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** Tests how gRPC calls charge the {@link RequestBudget}. */
-class GrpcRequestBudgetTest {
+/** Tests how gRPC calls charge the {@link ResourcePool}. */
+class GrpcMemoryTest {
     private static final int MESSAGE_BYTES = 100_000;
 
-    /** Has 256 KiB in each pool for unauthenticated connections; the echo service never authenticates. */
-    private final RequestBudget budget = new RequestBudget(
-            new RequestBudget.Limits(1152 << 10, 1536 << 10, MESSAGE_BYTES),
-            new RequestBudget.Limits(288 << 10, Math.max(384 << 10, MESSAGE_BYTES / 2 * 3), MESSAGE_BYTES),
-            System::nanoTime);
+    /** The echo service never authenticates, so its calls get half of what is free. */
+    private final ResourcePool pool = new ResourcePool(512 << 10, 64 << 20, Long.MAX_VALUE, System::nanoTime);
 
     private final TestServer port = TestServer.open(
-            builder -> builder.budget(budget).limits(Limits.with(all -> all.maxMessageBytes(MESSAGE_BYTES))));
+            builder -> builder.pool(pool).limits(Limits.with(all -> all.maxMessageBytes(MESSAGE_BYTES))));
 
     @AfterEach
     void closeAndCheckThatEverythingIsReleased() throws IOException {
         port.close();
-        assertThat(budget.usedBytes()).isZero();
+        assertThat(Resource.values()).allMatch(resource -> pool.used(resource) == 0);
     }
 
     @Test
-    void incomplete_messages_beyond_the_fair_share_are_rejected_until_others_end() throws Exception {
+    void large_message_waits_with_its_client_and_holds_up_no_small_one() throws Exception {
         var client = port.rawClient().sendPreface();
-        byte[] part = Arrays.copyOf(Bytes.framed(new byte[50_000]), 100);
+        byte[] message = Bytes.framed(new byte[MESSAGE_BYTES]);
         for (int stream = 1; stream <= 5; stream += 2) {
-            client.headers(stream, H2Client.grpc("/test.Echo/Collect"), false).data(stream, part, false);
+            client.headers(stream, H2Client.grpc("/test.Echo/Collect"), false)
+                    .data(stream, Arrays.copyOf(message, 100), false);
         }
-        H2Client.Response rejected = client.readResponse(5);
-        assertThat(rejected.status()).isEqualTo("8");
-        assertThat(rejected.message()).isEqualTo("too many unfinished requests");
+        assertThat(client.sync())
+                .filteredOn(frame -> frame.type() == H2Client.WINDOW_UPDATE && frame.stream() > 0)
+                .noneMatch(frame -> frame.stream() == 5);
+        assertThat(pool.used(Resource.HEAP, Use.REQUESTS)).isEqualTo(2 * MESSAGE_BYTES);
 
-        client.reset(1).headers(7, H2Client.grpc("/test.Echo/Collect"), false).data(7, part, false);
-        assertThat(client.sync()).noneMatch(frame -> frame.type() == H2Client.HEADERS);
+        assertThat(client.call(7, "/test.Echo/Unary", Bytes.of("x"))
+                        .readResponse(7)
+                        .status())
+                .isEqualTo("0");
+        client.reset(1);
+        for (int offset = 100; offset < message.length; offset += 10_000) {
+            if (offset == 60_100) { // the end of the initial window
+                assertThat(client.await(H2Client.WINDOW_UPDATE).stream()).isEqualTo(5);
+            }
+            int end = Math.min(offset + 10_000, message.length);
+            client.data(5, Arrays.copyOfRange(message, offset, end), end == message.length);
+        }
+
+        assertThat(client.readResponse(5).body()).isEqualTo(Bytes.framed(Bytes.of("1 " + MESSAGE_BYTES)));
+        assertThat(pool.rejections(Use.CALLS) + pool.rejections(Use.REQUESTS)).isZero();
+    }
+
+    @Test
+    void new_streams_get_a_small_window_while_many_wait() throws Exception {
+        var client = port.rawClient().sendPreface();
+        client.sync();
+        byte[] start = Arrays.copyOf(Bytes.framed(new byte[MESSAGE_BYTES]), 100);
+        for (int stream = 1; stream < 40; stream += 2) {
+            client.headers(stream, H2Client.grpc("/test.Echo/Collect"), false).data(stream, start, false);
+        }
+        assertThat(client.await(H2Client.SETTINGS).payload()).containsExactly(0, 4, 0, 0, 4, 0);
+
+        for (int stream = 1; stream < 40; stream += 2) {
+            client.reset(stream);
+        }
+        assertThat(client.await(H2Client.SETTINGS).payload()).containsExactly(0, 4, 0, 0, -1, -1);
     }
 
     @Test
     void calls_beyond_the_fair_share_are_rejected_without_affecting_other_connections() throws Exception {
         var greedy = port.rawClient().sendPreface();
-        for (int stream = 1; stream <= 199; stream += 2) {
+        for (int stream = 1; stream <= 399; stream += 2) {
             greedy.headers(stream, H2Client.grpc("/test.Echo/Hang"), false);
         }
-        H2Client.Response rejected = greedy.readResponse(199);
+        H2Client.Response rejected = greedy.readResponse(399);
         assertThat(rejected.status()).isEqualTo("8");
         assertThat(rejected.message()).isEqualTo("too many open calls");
 
+        assertThat(greedy.sync()).noneMatch(frame -> frame.type() == H2Client.GOAWAY);
         var other = port.rawClient().sendPreface().call(1, "/test.Echo/Unary", Bytes.of("served"));
         assertThat(other.readResponse(1).status()).isEqualTo("0");
     }
 
     @Test
-    void request_is_charged_until_its_call_ends() throws Exception {
+    void request_of_a_cancelled_call_is_charged_until_its_handler_has_finished() throws Exception {
         var client = port.rawClient().sendPreface().call(1, "/test.Echo/Hang", new byte[10_000]);
-        var _ = Objects.requireNonNull(port.echo.calls.poll(60, TimeUnit.SECONDS));
-        var _ = client.sync();
-        long open = budget.usedBytes();
+        RawCall call = Objects.requireNonNull(port.echo.calls.poll(60, TimeUnit.SECONDS));
+
         var _ = client.reset(1).sync();
-        assertThat(open - budget.usedBytes()).isBetween(10_000L, 20_000L);
+        assertThat(pool.used(Resource.HEAP, Use.REQUESTS)).isEqualTo(10_000);
+
+        call.eventLoop().submit(() -> call.finish(Status.OK, new Metadata())).sync();
+        assertThat(pool.used(Resource.HEAP, Use.CALLS) + pool.used(Resource.HEAP, Use.REQUESTS))
+                .isZero();
     }
 
     @Test

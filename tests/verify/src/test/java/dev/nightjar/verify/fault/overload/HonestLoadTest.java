@@ -1,0 +1,207 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.verify.fault.overload;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.nightjar.api.etcdserverpb.AlarmRequest;
+import dev.nightjar.api.etcdserverpb.CompactionRequest;
+import dev.nightjar.api.etcdserverpb.DefragmentRequest;
+import dev.nightjar.api.etcdserverpb.StatusRequest;
+import dev.nightjar.verify.driver.Accounts;
+import dev.nightjar.verify.driver.ApiClient;
+import dev.nightjar.verify.driver.Await;
+import dev.nightjar.verify.driver.CertificateFiles;
+import dev.nightjar.verify.driver.SecurityMode;
+import dev.nightjar.verify.driver.ServerHttp;
+import dev.nightjar.verify.driver.ServerUnderTest;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** Ordinary load from etcd's Go client, which retries no rejected call, within the memory in which etcd serves it. */
+@EnabledOnOs(OS.LINUX)
+@Tag("full")
+@Tag("timing")
+@Timeout(value = 10, unit = TimeUnit.MINUTES)
+class HonestLoadTest {
+    private final Path directory;
+    private @Nullable LimitedServer limited;
+
+    HonestLoadTest(@TempDir Path directory) {
+        this.directory = directory;
+    }
+
+    private ServerUnderTest start(int limitMib, List<String> flags) throws IOException {
+        limited = new LimitedServer(directory, limitMib, flags);
+        limited.server.start();
+        return limited.server;
+    }
+
+    @AfterEach
+    void assertMemorySufficed() throws IOException {
+        try (LimitedServer started = limited) {
+            if (started != null) {
+                assertThat(started.server.isAlive())
+                        .as(started.server.output().tail())
+                        .isTrue();
+                assertThat(started.server.output().lines()).noneMatch(line -> line.contains("OutOf"));
+            }
+        }
+    }
+
+    @ParameterizedTest(name = "{0} MiB, {1}: {2} clients with leases of {3} s")
+    @CsvSource({"512, TLS, 2000, 0", "512, CERTIFICATE, 1000, 10"})
+    void fleet_stays_connected(int limitMib, SecurityMode mode, int clients, int ttlSeconds) throws IOException {
+        CertificateFiles files = new CertificateFiles(directory.resolve("tls"));
+        var _ = files.certificate("agent");
+        ServerUnderTest server = start(limitMib, mode.flags(files));
+
+        String load = "-tls=%s -certificate=agent -ttl=%d fleet %d %d"
+                .formatted(files.directory(), ttlSeconds, clients, ttlSeconds + 2);
+
+        assertThat(GoLoad.run(server, load)).isEqualTo(Map.of("joined", clients, "notified", clients));
+    }
+
+    @Tag("soak")
+    @ParameterizedTest(name = "{0} MiB, {1}: {2} clients with leases of {3} s")
+    @CsvSource({"1024, TLS, 2000, 0", "2048, CERTIFICATE, 3500, 10"})
+    void large_fleet_stays_connected(int limitMib, SecurityMode mode, int clients, int ttlSeconds) throws IOException {
+        fleet_stays_connected(limitMib, mode, clients, ttlSeconds);
+    }
+
+    @Test
+    void full_server_keeps_its_clients_and_serves_its_operator() throws IOException {
+        ServerUnderTest server = start(192, List.of("--bcrypt-cost=4"));
+        try (ApiClient api = new ApiClient(server.endpoint())) {
+            Accounts.addUser(Accounts.enable(api), "agent", Accounts.ROOT);
+        }
+
+        var fleet = GoLoad.start(server, "-user=agent -ttl=10 -timeout=10s -arrivals=1000 fleet 2000 12");
+        Await.until(
+                "a client is refused",
+                Duration.ofMinutes(1),
+                () -> ServerHttp.metricSum(server.endpoint(), "nightjar_resource_rejections_total") > 0);
+        try (ApiClient api = new ApiClient(server.endpoint())) {
+            ApiClient root = Accounts.logIn(api, Accounts.ROOT);
+            long revision = root.maintenance()
+                    .status(StatusRequest.getDefaultInstance())
+                    .getHeader()
+                    .getRevision();
+            var _ = root.kv()
+                    .compact(
+                            CompactionRequest.newBuilder().setRevision(revision).build());
+            var _ = root.maintenance().defragment(DefragmentRequest.getDefaultInstance());
+        }
+        assertThat(ServerHttp.get(server, "/health").statusCode()).isEqualTo(200);
+
+        Map<String, Integer> outcomes = fleet.join();
+        assertThat(outcomes.get("joined"))
+                .as("%s", outcomes)
+                .isBetween(500, 1999)
+                .isEqualTo(outcomes.get("notified"));
+        assertThat(outcomes).doesNotContainKeys("disconnected", "lost lease");
+    }
+
+    @Test
+    void keys_with_a_lease_each_are_stored() throws IOException {
+        assertThat(GoLoad.run(start(512, List.of()), "leases 120000 1"))
+                .isEqualTo(Map.of("lease", 120_000, "key", 120_000));
+    }
+
+    @Tag("soak")
+    @Test
+    void quarter_of_a_million_keys_with_a_lease_each_are_stored() throws IOException {
+        assertThat(GoLoad.run(start(512, List.of()), "leases 250000 1"))
+                .isEqualTo(Map.of("lease", 250_000, "key", 250_000));
+    }
+
+    @Test
+    void leases_of_a_user_without_a_role_stop_only_the_leases_of_users() throws IOException {
+        ServerUnderTest server = start(192, List.of("--bcrypt-cost=4"));
+        try (ApiClient api = new ApiClient(server.endpoint())) {
+            ApiClient root = Accounts.enable(api);
+            Accounts.addUser(root, "nobody");
+
+            Map<String, Integer> outcomes = GoLoad.run(server, "-user=nobody leases 220000 0");
+
+            assertThat(outcomes).hasSize(2).containsKey("lease");
+            assertThat(outcomes.keySet()).anyMatch(outcome -> outcome.matches(".*ResourceExhausted.*memory.*"));
+            root.put("key", "value");
+            assertThat(root.grant(60)).isNotZero();
+            assertThat(root.maintenance()
+                            .alarm(AlarmRequest.getDefaultInstance())
+                            .getAlarmsList())
+                    .isEmpty();
+        }
+    }
+
+    /** Each connection also renews a lease of 5 s. */
+    @ParameterizedTest(name = "{0} MiB: {1} clients put {2} values of {3} bytes each")
+    @CsvSource({"512, 1, 1000, 20000", "512, 64, 3, 1000000", "512, 1, 20000, 100", "192, 1, 300, 1000000"})
+    void simultaneous_puts_succeed(int limitMib, int clients, int each, int bytes) throws IOException {
+        assertThat(GoLoad.run(start(limitMib, List.of()), "puts %d %d %d".formatted(clients, each, bytes)))
+                .isEqualTo(Map.of("put", clients * each));
+    }
+
+    @Test
+    void simultaneous_logins_succeed() throws IOException {
+        ServerUnderTest server = start(512, List.of("--bcrypt-cost=8"));
+        try (ApiClient api = new ApiClient(server.endpoint())) {
+            var _ = Accounts.enable(api);
+        }
+
+        assertThat(GoLoad.run(server, "-user=root logins 250")).isEqualTo(Map.of("login", 250));
+    }
+
+    @Test
+    void simultaneous_hashes_succeed() throws IOException {
+        ServerUnderTest server = start(512, List.of());
+        try (ApiClient api = new ApiClient(server.endpoint())) {
+            var _ = api.fill(20_000, i -> ApiClient.putRequest("key/" + i, ManyKeys.VALUE));
+        }
+
+        assertThat(GoLoad.run(server, "hashes 300")).isEqualTo(Map.of("hash", 300));
+    }
+
+    @Tag("soak")
+    @Test
+    void all_loads_are_served_together() throws IOException {
+        ServerUnderTest server = start(512, List.of("--bcrypt-cost=6"));
+        try (ApiClient api = new ApiClient(server.endpoint())) {
+            var _ = Accounts.enable(api);
+        }
+
+        var fleet = GoLoad.start(server, "-user=root -ttl=10 fleet 1000 30");
+        var leases = GoLoad.start(server, "-user=root leases 100000 1");
+        var largePuts = GoLoad.start(server, "-user=root puts 64 3 1000000");
+        var smallPuts = GoLoad.start(server, "-user=root puts 1 1000 20000");
+        var logins = GoLoad.start(server, "-user=root logins 250");
+        var hashes = GoLoad.start(server, "-user=root hashes 100");
+
+        assertThat(List.of(
+                        fleet.join(), leases.join(), largePuts.join(), smallPuts.join(), logins.join(), hashes.join()))
+                .containsExactly(
+                        Map.of("joined", 1000, "notified", 1000),
+                        Map.of("lease", 100_000, "key", 100_000),
+                        Map.of("put", 192),
+                        Map.of("put", 1000),
+                        Map.of("login", 250),
+                        Map.of("hash", 100));
+    }
+}
