@@ -2,6 +2,7 @@
 //
 //	fleet CLIENTS SECONDS      each connects, watches and, with -ttl, keeps a lease alive; then all must get an event
 //	puts CLIENTS EACH BYTES    all at once, while each connection keeps a lease alive
+//	updates COUNT BYTES        one after another, each of which returns the previous value
 //	logins CLIENTS             all at once
 //	hashes CALLS               all at once
 //	leases LEASES KEYS         grants leases, each with no key or one
@@ -31,7 +32,7 @@ var (
 	certDir     = flag.String("tls", "", "the directory of authority.crt")
 	certificate = flag.String("certificate", "", "the name of a client certificate in that directory")
 	user        = flag.String("user", "", "a user whose password is its name")
-	ttl         = flag.Int64("ttl", 0, "the TTL of the fleet's leases, in seconds")
+	ttl         = flag.Int64("ttl", 0, "the TTL of the clients' leases, in seconds")
 	arrivals    = flag.Int("arrivals", 64, "the clients of the fleet that connect at a time")
 	timeout     = flag.Duration("timeout", time.Minute, "the deadline of each step of a client")
 
@@ -47,6 +48,12 @@ func main() {
 		fleet(arg(1), time.Duration(arg(2))*time.Second)
 	case "puts":
 		puts(arg(1), arg(2), arg(3))
+	case "updates":
+		client, value := must(connect(0, new(atomic.Int32))), strings.Repeat("v", arg(2))
+		parallel(arg(1), 1, func(ctx context.Context, _ int) {
+			_, err := client.Put(ctx, "update", value, clientv3.WithPrevKV())
+			record("update", err)
+		})
 	case "logins":
 		parallel(arg(1), arg(1), func(_ context.Context, i int) {
 			_, err := connect(i, new(atomic.Int32))
@@ -201,7 +208,7 @@ func puts(clients, each, bytes int) {
 	connections := make([]*clientv3.Client, clients)
 	parallel(clients, min(clients, 64), func(ctx context.Context, i int) {
 		connections[i] = must(connect(i, new(atomic.Int32)))
-		must(0, keepLease(ctx, connections[i], 5))
+		must(0, keepLease(ctx, connections[i], max(*ttl, 5)))
 	})
 	parallel(clients*each, clients*each, func(ctx context.Context, i int) {
 		_, err := connections[i%clients].Put(ctx, "put/"+strconv.Itoa(i), value)

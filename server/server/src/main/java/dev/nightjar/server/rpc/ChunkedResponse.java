@@ -10,9 +10,11 @@ import dev.nightjar.server.node.maintenance.RetentionLimiter.Registration;
 import dev.nightjar.wire.RawCall;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
-import java.util.function.BooleanSupplier;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One large response message, which a {@link ChunkSender} sends in parts.
@@ -32,30 +34,20 @@ public final class ChunkedResponse implements ChunkSender.Source {
         public static final MinReadRate DEFAULT = new MinReadRate(TimeUnit.SECONDS.toNanos(10), 1 << 20);
 
         /**
-         * Runs {@code onTooSlow} on the call's event loop after each period in which the client read less, until the
-         * response is closed.
+         * Runs {@code onTooSlow} on the call's event loop after each period in which the client read less.
          *
          * @param sentBytes the bytes passed to the call so far
+         * @return the timer, which retains the call and its request until it is cancelled
          */
-        public void monitor(RawCall call, LongSupplier sentBytes, BooleanSupplier closed, Runnable onTooSlow) {
-            schedule(call, sentBytes, closed, onTooSlow, 0);
-        }
-
-        private void schedule(
-                RawCall call, LongSupplier sentBytes, BooleanSupplier closed, Runnable onTooSlow, long lastReadBytes) {
+        public Future<?> monitor(RawCall call, LongSupplier sentBytes, Runnable onTooSlow) {
+            AtomicLong lastReadBytes = new AtomicLong();
             Runnable check = () -> {
-                if (closed.getAsBoolean()) {
-                    return;
-                }
                 long readBytes = sentBytes.getAsLong() - call.queuedBytes();
-                if (readBytes - lastReadBytes < bytes) {
+                if (readBytes - lastReadBytes.getAndSet(readBytes) < bytes) {
                     onTooSlow.run();
                 }
-                if (!closed.getAsBoolean()) {
-                    schedule(call, sentBytes, closed, onTooSlow, readBytes);
-                }
             };
-            var _ = call.eventLoop().schedule(check, periodNanos, TimeUnit.NANOSECONDS);
+            return call.eventLoop().scheduleWithFixedDelay(check, periodNanos, periodNanos, TimeUnit.NANOSECONDS);
         }
     }
 
@@ -90,6 +82,7 @@ public final class ChunkedResponse implements ChunkSender.Source {
     private final Envelope envelope;
     private final ChunkedRead body;
     private final MinReadRate minReadRate;
+    private @Nullable Future<?> rateMonitor;
     private boolean complete;
     private long sentBytes;
 
@@ -110,7 +103,7 @@ public final class ChunkedResponse implements ChunkSender.Source {
 
     void start() {
         Registration registration = call.limitRetention(body::retention);
-        minReadRate.monitor(raw, () -> sentBytes, call::isClosed, registration::onTooSlow);
+        rateMonitor = minReadRate.monitor(raw, () -> sentBytes, registration::onTooSlow);
         advance();
     }
 
@@ -119,6 +112,9 @@ public final class ChunkedResponse implements ChunkSender.Source {
     }
 
     void cancel() {
+        if (rateMonitor != null) {
+            rateMonitor.cancel(false);
+        }
         sender.close();
     }
 

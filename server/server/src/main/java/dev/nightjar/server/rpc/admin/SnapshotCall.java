@@ -27,6 +27,7 @@ import io.netty.buffer.Unpooled;
 import java.nio.ByteBuffer;
 import java.security.MessageDigest;
 import java.time.Duration;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongConsumer;
 import java.util.function.LongSupplier;
@@ -79,7 +80,10 @@ final class SnapshotCall extends ServerStreamCall<SnapshotRequest> implements Ch
     private final MessageDigest digest = SnapshotFile.digest();
 
     private volatile @Nullable StoreBackup backup;
-    private boolean started;
+
+    /** Null until the call has a permit. */
+    private @Nullable Future<?> rateMonitor;
+
     private boolean authorized;
     private boolean measured;
     private long remainingBytes;
@@ -122,14 +126,13 @@ final class SnapshotCall extends ServerStreamCall<SnapshotRequest> implements Ch
             shared.permits.release();
             return;
         }
-        started = true;
-        minReadRate.monitor(call, () -> sentBytes, this::isClosed, this::onTooSlow);
+        rateMonitor = minReadRate.monitor(call, () -> sentBytes, this::onTooSlow);
         sender.advance();
     }
 
     @Override
     public void onWritable() {
-        if (started) {
+        if (rateMonitor != null) {
             sender.advance();
         }
     }
@@ -138,7 +141,8 @@ final class SnapshotCall extends ServerStreamCall<SnapshotRequest> implements Ch
     protected void onClose(boolean ok) {
         registration.close();
         sender.close();
-        if (started) {
+        if (rateMonitor != null) {
+            rateMonitor.cancel(false);
             shared.permits.release();
         }
         if (ok) {
@@ -243,7 +247,7 @@ final class SnapshotCall extends ServerStreamCall<SnapshotRequest> implements Ch
     @Override
     public void close() {
         StoreBackup open = backup;
-        backup = null; // a timer may refer to this call for a while
+        backup = null;
         if (open != null) {
             open.close();
         }

@@ -26,6 +26,7 @@ import dev.nightjar.wire.RawCall;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import java.util.Objects;
+import java.util.concurrent.Future;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -43,6 +44,7 @@ final class RangeStreamCall extends ServerStreamCall<RangeRequest> implements Ch
 
     private Authorization.Check permission = Authorization.Check.NONE;
     private volatile @Nullable RangeChunker chunker;
+    private @Nullable Future<?> rateMonitor;
     private boolean complete;
     private long neededBytes;
 
@@ -112,6 +114,9 @@ final class RangeStreamCall extends ServerStreamCall<RangeRequest> implements Ch
 
     @Override
     protected void onClose(boolean ok) {
+        if (rateMonitor != null) {
+            rateMonitor.cancel(false);
+        }
         registration.close();
         sender.close();
     }
@@ -145,8 +150,8 @@ final class RangeStreamCall extends ServerStreamCall<RangeRequest> implements Ch
         call.send(chunk.retain());
         if (complete) {
             finish(Status.OK);
-        } else if (first) {
-            MinReadRate.DEFAULT.monitor(call, () -> sentBytes, this::isClosed, registration::onTooSlow);
+        } else if (first && !isClosed()) {
+            rateMonitor = MinReadRate.DEFAULT.monitor(call, () -> sentBytes, registration::onTooSlow);
         }
     }
 

@@ -159,6 +159,13 @@ class HonestLoadTest {
                 .isEqualTo(Map.of("put", clients * each));
     }
 
+    /** The responses are sent in chunks, and the requests of a few seconds exceed the heap. */
+    @Test
+    void finished_calls_do_not_retain_their_requests() throws IOException {
+        assertThat(GoLoad.run(start(192, List.of()), "-timeout=10s updates 150 1200000"))
+                .isEqualTo(Map.of("update", 150));
+    }
+
     @Test
     void simultaneous_logins_succeed() throws IOException {
         ServerUnderTest server = start(512, List.of("--bcrypt-cost=8"));
@@ -190,7 +197,8 @@ class HonestLoadTest {
         var fleet = GoLoad.start(server, "-user=root -ttl=10 fleet 1000 30");
         var leases = GoLoad.start(server, "-user=root leases 100000 1");
         var largePuts = GoLoad.start(server, "-user=root puts 64 3 1000000");
-        var smallPuts = GoLoad.start(server, "-user=root puts 1 1000 20000");
+        // This client sends a renewal only after a frame of each put, which takes seconds if the CPU is this busy.
+        var smallPuts = GoLoad.start(server, "-user=root -ttl=60 puts 1 1000 20000");
         var logins = GoLoad.start(server, "-user=root logins 250");
         var hashes = GoLoad.start(server, "-user=root hashes 100");
 
