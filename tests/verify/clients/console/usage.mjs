@@ -61,6 +61,10 @@ browserTest('only_root_sees_usage_and_hostile_names_are_escaped', async (page) =
   await page.getByText('with 1 revision').waitFor();
   await page.getByRole('button', { name: 'Largest keys' }).click();
   await firstRow(page, 'truncated');
+  await page.getByRole('button', { name: 'Memory' }).click();
+  await page.getByText(/Heap: [\d.]+ \w+ of [\d.]+ [MG]iB/).waitFor();
+  await page.getByRole('cell', { name: 'root@127.0.0.1' }).waitFor();
+  await page.getByRole('button', { name: 'Largest keys' }).click();
   await page.getByRole('link', { name: 'Up one level' }).click();
   await page.getByRole('link', { name: '/logs/old' }).waitFor();
 });

@@ -3,9 +3,9 @@
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
 
-/** @file The Usage view: the prefixes and keys that fill the store. It scans on request, and never polls. */
+/** @file The Usage view: the prefixes and keys that fill the store, and who uses the memory. It never polls. */
 
-import { abbreviate, escapeBytes, fromBase64, toBase64, unescapeBytes } from '../bytes.js';
+import { abbreviate, escapeBytes, fromBase64, fromText, toBase64, unescapeBytes } from '../bytes.js';
 import { formatCount, formatSize, plural } from '../format.js';
 import { html } from '../lib/lit-html.js';
 import { currentRoute, href } from '../router.js';
@@ -24,6 +24,7 @@ const TABLES = {
   'Largest keys': (report) => keyTable(report, report.largest_keys, 'Largest first, including history.'),
   'Most rewritten keys': (report) =>
     keyTable(report, report.most_rewritten_keys, 'Most revisions since the last compaction first.'),
+  Memory: memoryTable,
 };
 
 class UsageView extends View {
@@ -167,6 +168,37 @@ function keyTable({ total }, keys = [], caption) {
     return { usage, name: html`${name}${usage.keys ? '' : badge('deleted')}` };
   });
   return table('Key', rows, total, `${caption} At most ${MAX_ROWS} keys are listed.`);
+}
+
+function memoryTable({ memory }) {
+  return html`
+    <table>
+      <caption>
+        Heap: ${formatSize(memory.heap_bytes)} of ${formatSize(memory.heap_limit_bytes)}.
+        Off-heap: ${formatSize(memory.off_heap_bytes)} of ${formatSize(memory.off_heap_limit_bytes)}.
+        Leases take ${formatSize(memory.lease_bytes)}, and the key index ${formatSize(memory.index_bytes)}.
+      </caption>
+      <thead>
+        <tr>
+          <th>Client</th><th class="number">Connections</th><th class="number">Streams</th>
+          <th class="number optional">Requests</th><th class="number optional">Responses</th>
+        </tr>
+      </thead>
+      <tbody>
+        ${(memory.largest_clients ?? []).map((client) => html`
+          <tr>
+            <td class="name bytes">${clientName(client)}</td>
+            <td class="number">${formatCount(client.connections)} (${formatSize(client.connection_bytes)})</td>
+            <td class="number">${formatSize(client.stream_bytes)}</td>
+            <td class="number optional">${formatSize(client.request_bytes)}</td>
+            <td class="number optional">${formatSize(client.response_bytes)}</td>
+          </tr>`)}
+      </tbody>
+    </table>`;
+}
+
+function clientName({ host = 'Not authenticated', user }) {
+  return user ? `${escapeBytes(fromText(user))}@${host}` : host;
 }
 
 function table(title, rows, total, caption) {

@@ -55,6 +55,10 @@ final class TablePrinter extends Printer {
         }
         printUsage("LARGEST KEYS", UsageRows.keys(response.getLargestKeysList()));
         printUsage("MOST REWRITTEN KEYS", UsageRows.keys(response.getMostRewrittenKeysList()));
+        if (response.hasMemory()) {
+            output.line(UsageRows.summary(response.getMemory()));
+            printTable(UsageRows.CLIENT_COLUMNS, UsageRows.clients(response.getMemory()), TablePrinter::alignLeft);
+        }
     }
 
     private void printUsage(String title, List<List<String>> rows) {

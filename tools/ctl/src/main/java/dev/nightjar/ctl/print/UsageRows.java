@@ -6,6 +6,7 @@ package dev.nightjar.ctl.print;
 
 import dev.nightjar.api.v1.DescribeUsageResponse;
 import dev.nightjar.api.v1.KeyUsage;
+import dev.nightjar.api.v1.MemoryUsage;
 import dev.nightjar.api.v1.PrefixUsage;
 import dev.nightjar.api.v1.Usage;
 import java.util.ArrayList;
@@ -13,6 +14,8 @@ import java.util.List;
 
 /** The tables of the {@code usage} command. Their own labels contain a space, for which a key would be quoted. */
 final class UsageRows {
+
+    static final List<String> CLIENT_COLUMNS = List.of("CLIENT", "CONNECTIONS", "STREAMS", "REQUESTS", "RESPONSES");
 
     private UsageRows() {}
 
@@ -41,6 +44,31 @@ final class UsageRows {
 
     static List<List<String>> keys(List<KeyUsage> keys) {
         return keys.stream().map(key -> row(label(key), key.getUsage())).toList();
+    }
+
+    static String summary(MemoryUsage memory) {
+        return "Memory: heap %s of %s, off-heap %s of %s; leases %s, key index %s"
+                .formatted(
+                        Formats.size(memory.getHeapBytes()),
+                        Formats.size(memory.getHeapLimitBytes()),
+                        Formats.size(memory.getOffHeapBytes()),
+                        Formats.size(memory.getOffHeapLimitBytes()),
+                        Formats.size(memory.getLeaseBytes()),
+                        Formats.size(memory.getIndexBytes()));
+    }
+
+    static List<List<String>> clients(MemoryUsage memory) {
+        return memory.getLargestClientsList().stream()
+                .map(client -> List.of(
+                        client.getHost().isEmpty()
+                                ? "(not authenticated)"
+                                : (client.getUser().isEmpty() ? "" : WatcherRows.text(client.getUserBytes()) + "@")
+                                        + WatcherRows.text(client.getHostBytes()),
+                        client.getConnections() + " (" + Formats.size(client.getConnectionBytes()) + ")",
+                        Formats.size(client.getStreamBytes()),
+                        Formats.size(client.getRequestBytes()),
+                        Formats.size(client.getResponseBytes())))
+                .toList();
     }
 
     private static String label(KeyUsage key) {

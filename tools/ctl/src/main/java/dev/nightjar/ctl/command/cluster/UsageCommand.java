@@ -25,7 +25,7 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "usage",
         description = {
-            "Shows which prefixes and keys fill the store, with their history.",
+            "Shows which prefixes and keys fill the store, with their history, and who uses the memory.",
             "Requires a Nightjar server, and the root role if authentication is enabled. The scan has no timeout."
         })
 public final class UsageCommand extends CtlCommand {
