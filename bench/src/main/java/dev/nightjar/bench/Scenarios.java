@@ -4,6 +4,7 @@
  */
 package dev.nightjar.bench;
 
+import dev.nightjar.bench.capacity.CapacityScenario;
 import dev.nightjar.bench.client.ClientRecoveryScenario;
 import dev.nightjar.bench.client.ClientSpeedScenario;
 import dev.nightjar.bench.everyday.EverydayScenario;
@@ -40,6 +41,7 @@ final class Scenarios {
                 new FailoverScenario(),
                 new DistanceScenario(),
                 new DegradedScenario(),
+                new CapacityScenario(),
                 new ReplicaScenario(),
                 new ClientSpeedScenario(),
                 new ClientRecoveryScenario()));

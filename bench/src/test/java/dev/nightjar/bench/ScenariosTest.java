@@ -12,6 +12,7 @@ import dev.nightjar.api.etcdserverpb.LeaseGrpc;
 import dev.nightjar.api.etcdserverpb.LeaseLeasesRequest;
 import dev.nightjar.api.etcdserverpb.RangeRequest;
 import dev.nightjar.api.mvccpb.KeyValue;
+import dev.nightjar.bench.capacity.CapacityScenario;
 import dev.nightjar.bench.client.ClientSpeedScenario;
 import dev.nightjar.bench.cluster.Client;
 import dev.nightjar.bench.cluster.Cluster;
@@ -132,6 +133,21 @@ class ScenariosTest {
                         "Rolling restart, event",
                         "10 s after saturation, event",
                         "Start of two clusters, mutual TLS, until a put");
+        assertNothingIsLeft();
+    }
+
+    @Test
+    @Tag("soak")
+    void capacity_scenario_reports_every_dimension() throws IOException, InterruptedException {
+        StringWriter output = new StringWriter();
+
+        int failures = runner(output).run(List.of(new CapacityScenario()));
+
+        assertThat(failures).as(output.toString()).isZero();
+        assertThat(Results.read(directory).rows())
+                .extracting(Row::title)
+                .hasSize(8)
+                .contains("TLS connections in 512 MiB", "Leases with a key in 512 MiB");
         assertNothingIsLeft();
     }
 

@@ -15,6 +15,7 @@ import java.util.function.IntUnaryOperator;
  *     such as that of a proxy; called once for each member, in order, before any member starts
  * @param mutualTls whether both ports require TLS and a client certificate
  * @param manualStart whether the scenario starts the members itself
+ * @param memoryLimitMib the cgroup limit of each member, or 0 for none
  */
 public record ClusterSpec(
         int members,
@@ -22,28 +23,34 @@ public record ClusterSpec(
         List<String> flags,
         IntUnaryOperator advertisedPeerPort,
         boolean mutualTls,
-        boolean manualStart) {
+        boolean manualStart,
+        int memoryLimitMib) {
     public static ClusterSpec of(int members) {
-        return new ClusterSpec(members, 0, List.of(), IntUnaryOperator.identity(), false, false);
+        return new ClusterSpec(members, 0, List.of(), IntUnaryOperator.identity(), false, false, 0);
     }
 
     public ClusterSpec withReplicas(int count) {
-        return new ClusterSpec(members, count, flags, advertisedPeerPort, mutualTls, manualStart);
+        return new ClusterSpec(members, count, flags, advertisedPeerPort, mutualTls, manualStart, memoryLimitMib);
     }
 
     public ClusterSpec withFlags(String... flags) {
-        return new ClusterSpec(members, replicas, List.of(flags), advertisedPeerPort, mutualTls, manualStart);
+        return new ClusterSpec(
+                members, replicas, List.of(flags), advertisedPeerPort, mutualTls, manualStart, memoryLimitMib);
     }
 
     public ClusterSpec withAdvertisedPeerPort(IntUnaryOperator mapping) {
-        return new ClusterSpec(members, replicas, flags, mapping, mutualTls, manualStart);
+        return new ClusterSpec(members, replicas, flags, mapping, mutualTls, manualStart, memoryLimitMib);
     }
 
     public ClusterSpec withMutualTls(boolean enabled) {
-        return new ClusterSpec(members, replicas, flags, advertisedPeerPort, enabled, manualStart);
+        return new ClusterSpec(members, replicas, flags, advertisedPeerPort, enabled, manualStart, memoryLimitMib);
     }
 
     public ClusterSpec withManualStart() {
-        return new ClusterSpec(members, replicas, flags, advertisedPeerPort, mutualTls, true);
+        return new ClusterSpec(members, replicas, flags, advertisedPeerPort, mutualTls, true, memoryLimitMib);
+    }
+
+    public ClusterSpec withMemoryLimit(int mib) {
+        return new ClusterSpec(members, replicas, flags, advertisedPeerPort, mutualTls, manualStart, mib);
     }
 }

@@ -54,7 +54,8 @@ public record LocalTarget(String label, Path program, Path dataRoot) implements 
     public Cluster open(ClusterSpec spec) throws IOException, InterruptedException {
         Path directory = dataRoot.resolve("cluster-" + UUID.randomUUID());
         Files.createDirectories(directory);
-        Cluster cluster = new LocalCluster(configure(spec, directory), directory);
+        Cgroups cgroups = new Cgroups();
+        Cluster cluster = new LocalCluster(configure(spec, directory, cgroups), directory, cgroups);
         if (spec.manualStart()) {
             return cluster;
         }
@@ -87,7 +88,7 @@ public record LocalTarget(String label, Path program, Path dataRoot) implements 
         }
     }
 
-    private List<Member> configure(ClusterSpec spec, Path directory) throws IOException {
+    private List<Member> configure(ClusterSpec spec, Path directory, Cgroups cgroups) throws IOException {
         int size = spec.members() + spec.replicas();
         int[] peerPorts = new int[size];
         String[] advertised = new String[size];
@@ -116,6 +117,9 @@ public record LocalTarget(String label, Path program, Path dataRoot) implements 
             if (i >= spec.members()) {
                 command.addAll(List.of("--initial-cluster-state=existing", "--read-replica"));
             }
+            if (spec.memoryLimitMib() > 0) {
+                command.addAll(0, cgroups.limit(spec.memoryLimitMib()));
+            }
             command.addAll(tlsFlags);
             command.addAll(spec.flags());
             members.add(new Member(
@@ -135,11 +139,13 @@ public record LocalTarget(String label, Path program, Path dataRoot) implements 
     private static final class LocalCluster extends Cluster {
         private final List<Member> members;
         private final Path directory;
+        private final Cgroups cgroups;
 
-        LocalCluster(List<Member> members, Path directory) {
+        LocalCluster(List<Member> members, Path directory, Cgroups cgroups) {
             super(members.stream().map(Member::endpoint).toList());
             this.members = List.copyOf(members);
             this.directory = directory;
+            this.cgroups = cgroups;
         }
 
         @Override
@@ -157,6 +163,7 @@ public record LocalTarget(String label, Path program, Path dataRoot) implements 
             } finally {
                 members.forEach(Member::kill);
                 deleteData();
+                cgroups.close();
             }
         }
 
