@@ -6,7 +6,7 @@ package dev.nightjar.core.watch;
 
 import dev.nightjar.core.range.KeyRangeSet;
 
-/** Charges the memory of one stream. Its owner asks for that of a watcher before it creates one. */
+/** Charges the memory of one stream. Its owner reserves a watcher's memory before creating the watcher. */
 public interface WatcherMemory {
     /** For a stream whose owner has charged its watcher. */
     WatcherMemory UNMETERED = new WatcherMemory() {};

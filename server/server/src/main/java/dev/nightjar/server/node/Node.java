@@ -371,7 +371,7 @@ public final class Node implements WritePath, RaftStatus, ClusterAdmin, MemberAd
         }
     }
 
-    /** Tells the pool what the server holds. The recent changes give way first, when they exceed what is free. */
+    /** Tells the pool what the server holds. The cache of recent changes shrinks when it exceeds the free memory. */
     private void updateMemoryUse() {
         stateLimit.tick();
         long unreservedBytes = Math.max(0, responseBudget.usedBytes() - pool().used(Resource.HEAP, Use.CURSORS));

@@ -204,7 +204,7 @@ public final class CallAccount extends Reservation {
 
     // ---- For transports
 
-    /** Returns whether the pool lets the call queue more. If not, ask again after a write or when woken. */
+    /** Returns whether the pool lets the call queue more. If not, retry after a write or a wake-up. */
     public boolean isWritable() {
         if (queuedBytes > EXEMPT_BYTES && queuedBytes > readAheadBytes() / 4) {
             return false;

@@ -49,7 +49,7 @@ public final class ConnectionAccount {
     /** The calls of a connection stall if it reads none of its responses for this long. */
     private static final long MAX_UNREAD_NANOS = TimeUnit.SECONDS.toNanos(10);
 
-    /** A client sends a frame of each request in turn, so none of them stalls while together they deliver this much. */
+    /** Clients interleave request frames, so no request counts as stalled while its connection delivers this much. */
     private static final long BUSY_BYTES = 256 << 10;
 
     private static final long NEVER = Long.MIN_VALUE;

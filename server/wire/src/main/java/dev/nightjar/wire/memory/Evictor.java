@@ -17,16 +17,16 @@ import java.util.function.ToLongFunction;
  * Chooses the victims during one tick of a shortage. Not thread-safe; each victim is evicted on its own event loop.
  *
  * <p>A holder <em>stalls</em> if its client does not send the rest of a request, does not read a response, or has
- * connected without making a valid call. It gives way to any client that holds no more for the same use.
+ * connected without making a valid call. It is evicted for any client that holds no more for the same use.
  *
  * <p>A client or a connection <em>hogs</em> if its connections and streams, or its calls, take a significant part of the resource,
- * and several times as much as those of the one in need. So equals never displace each other, and a victim that returns
- * cannot displace the one to which it gave way.
+ * and several times as much as those of the waiter. Clients of equal size therefore never evict each other, and a victim
+ * that reconnects cannot evict its replacement.
  */
 final class Evictor {
     private static final int HOG_FACTOR = 4;
 
-    /** Whoever holds less than this fraction (1/n) of a resource is no hog. */
+    /** Clients and connections that hold less than 1/n of a resource are never evicted for their size. */
     private static final int HOG_DIVISOR = 64;
 
     /** Caps the weight of time, or a small holder would go before a huge one that has stalled later. */
@@ -38,8 +38,8 @@ final class Evictor {
     /**
      * What is missing for the waiters of one queue, or for an overdraft.
      *
-     * @param account the smallest of the connections in need
-     * @param wanted what that one asks for
+     * @param account the smallest waiting connection
+     * @param wanted the amount that this connection requests
      */
     record Demand(ResourcePool.Need need, ConnectionAccount account, long wanted, long missing) {
         long connectionFootprint() {
@@ -55,7 +55,7 @@ final class Evictor {
         }
     }
 
-    /** The holders that could hog, beginning with the largest of the largest connection of the largest client. */
+    /** Eviction candidates, sorted by client size, connection size and own size, in descending order. */
     private record Ranking(Map<Client, Long> clients, List<Holder> holders) {}
 
     private final ResourcePool pool;
@@ -85,7 +85,7 @@ final class Evictor {
         } else {
             missing = evictStalled(demand, missing);
             if (priority == Priority.UNRESERVED && !demand.need.client().isAnonymous()) {
-                // A burst of calls may exceed its client's share, but is only a hog while next to nothing is free.
+                // A burst of calls may exceed its client's share until the resource is nearly exhausted.
                 Resource resource = demand.need.resource();
                 missing = evictHogs(demand, Math.min(missing, pool.unit(resource) / 4 - pool.free(resource)));
             }

@@ -44,7 +44,7 @@ enum Priority {
         this.stallNanos = TimeUnit.MILLISECONDS.toNanos(stallMillis);
     }
 
-    /** Returns whether waiters evict nobody while some of them are served each second, because they only take turns. */
+    /** Returns whether eviction is deferred as long as at least one waiter is served each second. */
     boolean isPatient() {
         return this == CHUNK || this == LARGE || this == HANDSHAKE;
     }

@@ -36,14 +36,14 @@ public final class ResourcePool {
     /*
      * No use has a share of its own. What a request may take depends only on what is free and on its Priority.
      *
-     * 1. Headroom. Long-lived uses stop six units below the limit, which leaves memory for the calls of those who are
-     * connected. The last two units are for connections with few calls, so that a login or a health check gets through.
+     * 1. Headroom. Long-lived uses stop six units below the limit, which leaves memory for the calls of connected
+     * clients. The last two units are for connections with few calls, so that a login or a health check gets through.
      *
      * 2. Fair share. For a short-lived use, a client must leave free a multiple of what it holds. It first loses what is
      * optional, and its small messages last.
      *
-     * 3. Backpressure. Whoever can wait does so, and is woken when something is released. A waiter is not granted
-     * anything but asks again, because it may need nothing by then.
+     * 3. Backpressure. Callers that can wait are queued, and woken when the resource is released. A woken caller retries
+     * its reservation, because the amount that it needs may have changed.
      *
      * 4. Eviction. While there are waiters, or essential calls exceed their share, the Evictor looks for holders that
      * stall or hog. If there are none, a waiter for a long-lived use is refused, and the others go on waiting.
@@ -75,7 +75,7 @@ public final class ResourcePool {
 
     private static final long TICK_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
-    /** An overdraft grows until the next tick, so that comes sooner. */
+    /** The tick interval during an overdraft, which grows until the next tick. */
     private static final long URGENT_TICK_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
 
     /** A tick visits every connection. It is followed by a pause of at least this many times its duration. */
@@ -295,7 +295,7 @@ public final class ResourcePool {
         return (long) ((free - factor * held) / (1 + factor));
     }
 
-    /** Returns whether a waiter gets an amount that is not available, because nobody else could release any. */
+    /** Returns whether a waiter may exceed the available amount, because no other holder could release any. */
     boolean isAlone(Resource resource, Use use) {
         return (use == Use.REQUESTS || use == Use.CURSORS) && used(resource, use) == 0;
     }
@@ -352,7 +352,7 @@ public final class ResourcePool {
         }
     }
 
-    /** Takes from both ends in turn, so that a new call need not wait for the end of a flood. */
+    /** Alternates between the oldest and the newest waiter, so that a backlog does not starve new calls. */
     private synchronized void wakeWaiters() {
         wakeScheduled.set(false);
         queues.forEach((need, queue) -> {

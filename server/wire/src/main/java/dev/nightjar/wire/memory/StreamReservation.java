@@ -15,9 +15,9 @@ public final class StreamReservation extends Reservation {
     /** The result of asking for long-lived memory. */
     public enum Admission {
         GRANTED,
-        /** The caller is told when to ask again, which is soon. */
+        /** The request is queued, and its retry callback runs when it can be decided. */
         WAITING,
-        /** The server is full, and nobody has to give way. */
+        /** The pool is full, and no holder qualifies for eviction. */
         REFUSED
     }
 
@@ -31,7 +31,7 @@ public final class StreamReservation extends Reservation {
         this.callBytes = callBytes;
     }
 
-    /** Sets the action that ends the call with a retryable error if it hogs. */
+    /** Sets the action that ends the call with a retryable error if it is evicted. */
     public void onEvicted(Runnable action) {
         onEvicted = action;
     }

@@ -15,7 +15,7 @@ public enum Use {
     STREAMS(true),
     /** Leases, leased keys and long keys on the heap; the key index off the heap. */
     STATE(true),
-    /** Other calls, and what clients have sent without being asked. */
+    /** Other calls, and input that arrived before memory was reserved for it. */
     CALLS(false),
     /** The network buffers of connections. */
     BUFFERS(false),
