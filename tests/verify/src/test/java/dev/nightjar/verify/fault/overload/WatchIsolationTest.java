@@ -7,7 +7,12 @@ package dev.nightjar.verify.fault.overload;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import com.google.protobuf.CodedInputStream;
+import com.google.protobuf.WireFormat;
 import dev.nightjar.api.etcdserverpb.DeleteRangeRequest;
+import dev.nightjar.api.etcdserverpb.WatchGrpc;
+import dev.nightjar.api.etcdserverpb.WatchRequest;
+import dev.nightjar.api.etcdserverpb.WatchResponse;
 import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.ClusterSize;
 import dev.nightjar.verify.driver.FreshServer;
@@ -16,8 +21,16 @@ import dev.nightjar.verify.driver.ServerHttp;
 import dev.nightjar.verify.driver.ServerKind;
 import dev.nightjar.verify.driver.WatchCall;
 import dev.nightjar.verify.fault.Latencies;
+import io.grpc.CallOptions;
+import io.grpc.MethodDescriptor;
+import io.grpc.stub.ClientCalls;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -99,7 +112,7 @@ class WatchIsolationTest {
             if (i % (PUTS / 5) == 0) {
                 interleaved.run();
             }
-            latencies.time(() -> fresh.api().put("other", "value"));
+            latencies.time(() -> fresh.api().put("a", "value"));
         }
         return latencies;
     }
@@ -150,48 +163,24 @@ class WatchIsolationTest {
 
     @Test
     void put_is_not_delayed_by_a_large_delete_with_overlapping_watchers() throws Exception {
-        assertNotDelayedByDelete(10_000);
+        assertNotDelayedByDelete(10_000, 3);
     }
 
     /** This delete is small enough to be cached in recent history. */
     @Test
     void put_is_not_delayed_by_a_medium_delete_with_overlapping_watchers() throws Exception {
-        assertNotDelayedByDelete(4_500);
+        assertNotDelayedByDelete(4_500, ROUNDS);
     }
 
-    /** Each watch starts at a different key and is open-ended, so most keys match many watchers. */
-    private void assertNotDelayedByDelete(int keys) throws Exception {
-        var _ = fresh.api().putConcurrently(keys, i -> ApiClient.putRequest("k/%05d".formatted(i), ByteString.EMPTY));
-        Latencies baseline = new Latencies();
-        Latencies contended = new Latencies();
-        try (ApiClient watchClient = new ApiClient(fresh.server().endpoint());
-                WatchCall call = WatchCall.open(watchClient)) {
-            int events = 0;
-            for (int i = 0; i < OVERLAPPING_WATCHES; i++) {
-                int first = i * (keys / OVERLAPPING_WATCHES);
-                call.create(WatchCall.key("k/%05d".formatted(first)).setRangeEnd(ApiClient.ZERO));
-                events += keys - first;
-            }
-            var _ = call.until(response -> response.getWatchId() == OVERLAPPING_WATCHES - 1);
-            for (int i = 0; i < HOT_PUTS; i++) {
-                baseline.time(() -> fresh.api().put("a", "value"));
-            }
-            AtomicInteger remainingEvents = new AtomicInteger(events);
-            Thread reader = Thread.ofVirtual().start(() -> {
-                while (remainingEvents.get() > 0) {
-                    remainingEvents.addAndGet(-call.next().getEventsCount());
-                }
-            });
+    /** Compares the median round: the 99th percentile of one round is decided by two or three puts. */
+    private void assertNotDelayedByDelete(int keys, int rounds) throws Exception {
+        List<Latencies> baseline = new ArrayList<>();
+        List<Latencies> contended = new ArrayList<>();
+        for (int round = 0; round < rounds; round++) {
             var _ = fresh.api()
-                    .kv()
-                    .deleteRange(DeleteRangeRequest.newBuilder()
-                            .setKey(ByteString.copyFromUtf8("k/"))
-                            .setRangeEnd(ApiClient.ZERO)
-                            .build());
-            while (reader.isAlive()) {
-                contended.time(() -> fresh.api().put("a", "value"));
-            }
-            assertThat(remainingEvents.get()).isZero();
+                    .putConcurrently(keys, i -> ApiClient.putRequest("k/%05d".formatted(i), ByteString.EMPTY));
+            baseline.add(timePuts(() -> {}));
+            contended.add(timePutsDuringDelete(keys));
         }
         LOG.info(
                 "{}: baseline put latency {}; during fan-out of {} deletes {}",
@@ -200,8 +189,75 @@ class WatchIsolationTest {
                 keys,
                 contended);
         if (fresh.kind().isNightjar()) {
-            assertThat(contended.percentileMillis(99))
-                    .isLessThan(MAX_SLOWDOWN * baseline.percentileMillis(99) + PUT_SLACK_MILLIS);
+            assertThat(medianP99Millis(contended))
+                    .isLessThan(MAX_SLOWDOWN * medianP99Millis(baseline) + PUT_SLACK_MILLIS);
+        }
+    }
+
+    /** Each watch starts at a different key and is open-ended, so most keys match many watchers. */
+    private Latencies timePutsDuringDelete(int keys) throws Exception {
+        try (ApiClient watchClient = new ApiClient(fresh.server().endpoint())) {
+            var method = WatchGrpc.getWatchMethod();
+            var call = ClientCalls.blockingBidiStreamingCall(
+                    watchClient.watch().getChannel(),
+                    method.toBuilder(method.getRequestMarshaller(), new EventCounter())
+                            .build(),
+                    CallOptions.DEFAULT);
+            AtomicInteger remainingEvents = new AtomicInteger();
+            for (int i = 0; i < OVERLAPPING_WATCHES; i++) {
+                int first = i * (keys / OVERLAPPING_WATCHES);
+                var create = WatchCall.key("k/%05d".formatted(first)).setRangeEnd(ApiClient.ZERO);
+                call.write(WatchRequest.newBuilder().setCreateRequest(create).build());
+                assertThat(call.read()).as("events in the create response").isZero();
+                remainingEvents.addAndGet(keys - first);
+            }
+            FutureTask<Integer> reader = new FutureTask<>(() -> {
+                while (remainingEvents.get() > 0) {
+                    remainingEvents.addAndGet(-call.read(ApiClient.TIMEOUT_SECONDS, TimeUnit.SECONDS));
+                }
+                return remainingEvents.get();
+            });
+            Thread.ofVirtual().start(reader);
+            var _ = fresh.api()
+                    .kv()
+                    .deleteRange(DeleteRangeRequest.newBuilder()
+                            .setKey(ByteString.copyFromUtf8("k/"))
+                            .setRangeEnd(ApiClient.ZERO)
+                            .build());
+            Latencies latencies = new Latencies();
+            do {
+                latencies.time(() -> fresh.api().put("a", "value"));
+            } while (!reader.isDone());
+            assertThat(reader.get()).isZero();
+            return latencies;
+        }
+    }
+
+    /**
+     * Counts the events of a response without decoding them. Millions of decoded events cause long GC pauses in the
+     * test's JVM, which would be measured as the server's latency.
+     */
+    private static final class EventCounter implements MethodDescriptor.Marshaller<Integer> {
+        @Override
+        public Integer parse(InputStream response) {
+            try {
+                CodedInputStream fields = CodedInputStream.newInstance(response);
+                int events = 0;
+                for (int tag = fields.readTag(); tag != 0; tag = fields.readTag()) {
+                    if (WireFormat.getTagFieldNumber(tag) == WatchResponse.EVENTS_FIELD_NUMBER) {
+                        events++;
+                    }
+                    fields.skipField(tag);
+                }
+                return events;
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+        }
+
+        @Override
+        public InputStream stream(Integer events) {
+            throw new UnsupportedOperationException("a client does not send responses");
         }
     }
 }
