@@ -259,6 +259,9 @@ public final class Http2ServerHandler extends Http2ConnectionHandler {
         if (outbound && (stream == null || stream.state() == Http2Stream.State.CLOSED)) {
             return; // a pending write failed because the client reset the stream
         }
+        if (stream == null && error.error() == Http2Error.STREAM_CLOSED) {
+            return; // the frame crossed a reset (RFC 9113, section 5.1), and nginx would fail the call on a second one
+        }
         LOG.debug("error on stream {} of connection {}", error.streamId(), ctx.channel(), cause);
         super.onStreamError(ctx, outbound, cause, error);
     }

@@ -132,7 +132,8 @@ class FramingTest {
         client.data(1, Bytes.framed(Bytes.of("x")), false);
         assertThat(client.readResponse(1).status()).isEqualTo("0");
         assertThat(client.await(H2Client.RST_STREAM).intAt(0)).isZero();
-        client.data(1, new byte[1000], false);
+        client.data(1, new byte[1000], false).data(1, new byte[0], true);
+        assertThat(client.sync()).as("nginx fails a call that is reset again").noneMatch(frame -> frame.stream() == 1);
         client.call(3, "/test.Echo/Unary", Bytes.of("y"));
         assertThat(client.readResponse(3).status()).isEqualTo("0");
     }
