@@ -15,6 +15,7 @@ import dev.nightjar.rpc.Rpc;
 import dev.nightjar.rpc.RpcException;
 import dev.nightjar.rpc.remote.Endpoint;
 import dev.nightjar.rpc.remote.FailoverRouter;
+import dev.nightjar.rpc.remote.MemberConnection;
 import dev.nightjar.rpc.remote.TlsSource;
 import dev.nightjar.rpc.store.RpcStore;
 import java.net.URI;
@@ -143,6 +144,7 @@ public final class NightjarClient implements AutoCloseable {
         private @Nullable Path certificate;
         private @Nullable Path key;
         private @Nullable Supplier<SSLContext> sslContext;
+        private String serverName = "";
         private String namespace = "";
         private boolean discovery = true;
         private Duration requestTimeout = Duration.ofSeconds(10);
@@ -152,12 +154,14 @@ public final class NightjarClient implements AutoCloseable {
 
         /**
          * Sets the members or load balancers of one cluster; the default is {@code localhost:2379}. All addresses of a
-         * host name are tried.
+         * host name are tried, in random order.
          *
          * @param endpoints {@code http://host:port}, {@code https://host:port}, or {@code host:port}, which uses TLS if
-         *     any TLS setting is made; each may be a comma-separated list
+         *     any TLS setting is made; each may be a comma-separated list. A URL without a port has 80 or 443
+         * @throws IllegalArgumentException if one contains a user or password; see {@link #login}
          */
         public Builder endpoints(String... endpoints) {
+            Stream.of(endpoints).forEach(Endpoint::checkNoCredentials); // a password may contain a comma
             this.endpoints = Stream.of(endpoints)
                     .flatMap(list -> Stream.of(list.split(",")))
                     .filter(text -> !text.isBlank())
@@ -218,6 +222,15 @@ public final class NightjarClient implements AutoCloseable {
             return this;
         }
 
+        /**
+         * Sets the name that is sent to each server and that its certificate must have, instead of the host of its
+         * endpoint. Use it to connect through a tunnel, or to an IP address.
+         */
+        public Builder tlsServerName(String name) {
+            serverName = Objects.requireNonNull(name, "name");
+            return this;
+        }
+
         /** Confines the store to the keys with a prefix; see {@link Store#withNamespace}. */
         public Builder namespace(String prefix) {
             namespace = Objects.requireNonNull(prefix, "prefix");
@@ -265,8 +278,10 @@ public final class NightjarClient implements AutoCloseable {
             if (pemFiles && contexts != null) {
                 throw new IllegalArgumentException("use either PEM files or an SSLContext");
             }
-            boolean secure =
-                    pemFiles || contexts != null || endpoints.stream().anyMatch(text -> text.contains("https://"));
+            boolean secure = pemFiles
+                    || contexts != null
+                    || !serverName.isEmpty()
+                    || endpoints.stream().anyMatch(text -> text.contains("https://"));
             List<Endpoint> parsed = new ArrayList<>();
             for (String text : endpoints) {
                 Endpoint endpoint = Endpoint.parse(text, secure);
@@ -286,7 +301,11 @@ public final class NightjarClient implements AutoCloseable {
                 var unused = tls.create(""); // reports unusable files now
             }
             return new NightjarClient(
-                    new FailoverRouter.Options(parsed, tls, credentials, discovery, failoverTimeout),
+                    new FailoverRouter.Options(
+                            parsed,
+                            new MemberConnection.Settings(tls, serverName, credentials, channel -> {}),
+                            discovery,
+                            failoverTimeout),
                     requestTimeout,
                     namespace);
         }

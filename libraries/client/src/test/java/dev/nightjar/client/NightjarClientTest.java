@@ -38,6 +38,16 @@ class NightjarClientTest {
                 "either");
     }
 
+    @Test
+    void url_may_lack_a_port_and_its_password_is_not_repeated() {
+        try (NightjarClient client = NightjarClient.connect("https://members.invalid")) {
+            assertThatThrownBy(() -> client.awaitConnected(Duration.ZERO))
+                    .hasMessageContaining("https://members.invalid:443");
+        }
+        assertThatThrownBy(() -> NightjarClient.connect("https://ann:sec,ret@host:2379"))
+                .hasMessage("an endpoint must not contain a user or password");
+    }
+
     private static void assertRejected(NightjarClient.Builder builder, String text) {
         assertThatThrownBy(builder::build)
                 .isInstanceOf(IllegalArgumentException.class)

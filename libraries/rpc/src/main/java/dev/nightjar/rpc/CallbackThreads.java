@@ -18,6 +18,7 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -35,6 +36,7 @@ public final class CallbackThreads implements Executor {
     private final CountDownLatch closed = new CountDownLatch(1);
     private final ElasticExecutor pool = new ElasticExecutor(this::newThread);
     private final ScheduledThreadPoolExecutor timer = new ScheduledThreadPoolExecutor(1, this::newThread);
+    private final ListenerScheduler listeners = new ListenerScheduler(this);
     private final Status closedStatus;
 
     /** @param closedStatus the error of calls and streams once the store is closed */
@@ -65,6 +67,24 @@ public final class CallbackThreads implements Executor {
     @Override
     public void execute(Runnable task) {
         pool.execute(task);
+    }
+
+    /**
+     * Returns a handle that runs a task which calls a listener, subject to the {@link ListenerScheduler}. It must not be used
+     * again before the task has started.
+     *
+     * @param task returns whether it has called its listener
+     */
+    public Runnable forListener(BooleanSupplier task) {
+        return listeners.register(task);
+    }
+
+    /** Like {@link #forListener}, for the store's own work, which must not wait for listeners. */
+    public Runnable forOwnTask(BooleanSupplier task) {
+        Runnable preallocated = ElasticExecutor.preallocate(() -> {
+            boolean unused = task.getAsBoolean();
+        });
+        return () -> execute(preallocated);
     }
 
     /** Runs a short task that does not block after a delay, or at once if the store is closed. */

@@ -12,7 +12,6 @@ import dev.nightjar.NoSpaceException;
 import dev.nightjar.UnavailableException;
 import io.grpc.Status;
 import java.io.IOException;
-import java.util.Objects;
 import java.util.Set;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -24,16 +23,19 @@ import java.util.regex.Pattern;
 public final class Errors {
     public static final Status SERVER_STOPPED = Status.UNAVAILABLE.withDescription("etcdserver: server stopped");
     public static final Status CLIENT_CLOSED = Status.UNAVAILABLE.withDescription("the client is closed");
+    public static final Status WATCHER_BEHIND =
+            Status.UNAVAILABLE.withDescription("the watcher is too slow for a shared stream");
     public static final String COMPACTED = "etcdserver: mvcc: required revision has been compacted";
     public static final String FUTURE_REVISION = "etcdserver: mvcc: required revision is a future revision";
     public static final String NOT_FOR_LEARNERS = "etcdserver: rpc not supported for learner";
     public static final String LEASE_NOT_FOUND = "etcdserver: requested lease not found";
 
     static final String TIMEOUT = "etcdserver: request timed out";
+    static final String PERMISSION_DENIED = "etcdserver: permission denied";
+    static final String INVALID_TOKEN = "etcdserver: invalid auth token";
     static final String AUTH_NOT_ENABLED = "etcdserver: authentication is not enabled";
 
     private static final String NO_SPACE = "etcdserver: mvcc: database space exceeded";
-    private static final String PERMISSION_DENIED = "etcdserver: permission denied";
 
     /** Temporary conditions under which a request is rejected before it has any effect. */
     private static final Set<String> TRY_AGAIN = Set.of(
@@ -46,18 +48,22 @@ public final class Errors {
             "not a primary lessor",
             "raft proposal dropped");
 
-    private static final Set<String> STALE_TOKEN = Set.of(
-            "etcdserver: invalid auth token",
-            "etcdserver: revision of auth store is old",
-            "etcdserver: user name is empty");
+    private static final Set<String> STALE_TOKEN =
+            Set.of(INVALID_TOKEN, "etcdserver: revision of auth store is old", "etcdserver: user name is empty");
 
-    private static final Pattern REQUEST_TOO_LARGE = Pattern.compile("received message larger than max");
+    /** grpc-proxy passes on the server's errors without their code. These have had no effect. */
+    private static final Pattern UNTYPED_REFUSAL = Pattern.compile("etcdserver: (key is not provided|key not found"
+            + "|(value|lease) is provided|too many operations|duplicate key|request is too large|too large lease"
+            + "|requested lease not found|permission denied|mvcc: (required revision|database space)).*");
+
+    private static final Pattern REQUEST_TOO_LARGE =
+            Pattern.compile("received message larger than max|HTTP status code 413");
     private static final Pattern RESPONSE_TOO_LARGE =
             Pattern.compile("send message larger than max|exceeds maximum size|does not fit into");
 
     /** etcd passes on errors of Go's contexts and network calls, as between a follower and its leader, without a code. */
     private static final Pattern UNTYPED_FAILURE =
-            Pattern.compile("context (canceled|deadline)|timed out|stopped|EOF|connection|lease: ");
+            Pattern.compile("context (canceled|deadline)|timed out|leader changed|stopped|EOF|connection|lease: ");
 
     private static final Pattern GO_STATUS = Pattern.compile("rpc error: code = (\\w+) desc = (.*)");
 
@@ -65,8 +71,16 @@ public final class Errors {
 
     /** Returns the text of an error, which is never empty. */
     public static String text(Status status) {
-        return Objects.requireNonNullElse(
-                status.getDescription(), status.getCode().name());
+        String description = status.getDescription();
+        if (description == null || description.isEmpty()) {
+            return status.getCode() + (status.getCause() == null ? "" : ": " + status.getCause());
+        }
+        return isFromProxy(status) ? description.lines().findFirst().orElseThrow() + " from a proxy" : description;
+    }
+
+    /** Returns whether the response was an HTTP error page. */
+    public static boolean isFromProxy(Status status) {
+        return status.getDescription() != null && status.getDescription().startsWith("HTTP status code");
     }
 
     /** Returns whether the same request may succeed later, or on another member. */
@@ -94,7 +108,7 @@ public final class Errors {
     }
 
     /** Returns whether the server has refused a request. Every other error may follow a write that was applied. */
-    static boolean isRefusal(Status status) {
+    public static boolean isRefusal(Status status) {
         return TRY_AGAIN.contains(text(status))
                 || switch (status.getCode()) {
                     case INVALID_ARGUMENT,
@@ -105,6 +119,10 @@ public final class Errors {
                             UNAUTHENTICATED,
                             UNIMPLEMENTED -> true;
                     case RESOURCE_EXHAUSTED -> text(status).equals(NO_SPACE) || isRequestTooLarge(status);
+                    case UNKNOWN ->
+                        isStaleToken(status)
+                                || isRequestTooLarge(status)
+                                || UNTYPED_REFUSAL.matcher(text(status)).matches();
                     default -> false;
                 };
     }

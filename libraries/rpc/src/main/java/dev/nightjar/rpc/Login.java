@@ -30,6 +30,10 @@ public final class Login {
                 : null;
     }
 
+    boolean hasPassword() {
+        return credentials instanceof Credentials.Password;
+    }
+
     /** Returns whether the server has refused the password at the last attempt. */
     public boolean isRefused() {
         return refused;
@@ -62,7 +66,7 @@ public final class Login {
 
     /** Drops a token if it is why a call failed. Returns whether another login may help. */
     public synchronized boolean invalidate(String used, Status status) {
-        if (credentials instanceof Credentials.Token || !Errors.needsLogin(status, used)) {
+        if (!hasPassword() || !Errors.needsLogin(status, used)) {
             return false;
         }
         if (token != null && token.isDone() && !token.isCompletedExceptionally() && used.equals(token.join())) {

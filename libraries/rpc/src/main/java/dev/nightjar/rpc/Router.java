@@ -31,6 +31,16 @@ public interface Router {
         return true;
     }
 
+    /** Returns the greatest {@link Call#arrivingBytes} of the open calls. */
+    default long arrivingBytes() {
+        return 0;
+    }
+
+    /** Returns false if a watcher has found that the server does not {@linkplain Call#reportsProgress report progress}. */
+    default boolean reportsProgress() {
+        return true;
+    }
+
     /** Returns the oldest revision that can be read, or 0 if it is unknown. */
     default long compactedRevision() {
         return 0;

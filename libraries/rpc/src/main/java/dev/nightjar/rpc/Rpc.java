@@ -73,7 +73,7 @@ public record Rpc(Router router, CallbackThreads threads, Duration timeout) {
         Operation operation = new Operation(request);
         operation.route();
         try {
-            return operation.result.get(TimeUnit.NANOSECONDS.convert(timeout), TimeUnit.NANOSECONDS);
+            return operation.await();
         } catch (TimeoutException e) {
             operation.expire();
         } catch (InterruptedException e) {
@@ -147,6 +147,7 @@ public record Rpc(Router router, CallbackThreads threads, Duration timeout) {
         private final CompletableFuture<Response> result = new CompletableFuture<>();
         private final Backoff backoff = new Backoff(10, 400);
         private int logins;
+        private volatile boolean hasPassword;
         private volatile @Nullable Status lastError;
 
         @GuardedBy("this")
@@ -174,6 +175,24 @@ public record Rpc(Router router, CallbackThreads threads, Duration timeout) {
             return result;
         }
 
+        Response await() throws InterruptedException, ExecutionException, TimeoutException {
+            for (long arrived = 0; ; ) {
+                try {
+                    return result.get(TimeUnit.NANOSECONDS.convert(timeout), TimeUnit.NANOSECONDS);
+                } catch (TimeoutException e) {
+                    long before = arrived;
+                    arrived = arrivingBytes();
+                    if (request.kind() != Request.Kind.PAGE || arrived <= before) {
+                        throw e;
+                    }
+                }
+            }
+        }
+
+        private synchronized long arrivingBytes() {
+            return inFlight == null ? 0 : inFlight.arrivingBytes();
+        }
+
         void route() {
             if (threads.isClosed()) {
                 fail(threads.closedStatus());
@@ -187,6 +206,7 @@ public record Rpc(Router router, CallbackThreads threads, Duration timeout) {
         }
 
         private void authenticate(Transport member) {
+            hasPassword = member.login().hasPassword();
             var unused = token(member, request.requireLeader())
                     .thenAccept(token -> send(member, token, status -> onError(member, token, status)))
                     .whenComplete((sent, error) -> {
@@ -227,7 +247,7 @@ public record Rpc(Router router, CallbackThreads threads, Duration timeout) {
                 }
                 inFlight = null;
             }
-            Status error = message == null ? status : rejection(message);
+            Status error = message == null ? status : rejection(message, call);
             if (error != null) {
                 call.cancel();
                 onError.accept(error);
@@ -236,12 +256,17 @@ public record Rpc(Router router, CallbackThreads threads, Duration timeout) {
             }
         }
 
-        private @Nullable Status rejection(byte[] first) {
-            if (request.kind() != Request.Kind.WATCH) {
+        private @Nullable Status rejection(byte[] first, Call call) {
+            WatchResponse created = request.kind().isWatch() ? parse(WatchResponse.parser(), first) : null;
+            if (created == null || !created.getCanceled()) {
                 return null;
             }
-            WatchResponse created = parse(WatchResponse.parser(), first);
-            return created.getCanceled() ? Errors.ofCancelReason(created.getCancelReason()) : null;
+            Status error = Errors.ofCancelReason(created.getCancelReason());
+            // Before 3.5.6, etcd gives this reason for an expired token too.
+            boolean ambiguous = !call.reportsProgress() && Errors.PERMISSION_DENIED.equals(error.getDescription());
+            return ambiguous && logins == 0 && hasPassword
+                    ? Status.UNAUTHENTICATED.withDescription(Errors.INVALID_TOKEN)
+                    : error;
         }
 
         private void onError(Transport member, String token, Status status) {

@@ -23,9 +23,9 @@ import org.slf4j.LoggerFactory;
 /**
  * One attempt to acquire a lock or leadership, from creating its key to deleting it. Thread-safe.
  *
- * <p>All requests are made in sequence by the contender's own thread. The caller waits only for signals, so a timeout,
+ * <p>All requests are made in sequence on the threads of the session. The caller waits only for signals, so a timeout,
  * an interrupt or the end of the session takes effect at once, and does not make the outcome of a write unknown. The
- * thread watches its own key and that of its predecessor, so a release wakes one waiter.
+ * contender watches its own key and that of its predecessor, so a release wakes one waiter.
  */
 final class Contender {
     private static final Logger LOG = LoggerFactory.getLogger(Contender.class);
@@ -62,7 +62,7 @@ final class Contender {
 
     static Contender start(Session session, QueueLayout layout, Bytes value) {
         Contender contender = new Contender(session, layout, value);
-        Threads.create("lock", contender::run).start();
+        contender.run();
         return contender;
     }
 
@@ -144,28 +144,30 @@ final class Contender {
         if (session.lockKeys().add(claim)) {
             checked.fire();
         }
-        try {
-            Signal.awaitAny(claim.granted(), ended);
-            while (!ended.hasFired()) {
-                step();
+        new Step(Signal.any(claim.granted(), ended), this::step).run(session.executor(), error -> {
+            try {
+                if (error instanceof LeaseNotFoundException) {
+                    session.lose(Session.REVOKED);
+                } else if (error != null) {
+                    failure = error instanceof RuntimeException e ? e : new NightjarException("the lock failed", error);
+                }
+                lose();
+                sessionListener.close();
+                deleteKey();
+            } finally {
+                session.lockKeys().remove(claim);
+                cleanedUp.fire();
             }
-        } catch (LeaseNotFoundException e) {
-            session.lose(Session.REVOKED);
-        } catch (RuntimeException e) {
-            failure = e;
-        } finally {
-            lose();
-            sessionListener.close();
-            deleteKey();
-            session.lockKeys().remove(claim);
-            cleanedUp.fire();
-        }
+        });
     }
 
-    private void step() {
+    private @Nullable Step step() {
+        if (ended.hasFired()) {
+            return null;
+        }
         Op.Range read = Op.range(layout.range()).withKeysOnly();
         try {
-            follow(revision == 0 ? enqueue(read) : store.range(read));
+            return new Step(follow(revision == 0 ? enqueue(read) : store.range(read)), this::step);
         } catch (NightjarException e) {
             if (e instanceof OutcomeUnknownException || e instanceof NoSpaceException) {
                 suspectKey(); // etcd applies the write that exceeds its quota
@@ -174,7 +176,7 @@ final class Contender {
                 throw e; // a holder keeps the lock even if it cannot watch its key
             }
             LOG.debug("retrying a request for \"{}\"", key, e);
-            ended.awaitUninterruptibly(Session.RETRY_NANOS);
+            return new Step(ended.orAfter(Session.RETRY_NANOS), this::step);
         }
     }
 
@@ -188,28 +190,29 @@ final class Contender {
         return (Result.Range) result.results().get(result.results().size() - 1);
     }
 
-    /** Acts on the state of the queue, and returns when it has to be read again. */
-    private void follow(Result.Range state) {
+    /** Acts on the state of the queue, and returns the signal at which it has to be read again. */
+    private Signal follow(Result.Range state) {
         List<KeyValue> queue = layout.contenders(state.entries());
         int position = queue.stream().map(KeyValue::key).toList().indexOf(key);
         if (position < 0 || queue.get(position).createRevision() != revision) {
             if (acquired) {
                 lose();
-                return;
+                return ended;
             }
             revision = 0;
             if (position >= 0) { // left by an earlier write; a deletion of it may be in flight
                 store.txn(LockKeys.deletion(key, queue.get(position).createRevision()));
             }
-        } else if (position == 0) {
+            return Signal.fired();
+        }
+        if (position == 0) {
             acquired = true;
             decided.fire();
-            checked.fire();
-            DeletionWatch.await(store, List.of(key), state.revision(), ended);
-        } else {
-            checked.fire();
-            DeletionWatch.await(store, List.of(queue.get(position - 1).key(), key), state.revision(), ended);
         }
+        checked.fire();
+        List<Bytes> keys =
+                position == 0 ? List.of(key) : List.of(queue.get(position - 1).key(), key);
+        return DeletionWatch.start(store, keys, state.revision(), ended);
     }
 
     /** The key of a lost session is left to its lease, which gives the holder time to stop. */

@@ -13,41 +13,28 @@ import dev.nightjar.Store;
 import dev.nightjar.Watch;
 import dev.nightjar.WatchBatch;
 import dev.nightjar.WatchListener;
-import java.util.ArrayList;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 
-/** Waits for the deletion of keys. Used once, by one thread. */
-final class DeletionWatch implements WatchListener {
-    private final Signal changed = new Signal();
-    private volatile @Nullable NightjarException failure;
-
-    private DeletionWatch() {}
-
+/** Reports the deletion of keys. Used once. */
+record DeletionWatch(Signal changed) implements WatchListener {
     /**
-     * Returns when a key may have been deleted after a revision, or a signal fires. The caller then reads the keys
-     * again, which also covers a deletion that was compacted.
+     * Returns a signal that fires when a key may have been deleted after a revision, or with {@code cancelled}. The caller
+     * then reads the keys again, which also covers a deletion that was compacted, and reports a lasting error.
      */
-    static void await(Store store, List<Bytes> keys, long revision, Signal... cancellations) {
-        DeletionWatch listener = new DeletionWatch();
-        List<Registration> registrations = new ArrayList<>();
+    static Signal start(Store store, List<Bytes> keys, long revision, Signal... cancelled) {
+        Signal changed = Signal.any(cancelled);
         try {
-            for (Signal cancellation : cancellations) {
-                registrations.add(cancellation.onFire(listener.changed::fire));
-            }
             for (Bytes key : keys) {
-                if (!listener.changed.hasFired()) {
+                if (!changed.hasFired()) {
                     Watch watch = Watch.of(KeyRange.of(key)).withOnly(Event.Type.DELETE);
-                    registrations.add(store.watch(watch.withStartRevision(revision + 1), listener));
+                    changed.onFire(
+                            store.watch(watch.withStartRevision(revision + 1), new DeletionWatch(changed))::close);
                 }
             }
-            Signal.awaitAny(listener.changed);
-        } finally {
-            registrations.forEach(Registration::close);
-        }
-        NightjarException error = listener.failure;
-        if (error != null && !(error instanceof CompactedException)) {
-            throw error;
+            return changed;
+        } catch (RuntimeException e) {
+            changed.fire();
+            throw e;
         }
     }
 
@@ -58,7 +45,6 @@ final class DeletionWatch implements WatchListener {
 
     @Override
     public void onError(NightjarException error) {
-        failure = error;
-        changed.fire();
+        Threads.schedule(changed::fire, error instanceof CompactedException ? 0 : Session.RETRY_NANOS);
     }
 }

@@ -64,6 +64,11 @@ public final class LeaderElection {
      * @throws IllegalArgumentException if the name is empty or {@code ttl} is not positive
      */
     public LeaderElection(Store store, String name, Duration ttl) {
+        this(store, Bytes.of(name), ttl);
+    }
+
+    /** Like {@link #LeaderElection(Store, String, Duration)}, with a name that need not be text. */
+    public LeaderElection(Store store, Bytes name, Duration ttl) {
         this.store = Objects.requireNonNull(store, "store");
         this.ttl = SessionLoop.checkTtl(ttl);
         layout = new QueueLayout(name);
@@ -77,11 +82,15 @@ public final class LeaderElection {
      * @throws SessionLostException if the session is lost first
      */
     public Leadership campaign(String value) throws InterruptedException {
-        Bytes bytes = Bytes.of(value);
+        return campaign(Bytes.of(value));
+    }
+
+    /** Like {@link #campaign(String)}, with a value that need not be text. */
+    public Leadership campaign(Bytes value) throws InterruptedException {
         Session session = openSession();
         boolean elected = false;
         try {
-            Contender contender = Contender.start(session, layout, bytes);
+            Contender contender = Contender.start(session, layout, value);
             elected = contender.acquire(Long.MAX_VALUE);
             if (!elected) {
                 throw session.lostException();
@@ -118,21 +127,22 @@ public final class LeaderElection {
     public WatchListener.Registration join(String value, Listener listener) {
         Objects.requireNonNull(listener, "listener");
         Bytes bytes = Bytes.of(value);
-        SessionLoop loop = new SessionLoop();
-        loop.start("candidate", store, ttl, null, session -> {
+        SessionLoop loop = new SessionLoop("candidate", store, ttl);
+        loop.start(null, session -> {
             Contender contender = Contender.start(session, layout, bytes);
-            Signal.awaitAny(contender.decided(), loop.stopSignal());
-            if (!loop.stopSignal().hasFired() && contender.acquire(0)) {
-                lead(contender, listener, loop);
-            }
+            return new Step(
+                    Signal.any(contender.decided(), loop.stopSignal()),
+                    () -> !loop.stopSignal().hasFired() && contender.acquire(0)
+                            ? lead(contender, listener, loop)
+                            : null);
         });
         return loop;
     }
 
-    private static void lead(Contender contender, Listener listener, SessionLoop loop) {
+    private static Step lead(Contender contender, Listener listener, SessionLoop loop) {
         Signal resigned = new Signal();
         Signal returned = new Signal();
-        Runnable elected = () -> {
+        Thread leader = loop.fork(() -> {
             boolean succeeded = false;
             try {
                 listener.onElected(new Leadership(contender, resigned::fire));
@@ -143,15 +153,16 @@ public final class LeaderElection {
                 if (!succeeded) {
                     resigned.fire();
                 }
+                returned.fire();
             }
-        };
-        Thread leader = loop.fork("leader", elected, returned);
-        Signal.awaitAny(contender.ended(), resigned, loop.stopSignal());
-        leader.interrupt();
-        Signal.awaitAny(returned);
-        Signal revoked = new Signal();
-        loop.fork("leader", listener::onRevoked, revoked); // an error or an interrupt there must not end the loop
-        Signal.awaitAny(revoked);
+        });
+        return new Step(Signal.any(contender.ended(), resigned, loop.stopSignal()), () -> {
+            leader.interrupt();
+            return new Step(returned, () -> {
+                listener.onRevoked();
+                return null;
+            });
+        });
     }
 
     /**

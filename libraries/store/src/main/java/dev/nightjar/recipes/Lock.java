@@ -23,8 +23,8 @@ import java.util.concurrent.TimeUnit;
  * }</pre>
  *
  * <p>Sessions acquire the lock in the order of their requests. It is <b>not reentrant</b>: acquisitions exclude each
- * other even if they share a session, an instance or a thread. Each uses a daemon thread until it is released. A
- * waiter whose key is deleted queues again.
+ * other even if they share a session, an instance or a thread. A lock that is held or awaited
+ * occupies no thread but the caller's. A waiter whose key is deleted queues again.
  *
  * <p><b>Suspended connection.</b> The holder keeps the lock and waiters keep their positions.
  *
@@ -43,6 +43,11 @@ public final class Lock {
      * @throws IllegalArgumentException if the name is empty
      */
     public Lock(Session session, String name) {
+        this(session, Bytes.of(name));
+    }
+
+    /** Like {@link #Lock(Session, String)}, with a name that need not be text. */
+    public Lock(Session session, Bytes name) {
         this.session = Objects.requireNonNull(session, "session");
         layout = new QueueLayout(name);
     }

@@ -86,24 +86,33 @@ public final class ServiceRegistry {
             first.close();
             throw e;
         }
-        SessionLoop loop = new SessionLoop();
-        loop.start("registration", store, ttl, first, session -> maintain(put, session, loop.stopSignal()));
+        SessionLoop loop = new SessionLoop("registration", store, ttl);
+        loop.start(first, session -> maintain(put, session, loop.stopSignal(), Signal.fired()));
         return loop;
     }
 
     /** Writes only a missing key, so that two registrations of one id do not keep replacing each other. */
-    private void maintain(Op.Put put, Session session, Signal stop) {
+    private Step maintain(Op.Put put, Session session, Signal stop, Signal start) {
         Op.Txn create = Op.when(LockKeys.createdAt(put.key(), 0)).then(put.withLease(session.leaseId()));
-        while (session.isValid() && !stop.hasFired()) {
+        return new Step(start, () -> {
+            if (!session.isValid() || stop.hasFired()) {
+                return null;
+            }
             try {
-                DeletionWatch.await(store, List.of(put.key()), store.txn(create).revision(), session.ended(), stop);
+                long revision = store.txn(create).revision();
+                return maintain(
+                        put,
+                        session,
+                        stop,
+                        DeletionWatch.start(store, List.of(put.key()), revision, session.ended(), stop));
             } catch (LeaseNotFoundException e) {
                 session.lose(Session.REVOKED);
+                return null;
             } catch (UnavailableException | NoSpaceException e) {
                 LOG.debug("retrying the registration of \"{}\"", put.key(), e);
-                stop.awaitUninterruptibly(Session.RETRY_NANOS);
+                return maintain(put, session, stop, stop.orAfter(Session.RETRY_NANOS));
             }
-        }
+        });
     }
 
     /** Reads the names of the services that have an instance, in ascending order. */
@@ -128,6 +137,15 @@ public final class ServiceRegistry {
      */
     public WatchListener.Registration observe(String service, Observer<List<ServiceInstance>> observer) {
         return RangeView.observe(store, KeyRange.prefix(service + "/"), ServiceRegistry::decodeAll, observer);
+    }
+
+    /**
+     * Follows the instances of all services, ordered by key.
+     *
+     * @return a handle that stops observing
+     */
+    public WatchListener.Registration observe(Observer<List<ServiceInstance>> observer) {
+        return RangeView.observe(store, KeyRange.all(), ServiceRegistry::decodeAll, observer);
     }
 
     private static String encode(ServiceInstance instance) {

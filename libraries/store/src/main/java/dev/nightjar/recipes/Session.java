@@ -15,21 +15,24 @@ import dev.nightjar.UnavailableException;
 import dev.nightjar.WatchListener;
 import java.time.Duration;
 import java.util.Objects;
+import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A lease that renews itself, at least once a second, on a daemon thread. Thread-safe.
+ * A lease that renews itself, at least once a second. Thread-safe.
  *
  * <p><b>Suspended connection.</b> The session stays valid for nine tenths of its time to live, counted from when the
  * last successful renewal was sent. The server counts the whole time, from when it received that renewal. So the
  * application learns of a loss before the lease expires, unless its process is paused.
  *
  * <p><b>Lost session.</b> The session is lost when that time has passed, or when the next renewal finds the lease
- * revoked or the store closed. This is final. After the remaining tenth, the session tries to revoke its lease.
+ * revoked or the store closed. This is final; a {@link SessionSupplier} opens the next one. After the remaining tenth,
+ * the session tries to revoke its lease.
  */
 public final class Session implements AutoCloseable {
     /** Ten seconds, with which a session survives an outage of about seven. */
@@ -56,6 +59,7 @@ public final class Session implements AutoCloseable {
     private final long intervalNanos;
     private final AsyncStore background;
     private final LockKeys lockKeys;
+    private final Executor executor = Threads.newPool("lock");
     private final Signal ended = new Signal();
     private final Signal lost = new Signal();
     private final Signal revoked = new Signal();
@@ -65,6 +69,7 @@ public final class Session implements AutoCloseable {
     private final Object deadlineLock = new Object();
 
     private long renewedAtNanos;
+    private volatile String lastError = "";
 
     private Session(Store store, Lease lease, long sentAtNanos) {
         this.store = store;
@@ -89,14 +94,19 @@ public final class Session implements AutoCloseable {
      * @throws UnavailableException if no lease was granted in time
      */
     public static Session open(Store store, Duration ttl) {
+        return open(store, ttl, () -> store);
+    }
+
+    /** Makes each attempt on the view that {@code views} then supplies. */
+    static Session open(Store store, Duration ttl, Supplier<Store> views) {
         OutcomeUnknownException failure = null;
         for (int i = 0; i < MAX_ATTEMPTS && !Thread.currentThread().isInterrupted(); i++) {
             long sentAtNanos = System.nanoTime();
             try {
-                Lease lease = store.grantLease(ttl);
+                Lease lease = views.get().grantLease(ttl);
                 if (System.nanoTime() - sentAtNanos < lease.ttl().toNanos() / 2) {
                     Session session = new Session(store, lease, sentAtNanos);
-                    Threads.create("session", session::run).start();
+                    session.run();
                     return session;
                 }
             } catch (OutcomeUnknownException e) {
@@ -168,6 +178,11 @@ public final class Session implements AutoCloseable {
         return lockKeys;
     }
 
+    /** Returns the threads on which the session's locks make their requests. */
+    Executor executor() {
+        return executor;
+    }
+
     SessionLostException lostException() {
         return new SessionLostException(this + " has ended: " + Objects.requireNonNullElse(endReason.get(), expiry()));
     }
@@ -183,7 +198,7 @@ public final class Session implements AutoCloseable {
     }
 
     private String expiry() {
-        return store.isClosed() ? "the store is closed" : "its lease was not renewed in time";
+        return store.isClosed() ? "the store is closed" : "its lease was not renewed in time" + lastError;
     }
 
     private long remainingNanos() {
@@ -192,35 +207,42 @@ public final class Session implements AutoCloseable {
         }
     }
 
-    /** Never waits for a response, so that a request that hangs delays neither the next one nor the deadline. */
     private void run() {
-        try {
-            while (isValid()) {
-                renew();
-                lockKeys.sweep();
-                ended.awaitUninterruptibly(Math.min(intervalNanos, remainingNanos()));
-            }
-        } finally {
-            lose(expiry());
+        new Step(Signal.fired(), this::step).run(task -> Threads.schedule(task, 0), error -> {
+            lose(error == null ? expiry() : "its renewal has failed with " + error);
+            boolean hasHolders =
+                    !store.isClosed() && !CLOSED.equals(endReason.get()) && !REVOKED.equals(endReason.get());
+            Threads.schedule(() -> revoke(1), hasHolders ? marginNanos : 0); // their time to stop
+        });
+    }
+
+    /** Never waits for a response, so that a request that hangs delays neither the next one nor the deadline. */
+    private @Nullable Step step() {
+        if (!isValid()) {
+            return null;
         }
-        if (!store.isClosed() && !CLOSED.equals(endReason.get()) && !REVOKED.equals(endReason.get())) {
-            revoked.awaitUninterruptibly(marginNanos); // the holders' time to stop
-        }
-        revoke(1);
+        renew();
+        lockKeys.sweep();
+        return new Step(ended.orAfter(Math.min(intervalNanos, remainingNanos())), this::step);
     }
 
     private void renew() {
         long sentAtNanos = System.nanoTime();
         var unused = background.renewLease(lease.id()).whenComplete((renewed, error) -> {
             if (error == null) {
+                lastError = "";
+                // If grpc-proxy cannot renew a lease, it responds with the time that is left.
+                long startNanos = sentAtNanos
+                        - Math.max(0, lease.ttl().minus(renewed.ttl()).toNanos());
                 synchronized (deadlineLock) {
-                    if (remainingNanos() > 0 && sentAtNanos - renewedAtNanos > 0) {
-                        renewedAtNanos = sentAtNanos;
+                    if (remainingNanos() > 0 && startNanos - renewedAtNanos > 0) {
+                        renewedAtNanos = startNanos;
                     }
                 }
             } else if (unwrap(error) instanceof LeaseNotFoundException) {
                 lose(REVOKED);
             } else {
+                lastError = "; last error: " + error.getMessage();
                 LOG.debug("cannot renew {}", this, error);
             }
         });

@@ -8,14 +8,17 @@ import dev.nightjar.Store;
 import dev.nightjar.UnavailableException;
 import dev.nightjar.WatchListener;
 import java.time.Duration;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Repeats a task on its own thread, each time with a new session, until this or the store is closed. Thread-safe. */
+/** Repeats a task, each time with a new session, until this or the store is closed. Thread-safe. */
 final class SessionLoop implements WatchListener.Registration {
     private static final Logger LOG = LoggerFactory.getLogger(SessionLoop.class);
     private static final long PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
@@ -27,11 +30,17 @@ final class SessionLoop implements WatchListener.Registration {
     /** The threads that the loop waits for, which therefore must not wait for it. */
     private final Set<Thread> threads = ConcurrentHashMap.newKeySet();
 
-    private volatile boolean hasSession;
+    private final String role;
+    private final Store store;
+    private final Duration ttl;
+    private final ThreadFactory factory;
+    private volatile @Nullable Session session;
 
-    /** Returns when the session has ended or {@link #stopSignal} has fired. */
-    interface Task {
-        void run(Session session) throws InterruptedException;
+    SessionLoop(String role, Store store, Duration ttl) {
+        this.role = role;
+        this.store = store;
+        this.ttl = ttl;
+        factory = Threads.forApplication(role);
     }
 
     static Duration checkTtl(Duration ttl) {
@@ -41,41 +50,53 @@ final class SessionLoop implements WatchListener.Registration {
         return ttl;
     }
 
-    /** Starts the loop, with {@code first} as its first session if there is one. */
-    void start(String role, Store store, Duration ttl, @Nullable Session first, Task task) {
-        hasSession = first != null;
-        fork(
-                role,
-                () -> {
-                    Session given = first;
-                    while (given != null || !(stop.hasFired() || store.isClosed())) {
-                        try (Session session = given != null ? given : Session.open(store, ttl)) {
-                            hasSession = true;
-                            if (!stop.hasFired()) {
-                                task.run(session);
-                            }
-                        } catch (UnavailableException | SessionLostException e) {
-                            LOG.debug("the {} needs a new session", role, e);
-                        } catch (RuntimeException | InterruptedException e) {
-                            LOG.warn("the {} failed, and starts again", role, e);
-                        }
-                        given = null;
-                        hasSession = false;
-                        stop.awaitUninterruptibly(PAUSE_NANOS);
-                    }
-                },
-                finished);
+    /**
+     * Starts the loop, with {@code first} as its first session if there is one.
+     *
+     * @param task returns its first step; the last one follows the end of the session or the {@link #stopSignal}
+     */
+    void start(@Nullable Session first, Function<Session, Step> task) {
+        session = first;
+        runAfter(Signal.fired(), task);
     }
 
-    /** Starts a thread that may call {@link #close}, and fires {@code done} when it ends. */
-    Thread fork(String role, Runnable body, Signal done) {
-        Thread thread = Threads.create(role, () -> {
+    private void runAfter(Signal start, Function<Session, Step> task) {
+        Step open = new Step(start, () -> {
+            Session current = session;
+            if (current == null && !isOver()) {
+                current = Session.open(store, ttl);
+                session = current;
+            }
+            return current == null || stop.hasFired() ? null : task.apply(current);
+        });
+        open.run(this::fork, error -> {
+            Optional.ofNullable(session).ifPresent(Session::close);
+            session = null;
+            if (error instanceof UnavailableException || error instanceof SessionLostException) {
+                LOG.debug("the {} needs a new session", role, error);
+            } else if (error != null) {
+                LOG.warn("the {} failed, and starts again", role, error);
+            }
+            if (isOver()) {
+                finished.fire();
+            } else {
+                runAfter(stop.orAfter(PAUSE_NANOS), task);
+            }
+        });
+    }
+
+    private boolean isOver() {
+        return stop.hasFired() || store.isClosed();
+    }
+
+    /** Starts a thread that may call {@link #close}. */
+    Thread fork(Runnable body) {
+        Thread thread = factory.newThread(() -> {
             threads.add(Thread.currentThread());
             try {
                 body.run();
             } finally {
                 threads.remove(Thread.currentThread());
-                done.fire();
             }
         });
         thread.start();
@@ -89,7 +110,7 @@ final class SessionLoop implements WatchListener.Registration {
     @Override
     public void close() {
         stop.fire();
-        if (hasSession && !threads.contains(Thread.currentThread())) {
+        if (session != null && !threads.contains(Thread.currentThread())) {
             finished.awaitUninterruptibly(CLOSE_TIMEOUT_NANOS);
         }
     }

@@ -5,8 +5,6 @@
 package dev.nightjar.recipes;
 
 import dev.nightjar.WatchListener;
-import java.util.ArrayList;
-import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
@@ -64,14 +62,25 @@ final class Signal {
         }
     }
 
-    /** Waits, uninterruptibly, for the first of several signals. */
-    static void awaitAny(Signal... signals) {
+    /** Returns a signal that fires with the first of several. */
+    static Signal any(Signal... signals) {
         Signal any = new Signal();
-        List<WatchListener.Registration> registrations = new ArrayList<>();
         for (Signal signal : signals) {
-            registrations.add(signal.onFire(any::fire));
+            any.onFire(signal.onFire(any::fire)::close);
         }
-        any.awaitUninterruptibly(Long.MAX_VALUE);
-        registrations.forEach(WatchListener.Registration::close);
+        return any;
+    }
+
+    /** Returns a signal that fires after a delay, or earlier with this one. */
+    Signal orAfter(long delayNanos) {
+        Signal any = any(this);
+        Threads.schedule(any::fire, delayNanos);
+        return any;
+    }
+
+    static Signal fired() {
+        Signal signal = new Signal();
+        signal.fire();
+        return signal;
     }
 }

@@ -5,12 +5,27 @@
 package dev.nightjar.recipes;
 
 import java.util.Objects;
+import java.util.concurrent.Executor;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
+import java.util.concurrent.ThreadFactory;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Starts the recipes' threads. There is no pool, so nothing outlives the recipes and no task waits for another. */
+/** Starts the recipes' threads. Each ends when it is idle, so nothing outlives the recipes. */
 final class Threads {
     private static final Logger LOG = LoggerFactory.getLogger(Threads.class);
+    private static final int MAX_POOL_THREADS = 64;
+    private static final long KEEP_ALIVE_MILLIS = 1;
+    private static final ScheduledThreadPoolExecutor TIMER =
+            new ScheduledThreadPoolExecutor(1, task -> create("timer", task));
+
+    static {
+        TIMER.setKeepAliveTime(200, TimeUnit.MILLISECONDS);
+        TIMER.allowCoreThreadTimeOut(true);
+    }
 
     private Threads() {}
 
@@ -21,9 +36,38 @@ final class Threads {
         return thread;
     }
 
+    /** Returns a factory for threads that run the application's code, with the class loader of the calling thread. */
+    static ThreadFactory forApplication(String role) {
+        ClassLoader loader = Thread.currentThread().getContextClassLoader();
+        return task -> {
+            Thread thread = create(role, task);
+            thread.setContextClassLoader(loader);
+            return thread;
+        };
+    }
+
     /** Wraps an application's listener, so that it may block or throw. */
     static Runnable detached(Runnable listener) {
         Objects.requireNonNull(listener, "listener");
-        return () -> create("listener", listener).start();
+        ThreadFactory threads = forApplication("listener");
+        return () -> threads.newThread(listener).start();
+    }
+
+    /** Returns a pool for blocking requests, which needs no shutdown. */
+    static Executor newPool(String role) {
+        var pool = new ThreadPoolExecutor(
+                MAX_POOL_THREADS,
+                MAX_POOL_THREADS,
+                KEEP_ALIVE_MILLIS,
+                TimeUnit.MILLISECONDS,
+                new LinkedBlockingQueue<>(),
+                task -> create(role, task));
+        pool.allowCoreThreadTimeOut(true);
+        return pool;
+    }
+
+    /** Runs a task that does not block, on the timer that all recipes share. */
+    static void schedule(Runnable task, long delayNanos) {
+        var unused = TIMER.schedule(task, delayNanos, TimeUnit.NANOSECONDS);
     }
 }

@@ -11,6 +11,7 @@ import dev.nightjar.SubscriptionMessage;
 import dev.nightjar.UnavailableException;
 import dev.nightjar.rpc.CallbackThreads;
 import dev.nightjar.rpc.Errors;
+import dev.nightjar.rpc.Rpc;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
@@ -32,7 +33,7 @@ final class FaultyLink implements AutoCloseable {
     /** The target of new streams. */
     volatile Store store;
 
-    private final CallbackThreads callbacks = new CallbackThreads(Errors.SERVER_STOPPED);
+    final CallbackThreads callbacks = new CallbackThreads(Errors.SERVER_STOPPED);
 
     FaultyLink(Store store) {
         this.store = store;
@@ -43,7 +44,16 @@ final class FaultyLink implements AutoCloseable {
     }
 
     LocalCache cache(Subscription subscription, Duration requestTimeout) {
-        return SubscribedCache.load(this::publisher, subscription, callbacks, requestTimeout, () -> true);
+        return SubscribedCache.load(
+                this::publisher,
+                subscription,
+                new Rpc(
+                        () -> {
+                            throw new AssertionError("the cache has sent a request");
+                        },
+                        callbacks,
+                        requestTimeout),
+                store);
     }
 
     private Flow.Publisher<SubscriptionMessage> publisher(Subscription subscription) {

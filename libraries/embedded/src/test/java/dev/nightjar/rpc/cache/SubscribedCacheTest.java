@@ -112,7 +112,7 @@ class SubscribedCacheTest {
 
     @Test
     void load_may_outlast_the_timeout_while_it_makes_progress() {
-        CacheContents contents = new CacheContents(Runnable::run);
+        CacheContents contents = new CacheContents(link.callbacks);
         AtomicInteger timeouts = new AtomicInteger();
         IntSupplier progress = () -> {
             if (timeouts.incrementAndGet() == 3) {
@@ -120,7 +120,7 @@ class SubscribedCacheTest {
             }
             return timeouts.get();
         };
-        assertThat(contents.awaitLoad(progress, 1)).isTrue();
+        assertThat(contents.awaitLoad(progress, () -> 0, 1)).isTrue();
     }
 
     @Test

@@ -11,14 +11,15 @@ import dev.nightjar.LocalCache.State;
 import dev.nightjar.NightjarException;
 import dev.nightjar.UnavailableException;
 import dev.nightjar.WatchListener;
+import dev.nightjar.rpc.CallbackThreads;
 import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.IntSupplier;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -26,7 +27,7 @@ import org.jspecify.annotations.Nullable;
  * Thread-safe: all writes hold the monitor, under which no user code runs.
  */
 final class CacheContents {
-    private final Executor callbacks;
+    private final CallbackThreads callbacks;
     private final Set<ListenerQueue> listeners = ConcurrentHashMap.newKeySet();
 
     /** Has revision 0 until the first load is complete. */
@@ -37,7 +38,7 @@ final class CacheContents {
     /** Why the cache is not connected; null while it is, and before the first attempt has failed. */
     private volatile @Nullable NightjarException error;
 
-    CacheContents(Executor callbacks) {
+    CacheContents(CallbackThreads callbacks) {
         this.callbacks = callbacks;
     }
 
@@ -66,7 +67,10 @@ final class CacheContents {
      */
     synchronized void publish(Snapshot next, @Nullable List<Event> events) {
         if (markConnected() && next.revision() > snapshot.revision()) {
-            setSnapshot(next, events);
+            // A key may have been created and deleted in revisions that a read has shown to have no effect.
+            boolean overlaps =
+                    events != null && !events.isEmpty() && events.get(0).revision() <= snapshot.revision();
+            setSnapshot(next, overlaps ? null : events);
         }
     }
 
@@ -103,6 +107,13 @@ final class CacheContents {
         if (!isTerminated() && from <= snapshot.revision() && snapshot.revision() < to) {
             snapshot = new Snapshot(to, snapshot.entries());
             notifyAll();
+        }
+    }
+
+    /** Raises the revision of a snapshot, if it is still the published one. */
+    synchronized void advanceUnlessChanged(Snapshot expected, long to) {
+        if (state == State.CONNECTED && snapshot.revision() == expected.revision()) {
+            advance(expected.revision(), to);
         }
     }
 
@@ -153,16 +164,20 @@ final class CacheContents {
      * Waits for the first snapshot, and returns false once a whole timeout has passed without progress.
      *
      * @param progress a count that starts at 0 and grows while the load advances
+     * @param arrivingBytes how much has arrived of a message that is not complete
      * @throws NightjarException as {@link #await} does
      */
-    boolean awaitLoad(IntSupplier progress, long timeoutNanos) {
+    boolean awaitLoad(IntSupplier progress, LongSupplier arrivingBytes, long timeoutNanos) {
         int before = 0;
+        long bytesBefore = 0;
         while (!await(1, timeoutNanos)) {
             int after = progress.getAsInt();
-            if (after == before) {
+            long bytesAfter = arrivingBytes.getAsLong();
+            if (after == before && bytesAfter <= bytesBefore) {
                 return false;
             }
             before = after;
+            bytesBefore = bytesAfter;
         }
         return true;
     }

@@ -106,7 +106,7 @@ final class CacheUpdater {
 
     private void retry(NightjarException cause) {
         if (contents.state() == LocalCache.State.CONNECTED && !Errors.isStopped(cause)) {
-            LOG.warn("the cache of \"{}\" is reconnecting: {}", firstKey(), cause.getMessage());
+            LOG.warn("the cache of {} is reconnecting: {}", describe(), cause.getMessage());
         }
         contents.disconnect(cause);
         long delayMillis = backoffMillis;
@@ -118,7 +118,7 @@ final class CacheUpdater {
         boolean thrownToCreator = committedRevision == 0;
         try {
             if (!thrownToCreator && !contents.isTerminated() && !Errors.isStopped(cause)) {
-                LOG.warn("the cache of \"{}\" has failed at revision {}", firstKey(), committedRevision, cause);
+                LOG.warn("the cache of {} has failed at revision {}", describe(), committedRevision, cause);
             }
         } finally {
             contents.fail(cause);
@@ -126,8 +126,9 @@ final class CacheUpdater {
         }
     }
 
-    private Bytes firstKey() {
-        return subscription.ranges().get(0).key();
+    private String describe() {
+        String key = subscription.ranges().get(0).key().toString();
+        return key.equals("\0") ? "all keys" : '"' + key.replaceAll("\\p{Cntrl}", "?") + '"';
     }
 
     /** The subscriber of one attempt. What it has staged is discarded with it. */

@@ -10,8 +10,8 @@ import dev.nightjar.KeyValue;
 import dev.nightjar.LocalCache;
 import dev.nightjar.LocalCache.Snapshot;
 import dev.nightjar.NightjarException;
-import dev.nightjar.common.ElasticExecutor;
 import dev.nightjar.common.Heap;
+import dev.nightjar.rpc.CallbackThreads;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -21,7 +21,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Queue;
-import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -44,8 +43,7 @@ final class ListenerQueue {
     private record Update(Snapshot snapshot, @Nullable List<Event> events, long bytes) {}
 
     private final LocalCache.Listener listener;
-    private final Executor callbacks;
-    private final Runnable drain = ElasticExecutor.preallocate(this::drain);
+    private final Runnable drain;
     private final Consumer<Throwable> onListenerFailure = this::onListenerFailure;
 
     // Guarded by this.
@@ -58,9 +56,12 @@ final class ListenerQueue {
     /** The snapshot that the listener has, or null before its first call. Accessed only by the drain. */
     private @Nullable Snapshot delivered;
 
-    ListenerQueue(LocalCache.Listener listener, Executor callbacks) {
+    ListenerQueue(LocalCache.Listener listener, CallbackThreads callbacks) {
         this.listener = listener;
-        this.callbacks = callbacks;
+        drain = callbacks.forListener(() -> {
+            drain();
+            return true;
+        });
     }
 
     /** Queues the events that lead from the previous snapshot to this one. */
@@ -113,7 +114,7 @@ final class ListenerQueue {
     private void scheduleDrain() {
         if (!draining) {
             draining = true;
-            callbacks.execute(drain);
+            drain.run();
         }
     }
 

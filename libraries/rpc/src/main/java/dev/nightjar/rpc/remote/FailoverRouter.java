@@ -6,13 +6,17 @@ package dev.nightjar.rpc.remote;
 
 import com.google.common.base.Throwables;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import com.google.protobuf.ByteString;
 import dev.nightjar.api.etcdserverpb.ClusterGrpc;
+import dev.nightjar.api.etcdserverpb.KVGrpc;
 import dev.nightjar.api.etcdserverpb.MemberListRequest;
 import dev.nightjar.api.etcdserverpb.MemberListResponse;
+import dev.nightjar.api.etcdserverpb.RangeRequest;
+import dev.nightjar.api.etcdserverpb.RangeResponse;
 import dev.nightjar.common.Heap;
 import dev.nightjar.rpc.Backoff;
+import dev.nightjar.rpc.Call;
 import dev.nightjar.rpc.CallbackThreads;
-import dev.nightjar.rpc.Credentials;
 import dev.nightjar.rpc.Errors;
 import dev.nightjar.rpc.Request;
 import dev.nightjar.rpc.Router;
@@ -23,13 +27,13 @@ import io.grpc.Status;
 import io.netty.channel.EventLoopGroup;
 import io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.netty.channel.nio.NioIoHandler;
+import io.netty.channel.socket.nio.NioSocketChannel;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
-import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -45,7 +49,9 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -73,9 +79,20 @@ public final class FailoverRouter implements Router, AutoCloseable {
     private static final Status LEFT =
             Status.UNAVAILABLE.withDescription("the member was unavailable, and the client has left it");
     private static final Status LEADER_CHANGED = Status.UNAVAILABLE.withDescription("etcdserver: leader changed");
+    private static final Status CHANGED_BEHIND_PROXY =
+            Status.UNAVAILABLE.withDescription("the server behind the proxy has failed or changed");
     private static final Request HEALTH_CHECK = Request.of(
             ClusterGrpc.getMemberListMethod(),
             MemberListRequest.newBuilder().setLinearizable(true).build(),
+            Request.Kind.IDEMPOTENT,
+            true);
+
+    private static final Request HEALTH_READ = Request.of(
+            KVGrpc.getRangeMethod(),
+            RangeRequest.newBuilder()
+                    .setKey(ByteString.copyFromUtf8("health"))
+                    .setCountOnly(true)
+                    .build(),
             Request.Kind.IDEMPOTENT,
             true);
 
@@ -87,7 +104,7 @@ public final class FailoverRouter implements Router, AutoCloseable {
      * @param timeout after which a health check is late; they are sent at half this interval
      */
     public record Options(
-            List<Endpoint> endpoints, TlsSource tls, Credentials credentials, boolean discovery, Duration timeout) {}
+            List<Endpoint> endpoints, MemberConnection.Settings connection, boolean discovery, Duration timeout) {}
 
     /** The result of a health check. A member that refuses it, as for a wrong password, is healthy but lists no members. */
     private record Health(@Nullable Status error, MemberListResponse members) {
@@ -97,6 +114,7 @@ public final class FailoverRouter implements Router, AutoCloseable {
     }
 
     private final Options options;
+    private final MemberConnection.Settings settings;
     private final long timeoutNanos;
     private final CallbackThreads threads;
     private final Consumer<Boolean> stateListener;
@@ -110,6 +128,9 @@ public final class FailoverRouter implements Router, AutoCloseable {
     private volatile boolean connected;
     private volatile boolean closed;
     private volatile Status notConnected;
+
+    /** Whether the last health check of the current connection got an error page. A write would have an unknown outcome. */
+    private volatile boolean proxyHasNoMember;
 
     /** Released when the search ends. */
     @GuardedBy("this")
@@ -135,6 +156,13 @@ public final class FailoverRouter implements Router, AutoCloseable {
         this.options = options;
         this.threads = threads;
         this.stateListener = stateListener;
+        MemberConnection.Settings given = options.connection();
+        settings = new MemberConnection.Settings(
+                given.tls(),
+                given.serverName(),
+                given.credentials(),
+                given.channel()
+                        .andThen(builder -> builder.eventLoopGroup(eventLoop).channelFactory(NioSocketChannel::new)));
         timeoutNanos = options.timeout().toNanos();
         notConnected = Status.UNAVAILABLE.withDescription("not yet connected to " + options.endpoints());
         startSearch();
@@ -144,7 +172,7 @@ public final class FailoverRouter implements Router, AutoCloseable {
     @Override
     public MemberConnection route() {
         MemberConnection connection = current;
-        if (connection == null || !connection.isOpen()) {
+        if (connection == null || !connection.isOpen() || proxyHasNoMember) {
             throw new RpcException(notConnected, false);
         }
         return connection;
@@ -158,6 +186,23 @@ public final class FailoverRouter implements Router, AutoCloseable {
     @Override
     public boolean isConnected() {
         return connected;
+    }
+
+    @Override
+    public long arrivingBytes() {
+        MemberConnection connection = current;
+        return connection == null
+                ? 0
+                : connection.calls().stream()
+                        .mapToLong(Call::arrivingBytes)
+                        .max()
+                        .orElse(0);
+    }
+
+    @Override
+    public boolean reportsProgress() {
+        MemberConnection connection = current;
+        return connection == null || connection.server().reportsProgress();
     }
 
     /** Returns the endpoint in use, while it is healthy. */
@@ -224,21 +269,38 @@ public final class FailoverRouter implements Router, AutoCloseable {
         if (!isTimeout(health.error())) {
             onCurrentChecked(connection, health);
         }
+        if (health.error() == null) {
+            connection.calls().forEach(RemoteCall::onHealthCheckPassed);
+        }
     }
 
     private CompletableFuture<Health> check(MemberConnection connection) {
         // A wrong password is not tried again for each health check: the server would hash it every time.
         Transport member = connection.login().isRefused() ? connection.anonymous() : connection;
-        return new Rpc(() -> member, threads, options.timeout().multipliedBy(MAX_TIMEOUTS))
-                .start(HEALTH_CHECK)
-                .thenApply(response -> new Health(null, Rpc.parse(MemberListResponse.parser(), response.message())))
+        Rpc rpc = new Rpc(() -> member, threads, options.timeout().multipliedBy(MAX_TIMEOUTS));
+        return rpc.start(HEALTH_CHECK)
+                .thenApply(response -> Rpc.parse(MemberListResponse.parser(), response.message()))
+                .thenCompose(
+                        members -> members.hasHeader() && connection.server().reportsProgress()
+                                ? CompletableFuture.completedFuture(members)
+                                : checkByReading(rpc, members))
+                .thenApply(members -> new Health(null, members))
                 .exceptionally(failure -> {
                     Status status = RpcException.of(failure).status();
                     // A proxy's HTTP status 401 or 403 says nothing about the member.
-                    boolean responsive =
-                            Errors.isAuthError(status) && !Errors.text(status).startsWith("HTTP");
+                    boolean responsive = Errors.isAuthError(status) && !Errors.isFromProxy(status);
                     return Health.of(responsive ? null : status);
                 });
+    }
+
+    /** grpc-proxy lists itself, without a header and without asking the cluster. etcd 3.4 lists without a quorum. */
+    private static CompletableFuture<MemberListResponse> checkByReading(Rpc rpc, MemberListResponse members) {
+        return rpc.start(HEALTH_READ)
+                .thenApply(response -> MemberListResponse.newBuilder()
+                        .addAllMembers(members.hasHeader() ? members.getMembersList() : List.of())
+                        .setHeader(Rpc.parse(RangeResponse.parser(), response.message())
+                                .getHeader())
+                        .build());
     }
 
     private static Health await(CompletableFuture<Health> check, long nanos) throws InterruptedException {
@@ -259,11 +321,15 @@ public final class FailoverRouter implements Router, AutoCloseable {
             return;
         }
         currentIsSilent = isTimeout(error);
+        proxyHasNoMember = error != null && Errors.isFromProxy(error);
         if (error == null) {
             onHealthy(connection, health.members());
         } else if (connected) {
             LOG.warn("{} is unavailable, trying all endpoints: {}", connection.endpoint(), describe(error));
             recordError(connection.endpoint(), error);
+            if (connection.server() == WatchStream.Server.PROXY) {
+                restartStreams(connection);
+            }
             startSearch();
             connected = false;
             stateListener.accept(false);
@@ -281,8 +347,13 @@ public final class FailoverRouter implements Router, AutoCloseable {
             if (cluster.hasHeader()
                     && members.getHeader().getRaftTerm() != cluster.getHeader().getRaftTerm()) {
                 // etcd lets requests that it has forwarded to the old leader wait for its own, much longer timeout.
-                List<RemoteCall> calls = connection.unaryCalls();
-                threads.schedule(() -> calls.forEach(call -> call.abort(LEADER_CHANGED)), timeoutNanos / 2);
+                abortLater(connection, Request.Kind::isUnary, LEADER_CHANGED, timeoutNanos / 2);
+            }
+            long revision = members.getHeader().getRevision();
+            if (cluster.hasHeader()
+                    && (!isSameCluster(members)
+                            || (revision > 0 && revision < cluster.getHeader().getRevision()))) {
+                restartStreams(connection);
             }
             cluster = members;
         }
@@ -298,6 +369,19 @@ public final class FailoverRouter implements Router, AutoCloseable {
         }
     }
 
+    /** grpc-proxy resumes its watchers by itself, even on a cluster that was restored. Ours check the history first. */
+    private void restartStreams(MemberConnection connection) {
+        abortLater(connection, kind -> !kind.isUnary(), CHANGED_BEHIND_PROXY, 0);
+    }
+
+    private void abortLater(
+            MemberConnection connection, Predicate<Request.Kind> kinds, Status reason, long delayNanos) {
+        List<RemoteCall> calls = connection.calls().stream()
+                .filter(call -> kinds.test(call.kind()))
+                .toList();
+        threads.schedule(() -> calls.forEach(call -> call.abort(reason)), delayNanos);
+    }
+
     @GuardedBy("this")
     private boolean isSameCluster(MemberListResponse members) {
         return members.getHeader().getClusterId() == cluster.getHeader().getClusterId();
@@ -308,6 +392,7 @@ public final class FailoverRouter implements Router, AutoCloseable {
     private void use(MemberConnection connection) {
         MemberConnection previous = current;
         current = connection;
+        proxyHasNoMember = false;
         if (previous != null && !previous.equals(connection)) {
             threads.schedule(() -> drain(previous), timeoutNanos / 4);
         }
@@ -364,29 +449,29 @@ public final class FailoverRouter implements Router, AutoCloseable {
         return endpoints;
     }
 
+    /** Tries each address of an endpoint again and again. One that is slow to fail does not hold up the next. */
     private void connectUntil(CountDownLatch ended, Endpoint endpoint, long firstDelayMillis) {
         Backoff backoff = new Backoff(50, 1000);
-        Set<InetAddress> tried = new HashSet<>();
-        Optional.ofNullable(current)
-                .filter(failed -> failed.endpoint().equals(endpoint))
-                .ifPresent(failed -> tried.add(failed.address()));
-        int timeouts = 1;
+        Set<InetAddress> trying = ConcurrentHashMap.newKeySet();
+        AtomicInteger timeouts = new AtomicInteger(1);
         try {
             for (long delay = firstDelayMillis;
                     !ended.await(delay, TimeUnit.MILLISECONDS);
                     delay = backoff.nextMillis()) {
                 try {
-                    if (isTimeout(connect(ended, endpoint, nextAddress(endpoint, tried), timeouts * timeoutNanos))) {
-                        timeouts = Math.min(timeouts + 1, MAX_TIMEOUTS);
+                    for (InetAddress address : resolve(endpoint)) {
+                        if (ended.getCount() > 0 && trying.add(address)) {
+                            CountDownLatch done = new CountDownLatch(1);
+                            threads.execute(() -> {
+                                tryAddress(ended, endpoint, address, timeouts);
+                                trying.remove(address);
+                                done.countDown();
+                            });
+                            var unused = done.await(STAGGER_MILLIS, TimeUnit.MILLISECONDS);
+                        }
                     }
                 } catch (UnknownHostException | RuntimeException | OutOfMemoryError e) {
-                    if (!Heap.awaitSpaceAfter(e)) {
-                        recordError(
-                                endpoint,
-                                Status.UNAVAILABLE
-                                        .withDescription("cannot connect")
-                                        .withCause(e));
-                    }
+                    recordFailure(endpoint, e);
                 }
             }
         } catch (InterruptedException e) {
@@ -394,13 +479,35 @@ public final class FailoverRouter implements Router, AutoCloseable {
         }
     }
 
-    /** Resolves a name again, and returns its addresses in turn. */
-    private static InetAddress nextAddress(Endpoint endpoint, Set<InetAddress> tried) throws UnknownHostException {
-        List<InetAddress> addresses = List.of(InetAddress.getAllByName(endpoint.host()));
-        if (tried.containsAll(addresses)) {
-            tried.clear();
+    /** Returns the addresses of a name in random order, except that the one that has just failed is last. */
+    private List<InetAddress> resolve(Endpoint endpoint) throws UnknownHostException {
+        List<InetAddress> addresses = new ArrayList<>(List.of(InetAddress.getAllByName(endpoint.host())));
+        Collections.shuffle(addresses);
+        MemberConnection failed = current;
+        if (failed != null && addresses.remove(failed.address())) {
+            addresses.add(failed.address());
         }
-        return addresses.stream().filter(tried::add).findFirst().orElseThrow();
+        return addresses;
+    }
+
+    private void tryAddress(CountDownLatch ended, Endpoint endpoint, InetAddress address, AtomicInteger timeouts) {
+        try {
+            if (isTimeout(connect(ended, endpoint, address, timeouts.get() * timeoutNanos))) {
+                timeouts.updateAndGet(count -> Math.min(count + 1, MAX_TIMEOUTS));
+            }
+        } catch (RuntimeException | OutOfMemoryError e) {
+            recordFailure(endpoint, e);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt(); // the client is closing
+        }
+    }
+
+    private void recordFailure(Endpoint endpoint, Throwable cause) {
+        if (!Heap.awaitSpaceAfter(cause)) {
+            recordError(
+                    endpoint,
+                    Status.UNAVAILABLE.withDescription("cannot connect").withCause(cause));
+        }
     }
 
     /** Opens a connection and checks it. Returns the error, if any. */
@@ -411,8 +518,7 @@ public final class FailoverRouter implements Router, AutoCloseable {
                 && !isLocal(Objects.requireNonNull(current).address())) {
             throw new IllegalArgumentException("a member on another machine advertises a local address");
         }
-        var connection =
-                new MemberConnection(endpoint, address, options, eventLoop, threads, () -> trouble.offer(true));
+        var connection = new MemberConnection(endpoint, address, settings, threads, () -> trouble.offer(true));
         connections.add(connection);
         boolean used = false;
         try {
@@ -446,8 +552,9 @@ public final class FailoverRouter implements Router, AutoCloseable {
                 connection.endpoint(),
                 error == null ? Status.UNAVAILABLE.withDescription("not a member of this cluster") : error);
         MemberConnection previous = current;
-        boolean better = previous == null || !previous.isOpen() || (!isTimeout(error) && currentIsSilent);
-        if (trusted && better && connection.isOpen()) {
+        boolean better =
+                previous == null || !previous.isOpen() || proxyHasNoMember || (!isTimeout(error) && currentIsSilent);
+        if (trusted && better && connection.isOpen() && (error == null || !Errors.isFromProxy(error))) {
             use(connection);
             currentIsSilent = isTimeout(error);
             return true;
@@ -471,7 +578,7 @@ public final class FailoverRouter implements Router, AutoCloseable {
     }
 
     private static String describe(Status error) {
-        String text = Errors.text(error).lines().findFirst().orElse("");
+        String text = Errors.text(error);
         return error.getCause() == null ? text : text + ": " + Throwables.getRootCause(error.getCause());
     }
 

@@ -5,6 +5,7 @@
 package dev.nightjar.rpc.remote;
 
 import dev.nightjar.rpc.Call;
+import dev.nightjar.rpc.CallbackThreads;
 import dev.nightjar.rpc.Credentials;
 import dev.nightjar.rpc.Login;
 import dev.nightjar.rpc.Request;
@@ -14,8 +15,6 @@ import io.grpc.ManagedChannel;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import io.grpc.netty.NettyChannelBuilder;
-import io.netty.channel.EventLoopGroup;
-import io.netty.channel.socket.nio.NioSocketChannel;
 import io.netty.handler.ssl.ApplicationProtocolConfig;
 import io.netty.handler.ssl.ApplicationProtocolConfig.Protocol;
 import io.netty.handler.ssl.ApplicationProtocolConfig.SelectedListenerFailureBehavior;
@@ -25,81 +24,85 @@ import io.netty.handler.ssl.IdentityCipherSuiteFilter;
 import io.netty.handler.ssl.JdkSslContext;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 
 /**
- * One connection to one address of a member. Once it is lost it is replaced, not used again. It has its own token,
- * because the next connection may reach a member that has restarted or was restored. Thread-safe.
+ * The connection to one address of a member. It is opened again after a GOAWAY, which proxies send routinely. If that
+ * fails, it is lost, and is replaced rather than used again. It has its own token, because its successor may reach a member
+ * that has restarted or was restored. Thread-safe.
  */
 public final class MemberConnection implements Transport {
     /** Fixed, because gRPC's automatic tuning would let each stalled watch buffer 8 MiB. */
     private static final int STREAM_WINDOW_BYTES = 1 << 20;
 
+    /** Further streams get further channels. Proxies allow 100 to 128, and requests need some of those. */
+    private static final int MAX_STREAMS_PER_CHANNEL = 64;
+
     private static final ApplicationProtocolConfig ALPN = new ApplicationProtocolConfig(
             Protocol.ALPN, SelectorFailureBehavior.NO_ADVERTISE, SelectedListenerFailureBehavior.ACCEPT, "h2");
 
+    /**
+     * How to connect to any member.
+     *
+     * @param serverName the name that certificates must have; empty for the host of each endpoint
+     * @param channel changes the settings of each channel
+     */
+    public record Settings(
+            TlsSource tls, String serverName, Credentials credentials, Consumer<NettyChannelBuilder> channel) {}
+
     private final Endpoint endpoint;
     private final InetAddress address;
+    private final NettyChannelBuilder builder;
     private final ManagedChannel channel;
+    private final CallbackThreads threads;
     private final Login login;
     private final Runnable onTrouble;
     private final Set<RemoteCall> calls = ConcurrentHashMap.newKeySet();
     private final AtomicLong healthChecks = new AtomicLong();
     private volatile long progressAtNanos;
+    private volatile boolean opened;
     private volatile boolean lost;
+
+    /** Each channel, with the number of its streams. Guarded by itself. */
+    private final Map<ManagedChannel, Integer> channels = new LinkedHashMap<>();
+
+    /** Guarded by itself. */
+    private final List<WatchStream> sharedWatchStreams = new ArrayList<>();
+
+    private volatile WatchStream.Server server = WatchStream.Server.UNKNOWN;
 
     /**
      * Prepares a connection, which the first call opens.
      *
-     * @param onTrouble runs when the connection is lost or a call finds the member unavailable; must not block
+     * @param onTrouble runs when the connection ends or a call finds the member unavailable; must not block
      */
-    MemberConnection(
-            Endpoint endpoint,
-            InetAddress address,
-            FailoverRouter.Options options,
-            EventLoopGroup eventLoop,
-            Executor executor,
-            Runnable onTrouble) {
-        this(
-                endpoint,
-                address,
-                options.tls(),
-                options.credentials(),
-                builder -> builder.eventLoopGroup(eventLoop)
-                        .channelFactory(NioSocketChannel::new)
-                        .offloadExecutor(executor),
-                onTrouble);
-    }
-
-    /** Prepares a connection with the caller's own channel settings. */
     public MemberConnection(
-            Endpoint endpoint,
-            InetAddress address,
-            TlsSource tls,
-            Credentials credentials,
-            Consumer<NettyChannelBuilder> settings,
-            Runnable onTrouble) {
+            Endpoint endpoint, InetAddress address, Settings settings, CallbackThreads threads, Runnable onTrouble) {
+        this.threads = threads;
         this.endpoint = endpoint;
         this.address = address;
         this.onTrouble = onTrouble;
-        login = new Login(credentials);
+        login = new Login(settings.credentials());
+        String name = settings.serverName().isEmpty() ? endpoint.host() : settings.serverName();
         // Without the host name, which gRPC rejects here if it has an underscore.
         var socketAddress = new InetSocketAddress(address.getHostAddress(), endpoint.port());
-        NettyChannelBuilder builder = NettyChannelBuilder.forAddress(socketAddress)
-                .overrideAuthority(endpoint.authority())
+        builder = NettyChannelBuilder.forAddress(socketAddress)
+                .overrideAuthority(new Endpoint(endpoint.tls(), name, endpoint.port()).authority())
+                .offloadExecutor(threads)
                 .directExecutor()
                 .flowControlWindow(STREAM_WINDOW_BYTES)
                 .maxInboundMessageSize(Integer.MAX_VALUE)
                 .userAgent("nightjar-client");
         if (endpoint.tls()) {
             builder.sslContext(new JdkSslContext(
-                    tls.create(endpoint.host()),
+                    settings.tls().create(name),
                     true,
                     null,
                     IdentityCipherSuiteFilter.INSTANCE,
@@ -110,18 +113,23 @@ public final class MemberConnection implements Transport {
         } else {
             builder.usePlaintext();
         }
-        settings.accept(builder);
+        settings.channel().accept(builder);
         channel = builder.build();
+        channels.put(channel, 0);
         observe(ConnectivityState.IDLE);
     }
 
     private void observe(ConnectivityState state) {
         channel.notifyWhenStateChanged(state, () -> {
-            if (state == ConnectivityState.READY) {
+            ConnectivityState next = channel.getState(false);
+            opened |= state == ConnectivityState.READY || next == ConnectivityState.READY;
+            if (opened && (next == ConnectivityState.TRANSIENT_FAILURE || next == ConnectivityState.SHUTDOWN)) {
                 lost = true;
-                onTrouble.run();
             } else {
-                observe(channel.getState(false));
+                observe(next);
+            }
+            if (lost || state == ConnectivityState.READY) {
+                onTrouble.run();
             }
         });
     }
@@ -156,7 +164,10 @@ public final class MemberConnection implements Transport {
 
     /** Returns whether the server has completed the HTTP/2 handshake, and the connection has not been lost since. */
     public boolean isOpen() {
-        return !lost && channel.getState(false) == ConnectivityState.READY;
+        ConnectivityState state = channel.getState(false);
+        return !lost
+                && (state == ConnectivityState.READY
+                        || (opened && (state == ConnectivityState.IDLE || state == ConnectivityState.CONNECTING)));
     }
 
     /** Returns whether the connection was open and no longer is. */
@@ -171,13 +182,71 @@ public final class MemberConnection implements Transport {
 
     @Override
     public Call start(Request request, Map<String, String> headers) {
+        return request.kind().isWatch() ? startWatcher(request, headers) : startCall(request, headers);
+    }
+
+    private Call startWatcher(Request request, Map<String, String> headers) {
+        synchronized (sharedWatchStreams) {
+            sharedWatchStreams.removeIf(WatchStream::isClosed);
+            if (request.kind() == Request.Kind.SHARED_WATCH) {
+                for (WatchStream stream : sharedWatchStreams) {
+                    Call watcher = stream.tryAdd(request, headers);
+                    if (watcher != null) {
+                        return watcher;
+                    }
+                }
+            }
+            var stream = new WatchStream(
+                    request, headers, threads, first -> startCall(first, headers), known -> server = known);
+            if (request.kind() == Request.Kind.SHARED_WATCH) {
+                sharedWatchStreams.add(stream);
+            }
+            return stream.start(request);
+        }
+    }
+
+    private RemoteCall startCall(Request request, Map<String, String> headers) {
         Metadata metadata = new Metadata();
         headers.forEach((name, value) -> metadata.put(Metadata.Key.of(name, Metadata.ASCII_STRING_MARSHALLER), value));
         long checksBefore = healthChecks.get();
-        RemoteCall call = new RemoteCall(channel, request, () -> onData(checksBefore), this::onEnd);
+        ManagedChannel target = request.kind().isUnary() ? channel : addStream();
+        RemoteCall call = new RemoteCall(target, request, () -> onData(checksBefore), (ended, status) -> {
+            if (!request.kind().isUnary()) {
+                synchronized (channels) {
+                    channels.merge(target, -1, Integer::sum);
+                }
+            }
+            if (status.equals(RemoteCall.SILENT) && !target.equals(channel)) {
+                target.enterIdle(); // no health check covers its connection, so the next stream gets a new one
+            }
+            onEnd(ended, status);
+        });
         calls.add(call);
         call.start(request.message(), metadata);
         return call;
+    }
+
+    private ManagedChannel addStream() {
+        synchronized (channels) {
+            ManagedChannel target = channels.entrySet().stream()
+                    .filter(entry -> entry.getValue() < MAX_STREAMS_PER_CHANNEL || channel.isShutdown())
+                    .map(Map.Entry::getKey)
+                    .findFirst()
+                    .orElseGet(builder::build);
+            channels.merge(target, 1, Integer::sum);
+            return target;
+        }
+    }
+
+    private List<ManagedChannel> channels() {
+        synchronized (channels) {
+            return List.copyOf(channels.keySet());
+        }
+    }
+
+    /** Returns what the last watcher has found at the other end. */
+    WatchStream.Server server() {
+        return server;
     }
 
     /** Call before each health check. */
@@ -208,19 +277,20 @@ public final class MemberConnection implements Transport {
         return !calls.isEmpty();
     }
 
-    List<RemoteCall> unaryCalls() {
-        return calls.stream().filter(call -> call.kind().isUnary()).toList();
+    List<RemoteCall> calls() {
+        return List.copyOf(calls);
     }
 
     /** Rejects new calls, and closes the socket when the others have ended. */
     public void shutdown() {
-        channel.shutdown();
+        channel.shutdown(); // first, so that no further one is added
+        channels().forEach(ManagedChannel::shutdown);
     }
 
     /** Ends all calls and closes the socket. Idempotent. */
     public void close(Status reason) {
-        channel.shutdown();
+        shutdown();
         calls.forEach(call -> call.abort(reason));
-        channel.shutdownNow();
+        channels().forEach(ManagedChannel::shutdownNow);
     }
 }

@@ -26,6 +26,7 @@ import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.util.ArrayDeque;
 import java.util.Queue;
+import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
@@ -38,6 +39,12 @@ final class RemoteCall implements Call {
 
     /** More than a progress response or a bookmark, which a hung member still sends. */
     private static final int MIN_DATA_BYTES = 512;
+
+    /** A stream is dead if it is overdue by this much, while this many health checks have overtaken its response. */
+    private static final long MAX_OVERDUE_NANOS = TimeUnit.SECONDS.toNanos(5);
+
+    private static final int MAX_SILENT_CHECKS = 3;
+    static final Status SILENT = Status.UNAVAILABLE.withDescription("the stream has stopped responding");
 
     private static final MethodDescriptor.Marshaller<byte[]> BYTES = new MethodDescriptor.Marshaller<>() {
         @Override
@@ -62,6 +69,7 @@ final class RemoteCall implements Call {
 
     private final Request.Kind kind;
     private final boolean upload;
+    private final long maxSilenceNanos;
     private final BiConsumer<RemoteCall, Status> onEnd;
 
     /** Also the lock for its own methods, of which only {@code request} is thread-safe. */
@@ -70,6 +78,12 @@ final class RemoteCall implements Call {
     private volatile Runnable listener = () -> {};
     private volatile boolean sent;
     private volatile boolean responded;
+    private volatile long arrivingBytes;
+    private volatile boolean receivedSinceCheck;
+
+    // Confined to the thread of the health checks.
+    private long silentSinceNanos = System.nanoTime();
+    private int silentChecks;
 
     /** Set until the reader has caught up. gRPC reports bytes when they are parsed, maybe long after their arrival. */
     private volatile boolean backlogged;
@@ -91,14 +105,15 @@ final class RemoteCall implements Call {
     RemoteCall(Channel channel, Request request, Runnable onData, BiConsumer<RemoteCall, Status> onEnd) {
         this.kind = request.kind();
         this.onEnd = onEnd;
+        maxSilenceNanos = request.maxSilenceNanos();
         upload = kind == Request.Kind.WRITE && request.message().length >= MIN_UPLOAD_BYTES;
         var method = MethodDescriptor.newBuilder(BYTES, BYTES)
                 .setFullMethodName(request.method())
                 .setType(
                         switch (kind) {
-                            case IDEMPOTENT, WRITE -> MethodType.UNARY;
+                            case IDEMPOTENT, PAGE, WRITE -> MethodType.UNARY;
                             case STREAM -> MethodType.SERVER_STREAMING;
-                            case BIDI_STREAM, WATCH -> MethodType.BIDI_STREAMING;
+                            case KEEP_ALIVE, BIDI_STREAM, WATCH, SHARED_WATCH -> MethodType.BIDI_STREAMING;
                         });
         call = channel.newCall(
                 method.build(),
@@ -123,7 +138,7 @@ final class RemoteCall implements Call {
             call.start(new Responses(), headers);
             call.request(1);
             call.sendMessage(request);
-            if (kind.isUnary() || kind == Request.Kind.STREAM) {
+            if ((kind.isUnary() && kind != Request.Kind.KEEP_ALIVE) || kind == Request.Kind.STREAM) {
                 call.halfClose();
             }
         }
@@ -166,10 +181,37 @@ final class RemoteCall implements Call {
     @Override
     public void offer(byte[] request) {
         synchronized (call) {
-            if (status() == null && (kind == Request.Kind.BIDI_STREAM || call.isReady())) {
+            if (status() == null) {
                 call.sendMessage(request);
             }
         }
+    }
+
+    boolean isWritable() {
+        synchronized (call) {
+            return call.isReady();
+        }
+    }
+
+    @Override
+    public long arrivingBytes() {
+        return arrivingBytes;
+    }
+
+    /** Ends a stream that is dead although the health check has passed: a proxy may have sent it to another member. */
+    void onHealthCheckPassed() {
+        if (receivedSinceCheck || backlogged || hasUnread()) {
+            receivedSinceCheck = false;
+            silentSinceNanos = System.nanoTime();
+            silentChecks = 0;
+        } else if (++silentChecks >= MAX_SILENT_CHECKS
+                && System.nanoTime() - silentSinceNanos - MAX_OVERDUE_NANOS > maxSilenceNanos) {
+            abort(SILENT);
+        }
+    }
+
+    private synchronized boolean hasUnread() {
+        return !messages.isEmpty();
     }
 
     @Override
@@ -204,6 +246,14 @@ final class RemoteCall implements Call {
         @Override
         public void onMessage(byte[] message) {
             boolean more;
+            arrivingBytes = 0;
+            if (kind == Request.Kind.KEEP_ALIVE && !responded) {
+                synchronized (call) {
+                    if (status() == null) {
+                        call.halfClose();
+                    }
+                }
+            }
             synchronized (RemoteCall.this) {
                 if (status != null) {
                     return;
@@ -245,7 +295,10 @@ final class RemoteCall implements Call {
                 }
 
                 @Override
+                @SuppressWarnings("NonAtomicVolatileUpdate") // only the event loop writes
                 public void inboundWireSize(long bytes) {
+                    arrivingBytes += bytes;
+                    receivedSinceCheck = true;
                     if (!backlogged && (!responded || bytes >= MIN_DATA_BYTES)) {
                         onData.run();
                     }

@@ -128,7 +128,7 @@ record Commands(Messages messages, boolean requireLeader) {
         var request = LeaseKeepAliveRequest.newBuilder().setID(id).build();
         return command(
                 LeaseGrpc.getLeaseKeepAliveMethod(),
-                Kind.IDEMPOTENT,
+                Kind.KEEP_ALIVE,
                 request,
                 LeaseKeepAliveResponse.parser(),
                 response -> withFullTtl(id, response.getTTL()));

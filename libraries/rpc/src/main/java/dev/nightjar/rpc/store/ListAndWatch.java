@@ -5,6 +5,7 @@
 package dev.nightjar.rpc.store;
 
 import com.google.common.hash.Hashing;
+import dev.nightjar.AuthException;
 import dev.nightjar.Bytes;
 import dev.nightjar.CompactedException;
 import dev.nightjar.Event;
@@ -38,9 +39,11 @@ import java.util.Deque;
 import java.util.List;
 import java.util.OptionalLong;
 import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -48,14 +51,17 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Each disjoint range has its own watcher, so that the user needs no permission for the keys between them. Events are
  * held until all watchers have reached their revision, which keeps transactions whole. A watcher that is ahead is not
- * read, and one that is behind is asked for its progress.
+ * read, and one that is behind is asked for its progress. If the server cannot report that, one watcher spans all ranges.
  */
 final class ListAndWatch implements Source<SubscriptionMessage> {
     /** Nightjar's own tokens contain no dot. */
     static final String TOKEN_PREFIX = "etcd.";
 
     /** etcd ignores a progress request while a watcher catches up, so it is repeated at this interval. */
-    private static final long MAX_TICK_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+    private static final long PROGRESS_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+
+    /** etcd 3.5.8 to 3.5.12 can ignore all further progress requests of an idle watcher. */
+    private static final long MAX_HOLD_NANOS = TimeUnit.SECONDS.toNanos(15);
 
     private static final int TOKEN_HEADER_BYTES = 4 * Long.BYTES + Integer.BYTES;
 
@@ -69,7 +75,7 @@ final class ListAndWatch implements Source<SubscriptionMessage> {
 
     private final List<Input> inputs = new CopyOnWriteArrayList<>();
     private final Queue<KeyRange> unlisted = new ArrayDeque<>();
-    private final Future<?> ticker;
+    private volatile Future<?> timer = CompletableFuture.completedFuture(null);
     private volatile Runnable listener = () -> {};
     private volatile boolean closed;
 
@@ -80,6 +86,11 @@ final class ListAndWatch implements Source<SubscriptionMessage> {
     private @Nullable Page page;
     private boolean listing;
     private long lastMessageNanos;
+    private boolean wasHolding;
+    private long heldSinceNanos;
+
+    /** Whether the last bookmark is to be followed by a more recent one. */
+    private boolean awaitingProgress;
 
     private ListAndWatch(Rpc rpc, Messages messages, Subscription subscription) {
         this.rpc = rpc;
@@ -91,10 +102,6 @@ final class ListAndWatch implements Source<SubscriptionMessage> {
         fingerprint = Hashing.sha256()
                 .hashBytes(messages.subscribe(identity).toByteArray())
                 .asLong();
-        ticker = rpc.threads()
-                .repeat(
-                        this::tick,
-                        Math.min(MAX_TICK_NANOS, subscription.bookmarkInterval().toNanos()));
     }
 
     /** Returns once the server has accepted all ranges. */
@@ -135,22 +142,39 @@ final class ListAndWatch implements Source<SubscriptionMessage> {
 
     private void watchFrom(HistoryMark start) {
         mark = start;
-        inputs.forEach(input -> input.watcher.close());
-        inputs.clear();
-        for (KeyRange range : ranges) {
-            Watch watch = Watch.of(range).withStartRevision(start.revision() + 1);
-            var watcher = new WatchSource(rpc, messages, subscription.previous() ? watch.withPrevious() : watch, false);
-            watcher.onChange(() -> listener.run());
-            inputs.add(new Input(watcher));
-        }
-        if (closed) {
-            close();
+        if (!tryWatch(ranges)) {
+            watchSpan();
         }
     }
 
-    private void tick() {
-        inputs.forEach(input -> input.progressRequested = false);
-        listener.run();
+    private void watchSpan() {
+        try {
+            boolean unused =
+                    tryWatch(List.of(new KeyRange(ranges.get(0).key(), Messages.endOf(ranges.get(ranges.size() - 1)))));
+        } catch (AuthException e) {
+            throw new AuthException(
+                    e.getMessage() + "; several ranges need permission to read the keys between them too,"
+                            + " because etcd before 3.4.31 or 3.5.13 and grpc-proxy do not report the progress of a watch");
+        }
+    }
+
+    /** Replaces the watchers. Returns false if they could not be merged. */
+    private boolean tryWatch(List<KeyRange> watched) {
+        inputs.forEach(input -> input.watcher.close());
+        inputs.clear();
+        for (KeyRange range : watched) {
+            Watch watch = Watch.of(range).withStartRevision(mark.revision() + 1);
+            var watcher = new WatchSource(rpc, messages, subscription.previous() ? watch.withPrevious() : watch, false);
+            watcher.onChange(() -> listener.run());
+            inputs.add(new Input(watcher));
+            if (closed) {
+                close();
+            }
+            if (watched.size() > 1 && !watcher.reportsProgress()) {
+                return false;
+            }
+        }
+        return true;
     }
 
     @Override
@@ -202,7 +226,7 @@ final class ListAndWatch implements Source<SubscriptionMessage> {
     }
 
     private @Nullable SubscriptionMessage merge() {
-        inputs.forEach(Input::fill);
+        inputs.forEach(input -> input.fill(this::isSubscribed));
         long revision = inputs.stream()
                 .mapToLong(input -> input.watcher.revision())
                 .min()
@@ -217,6 +241,7 @@ final class ListAndWatch implements Source<SubscriptionMessage> {
         boolean advanced = revision > mark.revision();
         mark = mark.advance(revision, events);
         if (!events.isEmpty()) {
+            wasHolding = false;
             if (subscription.keysOnly()) {
                 events.replaceAll(event -> new Event(
                         event.type(),
@@ -226,12 +251,36 @@ final class ListAndWatch implements Source<SubscriptionMessage> {
             return new Changes(events, OptionalLong.of(revision), token());
         }
         boolean holding = inputs.stream().anyMatch(input -> !input.events.isEmpty());
-        boolean due = System.nanoTime() - lastMessageNanos
-                >= subscription.bookmarkInterval().toNanos();
+        if (!holding || advanced || !wasHolding) {
+            heldSinceNanos = System.nanoTime();
+        } else if (System.nanoTime() - heldSinceNanos > MAX_HOLD_NANOS) {
+            watchSpan();
+            listener.run();
+        }
+        wasHolding = holding;
+        long remainingNanos = subscription.bookmarkInterval().toNanos() - (System.nanoTime() - lastMessageNanos);
+        boolean due = remainingNanos <= 0;
         if (holding || due) {
             inputs.forEach(Input::requestProgress);
         }
-        return due || (advanced && !holding) ? new Bookmark(revision, token()) : null;
+        if (due || (awaitingProgress && advanced && !holding)) {
+            awaitingProgress = due;
+            return new Bookmark(revision, token());
+        }
+        timer.cancel(false);
+        timer = rpc.threads()
+                .schedule(
+                        () -> listener.run(),
+                        holding ? Math.min(remainingNanos, PROGRESS_INTERVAL_NANOS) : remainingNanos);
+        if (closed) {
+            timer.cancel(false);
+        }
+        return null;
+    }
+
+    private boolean isSubscribed(Event event) {
+        return ranges.stream()
+                .anyMatch(range -> range.key().compareTo(event.key()) <= 0 && Messages.endsAfter(range, event.key()));
     }
 
     private static KeyValue withoutValue(KeyValue entry) {
@@ -276,25 +325,18 @@ final class ListAndWatch implements Source<SubscriptionMessage> {
         Deque<KeyRange> result = new ArrayDeque<>();
         for (KeyRange range :
                 ranges.stream().sorted(Comparator.comparing(KeyRange::key)).toList()) {
-            if (range.key().isEmpty() || !endsAfter(range, range.key())) {
+            if (range.key().isEmpty() || !Messages.endsAfter(range, range.key())) {
                 throw new InvalidRequestException(
                         "the range from \"" + range.key() + "\" to \"" + range.end() + "\" is empty or has no key");
             }
-            if (result.isEmpty() || !endsAfter(result.getLast(), range.key())) {
+            if (result.isEmpty() || !Messages.endsAfter(result.getLast(), range.key())) {
                 result.add(range);
-            } else if (!Messages.isUnbounded(result.getLast()) && endsAfter(range, end(result.getLast()))) {
+            } else if (!Messages.isUnbounded(result.getLast())
+                    && Messages.endsAfter(range, Messages.endOf(result.getLast()))) {
                 result.add(new KeyRange(result.removeLast().key(), range.end()));
             }
         }
         return List.copyOf(result);
-    }
-
-    private static boolean endsAfter(KeyRange range, Bytes key) {
-        return Messages.isUnbounded(range) || end(range).compareTo(key) > 0;
-    }
-
-    private static Bytes end(KeyRange range) {
-        return range.end().isEmpty() ? Messages.successor(range.key()) : range.end();
     }
 
     @Override
@@ -305,7 +347,7 @@ final class ListAndWatch implements Source<SubscriptionMessage> {
     @Override
     public void close() {
         closed = true;
-        ticker.cancel(false);
+        timer.cancel(false);
         inputs.forEach(input -> input.watcher.close());
     }
 
@@ -313,29 +355,29 @@ final class ListAndWatch implements Source<SubscriptionMessage> {
     private static final class Input {
         private final WatchSource watcher;
         private final Queue<Event> events = new ArrayDeque<>();
-        private volatile boolean progressRequested;
+        private long nextRequestNanos = System.nanoTime();
 
         Input(WatchSource watcher) {
             this.watcher = watcher;
         }
 
-        void fill() {
+        void fill(Predicate<Event> wanted) {
             while (events.isEmpty()) {
                 long before = watcher.revision();
                 WatchBatch batch = watcher.poll();
                 if (batch == null) {
                     return;
                 }
-                events.addAll(batch.events());
+                batch.events().stream().filter(wanted).forEach(events::add);
                 if (batch.revision() > before) {
-                    progressRequested = false;
+                    nextRequestNanos = System.nanoTime();
                 }
             }
         }
 
         void requestProgress() {
-            if (events.isEmpty() && !progressRequested) {
-                progressRequested = true;
+            if (events.isEmpty() && System.nanoTime() - nextRequestNanos >= 0) {
+                nextRequestNanos = System.nanoTime() + PROGRESS_INTERVAL_NANOS;
                 watcher.requestProgress();
             }
         }

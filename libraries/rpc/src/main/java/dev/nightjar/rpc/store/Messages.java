@@ -72,6 +72,15 @@ final class Messages {
         return range.end().equals(KeyRange.all().end());
     }
 
+    /** Returns the end of a range, also if it is a single key. */
+    static Bytes endOf(KeyRange range) {
+        return range.end().isEmpty() ? successor(range.key()) : range.end();
+    }
+
+    static boolean endsAfter(KeyRange range, Bytes key) {
+        return isUnbounded(range) || endOf(range).compareTo(key) > 0;
+    }
+
     /** Returns the smallest key that is greater than the given one. */
     static Bytes successor(Bytes key) {
         return Bytes.of(Arrays.copyOf(key.toByteArray(), key.size() + 1));

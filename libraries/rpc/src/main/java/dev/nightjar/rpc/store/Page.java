@@ -60,8 +60,7 @@ final class Page implements Scan {
 
     private static Page fetch(Rpc rpc, Messages messages, Op.Range read) {
         boolean requireLeader = rpc.router().failsOver() && !read.serializable();
-        Request request =
-                Request.of(KVGrpc.getRangeMethod(), messages.request(read), Request.Kind.IDEMPOTENT, requireLeader);
+        Request request = Request.of(KVGrpc.getRangeMethod(), messages.request(read), Request.Kind.PAGE, requireLeader);
         try {
             return new Page(
                     rpc,

@@ -151,13 +151,13 @@ public final class RpcStore implements Store {
     @Override
     public Flow.Publisher<WatchBatch> watch(Watch watch) {
         Objects.requireNonNull(watch, "watch");
-        return StreamSubscription.publisher(() -> open(watch), rpc.threads());
+        return StreamSubscription.publisher(() -> open(watch), rpc.threads()::forListener);
     }
 
     @Override
     public WatchListener.Registration watch(Watch watch, WatchListener listener) {
         ListenerSubscriber subscriber = new ListenerSubscriber(watch, listener);
-        var subscription = new StreamSubscription<>(open(watch), rpc.threads());
+        var subscription = new StreamSubscription<>(open(watch), rpc.threads()::forListener);
         subscription.start(subscriber);
         return subscription::cancel;
     }
@@ -173,7 +173,7 @@ public final class RpcStore implements Store {
                 () -> rpc.router().failsOver()
                         ? new ResumingSubscription(rpc, messages, subscription)
                         : SubscribeSource.open(rpc, messages, subscription, false),
-                rpc.threads());
+                rpc.threads()::forListener);
     }
 
     /** A cache resumes by itself. Its stream requires a leader, so that it does not appear connected in a partition. */
@@ -181,11 +181,10 @@ public final class RpcStore implements Store {
     public LocalCache cache(Subscription subscription) {
         return SubscribedCache.load(
                 request -> StreamSubscription.publisher(
-                        () -> SubscribeSource.open(rpc, messages, request, true), rpc.threads()),
+                        () -> SubscribeSource.open(rpc, messages, request, true), rpc.threads()::forOwnTask),
                 subscription,
-                rpc.threads(),
-                rpc.timeout(),
-                rpc.router()::isConnected);
+                rpc,
+                this);
     }
 
     @Override

@@ -5,13 +5,13 @@
 package dev.nightjar.rpc.store;
 
 import dev.nightjar.NightjarException;
-import dev.nightjar.common.ElasticExecutor;
 import dev.nightjar.common.Heap;
 import java.util.Objects;
-import java.util.concurrent.Executor;
 import java.util.concurrent.Flow;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BooleanSupplier;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -27,8 +27,7 @@ final class StreamSubscription<T> implements Flow.Subscription {
     private static final Logger LOG = LoggerFactory.getLogger(StreamSubscription.class);
 
     private final Source<T> source;
-    private final Executor callbacks;
-    private final Runnable drain = ElasticExecutor.preallocate(this::drain);
+    private final Runnable scheduleDrain;
     private final AtomicLong demand = new AtomicLong();
 
     /**
@@ -44,18 +43,20 @@ final class StreamSubscription<T> implements Flow.Subscription {
     /** A dequeued item that is waiting for demand. Accessed only by the drain. */
     private @Nullable T next;
 
+    private long delivered;
+
     /** An error of the JVM that may have lost an item. Accessed only by {@link #start} and the drain. */
     private @Nullable Error deliveryError;
 
     /** Takes over a stream that the server has accepted. The subscriber is not called before {@link #start}. */
-    StreamSubscription(Source<T> source, Executor callbacks) {
+    StreamSubscription(Source<T> source, Function<BooleanSupplier, Runnable> callbacks) {
         this.source = source;
-        this.callbacks = callbacks;
+        scheduleDrain = callbacks.apply(this::drain);
         source.setPaused(true);
     }
 
     /** Returns a cold publisher that opens a stream for each subscriber, and signals a rejection as an error. */
-    static <T> Flow.Publisher<T> publisher(Supplier<Source<T>> opener, Executor callbacks) {
+    static <T> Flow.Publisher<T> publisher(Supplier<Source<T>> opener, Function<BooleanSupplier, Runnable> callbacks) {
         return subscriber -> {
             Objects.requireNonNull(subscriber, "subscriber");
             StreamSubscription<T> subscription;
@@ -91,7 +92,7 @@ final class StreamSubscription<T> implements Flow.Subscription {
         } catch (Throwable e) {
             abandon(e);
         }
-        callbacks.execute(drain);
+        scheduleDrain.run();
     }
 
     @Override
@@ -112,11 +113,13 @@ final class StreamSubscription<T> implements Flow.Subscription {
 
     private void signal() {
         if (subscriber != null && pendingSignals.getAndIncrement() == 0) {
-            callbacks.execute(drain);
+            scheduleDrain.run();
         }
     }
 
-    private void drain() {
+    /** Returns whether an item was delivered. */
+    private boolean drain() {
+        long before = delivered;
         for (int signals = pendingSignals.get(); signals > 0; signals = pendingSignals.addAndGet(-signals)) {
             try {
                 deliver();
@@ -131,6 +134,7 @@ final class StreamSubscription<T> implements Flow.Subscription {
                 abandon(e);
             }
         }
+        return delivered != before;
     }
 
     /** A subscriber that throws has broken the contract of {@link Flow}, and counts as cancelled. */
@@ -158,6 +162,7 @@ final class StreamSubscription<T> implements Flow.Subscription {
                 fail(target, badRequest);
             } else if (item != null && demand.get() > 0 && subscriber != null) {
                 next = null;
+                delivered++;
                 demand.decrementAndGet();
                 source.setPaused(demand.get() == 0);
                 target.onNext(item);

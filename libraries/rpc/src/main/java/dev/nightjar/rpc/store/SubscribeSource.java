@@ -39,7 +39,8 @@ final class SubscribeSource implements Source<SubscriptionMessage> {
         SubscribeRequest request = messages.subscribe(migrated ? subscription.withResumeToken("") : subscription);
         try {
             Rpc.Response response = rpc.await(
-                    Request.of(SubscriptionGrpc.getSubscribeMethod(), request, Request.Kind.STREAM, requireLeader));
+                    Request.of(SubscriptionGrpc.getSubscribeMethod(), request, Request.Kind.STREAM, requireLeader)
+                            .withMaxSilence(subscription.bookmarkInterval()));
             return new SubscribeSource(
                     response.call(),
                     messages,
