@@ -4,9 +4,11 @@
  */
 package dev.nightjar.ctl;
 
+import dev.nightjar.NightjarException;
 import dev.nightjar.cli.Terminal;
 import dev.nightjar.ctl.client.CtlException;
 import dev.nightjar.ctl.client.ExitCode;
+import dev.nightjar.ctl.client.JavaClient;
 import dev.nightjar.ctl.client.RpcErrors;
 import dev.nightjar.ctl.command.CommandContext;
 import dev.nightjar.ctl.command.Console;
@@ -121,6 +123,7 @@ public final class Ctl {
                 CtlException.badArguments("invalid path \"" + invalid.getInput()
                         + "\": paths must be UTF-8, and need a locale such as C.UTF-8");
             case StatusRuntimeException rpcError -> RpcErrors.failure(rpcError);
+            case NightjarException error -> JavaClient.failure(error);
             default -> throw e;
         };
         int code = report(failure, console);

@@ -55,9 +55,7 @@ final class LearnerEndpointTest {
                 "get k --user=u:p",
                 "alarm list",
                 "lease keep-alive 1",
-                "lock name",
                 "watch k",
-                "subscribe k",
                 "move-leader 1 --user=u:p"
             })
     void request_reaches_the_voter_once(String command) {

@@ -144,6 +144,9 @@ final class ScriptedServer implements AutoCloseable {
         if (responses.isEmpty() && request.startsWith("Admin/DescribeCluster")) {
             return List.of("<! UNIMPLEMENTED unknown service"); // not recorded, so that a script also fits etcdctl
         }
+        if (request.startsWith("Cluster/MemberList [hasleader: true]")) {
+            return List.of("< header { cluster_id: 1 }"); // a health check of the Java client
+        }
         requests.add(request);
         notifyAll();
         List<String> next = responses.poll();

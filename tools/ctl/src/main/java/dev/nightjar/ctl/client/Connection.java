@@ -9,10 +9,8 @@ import dev.nightjar.api.etcdserverpb.ClusterGrpc;
 import dev.nightjar.api.etcdserverpb.KVGrpc;
 import dev.nightjar.api.etcdserverpb.LeaseGrpc;
 import dev.nightjar.api.etcdserverpb.MaintenanceGrpc;
-import dev.nightjar.api.etcdserverpb.WatchCreateRequest;
 import dev.nightjar.api.etcdserverpb.WatchGrpc;
 import dev.nightjar.api.v1.AdminGrpc;
-import dev.nightjar.api.v1.SubscriptionGrpc;
 import dev.nightjar.rpc.CallbackThreads;
 import dev.nightjar.rpc.Credentials;
 import dev.nightjar.rpc.Errors;
@@ -23,7 +21,6 @@ import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import io.grpc.netty.NettyChannelBuilder;
 import io.grpc.stub.AbstractStub;
-import io.grpc.stub.ClientCalls;
 import io.grpc.stub.MetadataUtils;
 import io.netty.channel.ChannelOption;
 import java.net.InetAddress;
@@ -31,6 +28,7 @@ import java.time.Duration;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import javax.net.ssl.SSLContext;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A gRPC channel to the cluster and a factory for its stubs. Thread-safe.
@@ -56,12 +54,7 @@ public final class Connection implements AutoCloseable {
                 InetAddress::getAllByName,
                 THREADS,
                 (endpoint, address) -> new MemberConnection(
-                        endpoint.address(tls != null),
-                        address,
-                        _ -> Objects.requireNonNull(tls),
-                        Credentials.NONE,
-                        builder -> configure(builder, options),
-                        () -> {}));
+                        endpoint.address(tls != null), address, settings(options, tls), THREADS, () -> {}));
         commandTimeout = options.commandTimeout();
         login = new Login(Objects.requireNonNullElse(options.credentials(), Credentials.NONE));
         channel = new RpcChannel(endpoints, login, THREADS);
@@ -125,25 +118,6 @@ public final class Connection implements AutoCloseable {
     }
 
     /**
-     * Returns a Subscription stub without a deadline. Its streams fail if no server is reachable, and when the member
-     * loses its leader.
-     */
-    public SubscriptionGrpc.SubscriptionBlockingV2Stub subscriptions() {
-        return requireLeader(SubscriptionGrpc.newBlockingV2Stub(channel));
-    }
-
-    /** Creates a single watcher on a dedicated stream. */
-    public BlockingWatch watch(WatchCreateRequest.Builder watcher) throws InterruptedException {
-        WatchGrpc.WatchStub stub = watch();
-        return BlockingWatch.open(
-                this,
-                ClientCalls.blockingBidiStreamingCall(
-                        stub.getChannel(), WatchGrpc.getWatchMethod(), stub.getCallOptions()),
-                watcher,
-                commandTimeout);
-    }
-
-    /**
      * Reauthenticates if a watcher was canceled because of a stale or missing token.
      *
      * @return whether the watcher should be created again on a new stream
@@ -180,6 +154,14 @@ public final class Connection implements AutoCloseable {
 
     private String token() {
         return channel.token(auth().getCallOptions());
+    }
+
+    static MemberConnection.Settings settings(ConnectionOptions options, @Nullable SSLContext tls) {
+        return new MemberConnection.Settings(
+                _ -> Objects.requireNonNull(tls),
+                "",
+                Objects.requireNonNullElse(options.credentials(), Credentials.NONE),
+                builder -> configure(builder, options));
     }
 
     private static void configure(NettyChannelBuilder builder, ConnectionOptions options) {

@@ -30,19 +30,14 @@ public final class LeaseRenewer {
     private final long lease;
     private final LongSupplier nanoTime;
     private long expiresNanos;
-    private Duration delay;
+    private Duration delay = Duration.ZERO;
 
-    /**
-     * Creates a renewer without sending a request.
-     *
-     * @param ttlSeconds minimum remaining TTL, or 0 if unknown
-     */
-    public LeaseRenewer(Connection connection, long lease, long ttlSeconds, LongSupplier nanoTime) {
+    /** Creates a renewer without sending a request. */
+    public LeaseRenewer(Connection connection, long lease, LongSupplier nanoTime) {
         this.connection = connection;
         this.lease = lease;
         this.nanoTime = nanoTime;
-        this.expiresNanos = nanoTime.getAsLong() + TimeUnit.SECONDS.toNanos(ttlSeconds);
-        this.delay = thirdOf(ttlSeconds);
+        this.expiresNanos = nanoTime.getAsLong();
     }
 
     /**
@@ -74,7 +69,7 @@ public final class LeaseRenewer {
             long start = nanoTime.getAsLong();
             LeaseKeepAliveResponse response = renewOnce(Connection.requireLeader(connection.leases()), lease);
             expiresNanos = start + TimeUnit.SECONDS.toNanos(response.getTTL());
-            delay = thirdOf(response.getTTL());
+            delay = Duration.ofSeconds(response.getTTL()).dividedBy(3);
             return Optional.of(response);
         } catch (StatusRuntimeException e) {
             if (!RpcErrors.isUnavailable(e.getStatus()) || nanoTime.getAsLong() - expiresNanos >= 0) {
@@ -83,9 +78,5 @@ public final class LeaseRenewer {
             delay = Duration.ZERO; // the failed call has already waited
             return Optional.empty();
         }
-    }
-
-    private static Duration thirdOf(long seconds) {
-        return Duration.ofSeconds(seconds).dividedBy(3);
     }
 }

@@ -103,7 +103,7 @@ final class RequestRouter implements Router, Transport {
             endpoints.advance(member, true);
             return schedule(retry, 0);
         }
-        return kind == Request.Kind.IDEMPOTENT
+        return kind.isIdempotent()
                 && error.getCode() == Status.Code.UNAVAILABLE
                 && ++failedReads < MAX_READ_ATTEMPTS
                 && schedule(retry, FIRST_READ_DELAY_MILLIS << (failedReads - 1));

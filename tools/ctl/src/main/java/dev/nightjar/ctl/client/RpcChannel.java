@@ -46,7 +46,7 @@ final class RpcChannel extends Channel {
     static final CallOptions.Key<Boolean> REQUIRE_LEADER = CallOptions.Key.createWithDefault("hasleader", false);
 
     private static final Set<String> IDEMPOTENT_METHODS =
-            Set.of("Range", "MemberList", "LeaseKeepAlive", "LeaseLeases", "LeaseTimeToLive", "Status");
+            Set.of("Range", "MemberList", "LeaseLeases", "LeaseTimeToLive", "Status");
 
     /** The keys and values of a larger response refer to its bytes, because the heap may not hold them twice. */
     private static final int MAX_COPIED_BYTES = 32 << 20;
@@ -121,7 +121,11 @@ final class RpcChannel extends Channel {
     private static Request.Kind kind(MethodDescriptor<?, ?> method) {
         return switch (method.getType()) {
             case UNARY ->
-                IDEMPOTENT_METHODS.contains(method.getBareMethodName()) ? Request.Kind.IDEMPOTENT : Request.Kind.WRITE;
+                "LeaseKeepAlive".equals(method.getBareMethodName())
+                        ? Request.Kind.KEEP_ALIVE
+                        : IDEMPOTENT_METHODS.contains(method.getBareMethodName())
+                                ? Request.Kind.IDEMPOTENT
+                                : Request.Kind.WRITE;
             case SERVER_STREAMING -> Request.Kind.STREAM;
             case BIDI_STREAMING, CLIENT_STREAMING, UNKNOWN -> Request.Kind.BIDI_STREAM;
         };

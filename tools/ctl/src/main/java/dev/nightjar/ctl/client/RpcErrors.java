@@ -11,9 +11,6 @@ import io.grpc.StatusRuntimeException;
 /** Classifies gRPC errors and formats them like etcdctl. */
 public final class RpcErrors {
 
-    /** The message of etcd's error for a compacted revision. */
-    public static final String COMPACTED = "etcdserver: mvcc: required revision has been compacted";
-
     private static final String SERVER_PREFIX = "etcdserver: ";
 
     static final Status CONNECT_TIMEOUT = Status.DEADLINE_EXCEEDED.withDescription("no connection");

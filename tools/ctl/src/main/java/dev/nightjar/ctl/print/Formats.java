@@ -49,7 +49,8 @@ public final class Formats {
                 .toList();
     }
 
-    private static <M> M convert(Message message, Parser<M> wireCompatible) {
+    /** Converts between etcd's messages and those of a subscription. */
+    public static <M> M convert(Message message, Parser<M> wireCompatible) {
         try {
             return wireCompatible.parseFrom(message.toByteString());
         } catch (InvalidProtocolBufferException e) {

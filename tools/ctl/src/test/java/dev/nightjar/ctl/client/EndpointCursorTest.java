@@ -6,7 +6,9 @@ package dev.nightjar.ctl.client;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.rpc.CallbackThreads;
 import dev.nightjar.rpc.Credentials;
+import dev.nightjar.rpc.Errors;
 import dev.nightjar.rpc.remote.MemberConnection;
 import dev.nightjar.rpc.remote.TlsSource;
 import java.net.InetAddress;
@@ -15,9 +17,12 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 
 class EndpointCursorTest {
+    @AutoClose
+    private final CallbackThreads threads = new CallbackThreads(Errors.CLIENT_CLOSED);
 
     private final Map<String, List<String>> hosts = new HashMap<>(Map.of("b", List.of("10.0.0.2")));
     private final List<String> tried = new ArrayList<>();
@@ -64,9 +69,8 @@ class EndpointCursorTest {
         return new MemberConnection(
                 endpoint.address(false),
                 address,
-                TlsSource.ofPemFiles(null, null, null),
-                Credentials.NONE,
-                _ -> {},
+                new MemberConnection.Settings(TlsSource.ofPemFiles(null, null, null), "", Credentials.NONE, _ -> {}),
+                threads,
                 () -> {});
     }
 

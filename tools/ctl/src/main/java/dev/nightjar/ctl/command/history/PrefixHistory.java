@@ -13,7 +13,7 @@ import dev.nightjar.ctl.client.CtlException;
 import dev.nightjar.ctl.client.ExitCode;
 import dev.nightjar.ctl.client.KeyRange;
 import dev.nightjar.ctl.client.RangeScanner;
-import dev.nightjar.ctl.client.RpcErrors;
+import dev.nightjar.rpc.Errors;
 import io.grpc.StatusRuntimeException;
 import java.util.Objects;
 import java.util.function.Consumer;
@@ -78,7 +78,7 @@ final class PrefixHistory {
         try {
             return connection.kv().withMaxInboundMessageSize(maxResponseBytes).range(request.build());
         } catch (StatusRuntimeException e) {
-            if (!RpcErrors.COMPACTED.equals(e.getStatus().getDescription())) {
+            if (!Errors.COMPACTED.equals(e.getStatus().getDescription())) {
                 throw e;
             }
             throw new CtlException(
@@ -99,7 +99,7 @@ final class PrefixHistory {
                 var _ = probe(middle);
                 high = middle;
             } catch (StatusRuntimeException e) {
-                if (!RpcErrors.COMPACTED.equals(e.getStatus().getDescription())) {
+                if (!Errors.COMPACTED.equals(e.getStatus().getDescription())) {
                     throw e;
                 }
                 low = middle + 1;

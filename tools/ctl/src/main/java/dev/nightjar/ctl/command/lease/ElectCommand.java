@@ -4,27 +4,36 @@
  */
 package dev.nightjar.ctl.command.lease;
 
+import com.google.protobuf.ByteString;
+import dev.nightjar.Bytes;
+import dev.nightjar.Event;
+import dev.nightjar.KeyRange;
+import dev.nightjar.KeyValue;
+import dev.nightjar.LocalCache;
+import dev.nightjar.NightjarException;
+import dev.nightjar.Subscription;
+import dev.nightjar.api.etcdserverpb.RangeRequest;
 import dev.nightjar.api.etcdserverpb.RangeResponse;
 import dev.nightjar.api.etcdserverpb.ResponseHeader;
-import dev.nightjar.api.etcdserverpb.WatchCreateRequest;
-import dev.nightjar.api.etcdserverpb.WatchResponse;
-import dev.nightjar.api.mvccpb.Event;
-import dev.nightjar.api.mvccpb.Event.EventType;
-import dev.nightjar.api.mvccpb.KeyValue;
-import dev.nightjar.ctl.client.Connection;
 import dev.nightjar.ctl.client.CtlException;
-import dev.nightjar.ctl.client.KeyRange;
+import dev.nightjar.ctl.client.JavaClient;
+import dev.nightjar.ctl.client.RawText;
 import dev.nightjar.ctl.command.CommandContext;
 import dev.nightjar.ctl.command.Console;
 import dev.nightjar.ctl.command.CtlCommand;
 import dev.nightjar.ctl.print.Printer;
+import dev.nightjar.recipes.LeaderElection;
+import java.time.Duration;
+import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** The {@code elect} command. The leader is the head of a {@link LockQueue}. */
+/** The {@code elect} command. */
 @Command(
         name = "elect",
         customSynopsis = {"nightjar ctl elect [OPTION...] NAME VALUE", "nightjar ctl elect [OPTION...] --listen NAME"},
@@ -34,7 +43,7 @@ import picocli.CommandLine.Parameters;
         })
 public final class ElectCommand extends CtlCommand {
 
-    private static final long SESSION_TTL_SECONDS = 60;
+    private static final Duration SESSION_TTL = Duration.ofSeconds(60);
 
     @Parameters(hidden = true, arity = "0..*")
     private List<String> arguments = List.of();
@@ -56,80 +65,71 @@ public final class ElectCommand extends CtlCommand {
             throw CtlException.badArguments("no proposal argument but -l not set");
         }
         Printer printer = context.printer(Printer.Kind.KV);
-        try (Connection connection = context.connect()) {
+        Console console = context.console();
+        Bytes name = Holder.name(arguments.getFirst());
+        try (JavaClient client = new JavaClient(context.connectionOptions(), _ -> {})) {
             if (listen) {
-                new Observer(connection, context.console(), arguments.getFirst(), printer).follow();
-            } else {
-                campaign(connection, context.console(), printer);
+                observe(client, console, printer);
+                return;
+            }
+            var election = new LeaderElection(client.store(), name, SESSION_TTL);
+            Bytes value = JavaClient.bytes(RawText.bytes(arguments.getLast()));
+            try (Holder holder = new Holder(client, console, () -> election.campaign(value))) {
+                holder.printAndHold(printer);
             }
         } catch (InterruptedException e) {
             throw CtlException.interrupted(e);
         }
     }
 
-    private void campaign(Connection connection, Console console, Printer printer) throws InterruptedException {
-        try (LockSession session = LockSession.open(connection, console, arguments.getFirst(), SESSION_TTL_SECONDS)) {
-            printer.range(session.acquire(arguments.getLast()));
-            console.out().flush();
-            session.hold();
-        }
-    }
+    /** Prints the current leader and every change of leader or proposal until the user interrupts. */
+    private void observe(JavaClient client, Console console, Printer printer) throws InterruptedException {
+        CompletableFuture<@Nullable Void> end = new CompletableFuture<>();
+        console.onInterrupt().accept(() -> end.complete(null));
+        ByteString prefix = RawText.bytes(arguments.getFirst() + "/");
+        ResponseHeader header =
+                client.range(RangeRequest.newBuilder().setKey(prefix)).getHeader();
+        client.store()
+                .cache(Subscription.of(KeyRange.prefix(JavaClient.bytes(prefix))))
+                .addListener(new LocalCache.Listener() {
+                    private @Nullable KeyValue printed;
 
-    /**
-     * Prints who leads an election, which is who is first in its {@link LockQueue}; owned by the thread that runs the
-     * command.
-     */
-    private static final class Observer {
+                    @Override
+                    public void onChange(LocalCache.Snapshot snapshot, List<Event> events) {
+                        for (Event event : events) { // several proposals may arrive together
+                            if (printed != null && event.entry().createRevision() == printed.createRevision()) {
+                                print(event.entry(), event.revision());
+                            }
+                        }
+                        snapshot.entries().values().stream()
+                                .filter(entry -> !JavaClient.bytes(entry.key())
+                                        .substring(prefix.size())
+                                        .toStringUtf8()
+                                        .contains("/"))
+                                .min(Comparator.comparingLong(KeyValue::createRevision))
+                                .ifPresent(leader -> print(leader, snapshot.revision()));
+                    }
 
-        private final Console console;
-        private final Printer printer;
-        private final LockQueue queue;
-        private final CompletableFuture<Void> interrupted = new CompletableFuture<>();
-        private KeyValue printed = KeyValue.getDefaultInstance();
+                    private void print(KeyValue leader, long revision) {
+                        if (!leader.equals(printed)) {
+                            printed = leader;
+                            printer.range(RangeResponse.newBuilder()
+                                    .setHeader(header.toBuilder().setRevision(revision))
+                                    .addKvs(JavaClient.message(leader))
+                                    .build());
+                            console.out().flush();
+                        }
+                    }
 
-        Observer(Connection connection, Console console, String election, Printer printer) {
-            this.console = console;
-            this.printer = printer;
-            this.queue = new LockQueue(connection, console, election, interrupted);
-        }
-
-        /** Prints the current leader and every change of leader or proposal until the user interrupts. */
-        void follow() throws InterruptedException {
-            console.onInterrupt().accept(() -> interrupted.complete(null));
-            while (!interrupted.isDone()) {
-                RangeResponse first = queue.first();
-                WatchCreateRequest.Builder watcher = WatchCreateRequest.newBuilder()
-                        .setStartRevision(first.getHeader().getRevision() + 1);
-                if (first.getKvsCount() > 0) {
-                    print(first.getHeader(), first.getKvs(0));
-                    queue.watch(watcher.setKey(first.getKvs(0).getKey()), this::printUntilDeleted);
-                } else {
-                    KeyRange candidates = queue.keys();
-                    queue.watch(watcher.setKey(candidates.key()).setRangeEnd(candidates.end()), response -> true);
-                }
-            }
-        }
-
-        private boolean printUntilDeleted(WatchResponse response) {
-            for (Event event : response.getEventsList()) {
-                if (event.getType() == EventType.DELETE) {
-                    return true;
-                }
-                print(response.getHeader(), event.getKv());
-            }
-            return false;
-        }
-
-        /** Prints the leader, skipping the duplicate that is read after a stream failure. */
-        private void print(ResponseHeader header, KeyValue leader) {
-            if (!leader.equals(printed)) {
-                printed = leader;
-                printer.range(RangeResponse.newBuilder()
-                        .setHeader(header)
-                        .addKvs(leader)
-                        .build());
-                console.out().flush();
-            }
+                    @Override
+                    public void onError(NightjarException error) {
+                        end.completeExceptionally(error);
+                    }
+                });
+        try {
+            end.get();
+        } catch (ExecutionException e) {
+            throw (NightjarException) e.getCause();
         }
     }
 }

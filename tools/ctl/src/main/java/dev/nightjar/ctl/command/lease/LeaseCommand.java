@@ -96,7 +96,7 @@ public final class LeaseCommand extends CommandGroup {
             if (once) {
                 renewOnce(connection, lease, printer);
             } else {
-                renew(new LeaseRenewer(connection, lease, 0, context().console().nanoTime()), printer);
+                renew(new LeaseRenewer(connection, lease, context().console().nanoTime()), printer);
                 printer.leaseExpired(lease);
             }
         } catch (StatusRuntimeException e) {

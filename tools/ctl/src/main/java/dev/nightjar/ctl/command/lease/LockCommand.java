@@ -4,17 +4,21 @@
  */
 package dev.nightjar.ctl.command.lease;
 
+import dev.nightjar.Bytes;
 import dev.nightjar.api.etcdserverpb.RangeResponse;
-import dev.nightjar.ctl.client.Connection;
 import dev.nightjar.ctl.client.CtlException;
 import dev.nightjar.ctl.client.ExitCode;
+import dev.nightjar.ctl.client.JavaClient;
 import dev.nightjar.ctl.client.RawText;
 import dev.nightjar.ctl.command.CommandContext;
 import dev.nightjar.ctl.command.Console;
 import dev.nightjar.ctl.command.CtlCommand;
 import dev.nightjar.ctl.command.Subprocess;
 import dev.nightjar.ctl.print.Printer;
+import dev.nightjar.recipes.Lock;
+import dev.nightjar.recipes.Session;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import picocli.CommandLine.Command;
@@ -52,19 +56,15 @@ public final class LockCommand extends CtlCommand {
         Printer printer = context.printer(Printer.Kind.KV);
         List<String> program = arguments.subList(1, arguments.size());
         Console console = context.console();
-        try (Connection connection = context.connect();
-                LockSession session = LockSession.open(
-                        connection,
-                        console,
-                        arguments.getFirst(),
-                        ttlSeconds > 0 ? ttlSeconds : FALLBACK_TTL_SECONDS)) {
-            RangeResponse key = session.acquire("");
+        Bytes name = Holder.name(arguments.getFirst());
+        Duration ttl = Duration.ofSeconds(ttlSeconds > 0 ? ttlSeconds : FALLBACK_TTL_SECONDS);
+        try (JavaClient client = new JavaClient(context.connectionOptions(), _ -> {});
+                Session session = Session.open(client.store(), ttl);
+                Holder holder = new Holder(client, console, new Lock(session, name)::lock)) {
             if (program.isEmpty()) {
-                printer.range(key);
-                console.out().flush();
-                session.hold();
+                holder.printAndHold(printer);
             } else {
-                run(program, key, console);
+                run(program, holder.key(), console);
             }
         } catch (InterruptedException e) {
             throw CtlException.interrupted(e);

@@ -5,6 +5,8 @@
 package dev.nightjar.ctl.command.mirror;
 
 import com.google.protobuf.ByteString;
+import com.google.protobuf.Message;
+import com.google.protobuf.Parser;
 import dev.nightjar.api.etcdserverpb.KVGrpc;
 import dev.nightjar.api.etcdserverpb.PutRequest;
 import dev.nightjar.api.etcdserverpb.PutResponse;
@@ -14,24 +16,20 @@ import dev.nightjar.api.etcdserverpb.ResponseHeader;
 import dev.nightjar.api.etcdserverpb.TxnRequest;
 import dev.nightjar.api.etcdserverpb.TxnResponse;
 import dev.nightjar.api.mvccpb.KeyValue;
-import dev.nightjar.ctl.client.Connection;
 import dev.nightjar.ctl.client.ConnectionOptions;
 import dev.nightjar.ctl.client.CtlException;
 import dev.nightjar.ctl.client.Endpoint;
 import dev.nightjar.ctl.client.ExitCode;
+import dev.nightjar.ctl.client.JavaClient;
 import dev.nightjar.ctl.client.KeyRange;
+import dev.nightjar.rpc.Request;
+import dev.nightjar.rpc.Rpc;
+import dev.nightjar.rpc.RpcException;
 import io.grpc.Status;
-import io.grpc.StatusRuntimeException;
-import java.time.Duration;
-import java.util.ArrayList;
-import java.util.Collections;
-import java.util.List;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Access to the mirrored key range of the source or the destination. Reads are linearizable and stay within the range,
@@ -40,28 +38,28 @@ import org.jspecify.annotations.Nullable;
 final class ClusterClient implements AutoCloseable {
 
     private final String name;
-    private final ConnectionOptions options;
+    private final JavaClient client;
     private final KeyRange range;
-    private @Nullable Connection connection; // guarded by this
-    private int connectAttempts; // guarded by this
     private long clusterId; // guarded by this; 0 before the first response
-    private boolean closed; // guarded by this
 
     ClusterClient(String role, ConnectionOptions options, ByteString prefix) {
         this.name =
                 role + " " + options.endpoints().stream().map(Endpoint::text).collect(Collectors.joining(","));
-        this.options = options;
         this.range = KeyRange.prefix(prefix);
+        try {
+            client = new JavaClient(options, _ -> {});
+        } catch (CtlException e) {
+            throw new CtlException(e.exitCode(), name + ": " + e.text(), e);
+        }
     }
 
     /**
-     * Makes the first connection. Unlike later ones it is not retried, so that wrong flags are reported.
+     * Makes the first request. Unlike later ones it is not retried, so that wrong flags are reported.
      *
      * @throws CtlException if the cluster is unreachable or denies access to the range
      */
     void connect() {
         try {
-            reconnect();
             var _ = revision();
         } catch (ClusterException e) {
             String hint = e.kind() == ClusterException.Kind.TRANSIENT
@@ -71,51 +69,12 @@ final class ClusterClient implements AutoCloseable {
         }
     }
 
-    /** Replaces the connection. The new one prefers the next endpoint, to get away from a member without a quorum. */
-    void reconnect() {
-        List<Endpoint> endpoints = new ArrayList<>(options.endpoints());
-        synchronized (this) {
-            Collections.rotate(endpoints, -connectAttempts);
-            connectAttempts = (connectAttempts + 1) % endpoints.size();
-        }
-        Connection opened;
-        try {
-            opened = Connection.open(options.withEndpoints(endpoints));
-        } catch (CtlException e) {
-            throw e.getCause() instanceof StatusRuntimeException cause
-                    ? failure(cause.getStatus())
-                    : new CtlException(e.exitCode(), name + ": " + e.text(), e);
-        }
-        synchronized (this) {
-            if (connection != null) {
-                connection.close();
-            }
-            connection = opened;
-            if (closed) {
-                opened.close();
-            }
-        }
-    }
-
-    /** Returns the role and the endpoints. */
-    String name() {
-        return name;
-    }
-
-    synchronized Connection connection() {
-        return Objects.requireNonNull(connection, "not connected");
-    }
-
     synchronized long clusterId() {
         return clusterId;
     }
 
     KeyRange range() {
         return range;
-    }
-
-    Duration commandTimeout() {
-        return options.commandTimeout();
     }
 
     /** Returns the current revision. */
@@ -151,18 +110,20 @@ final class ClusterClient implements AutoCloseable {
     }
 
     RangeResponse range(RangeRequest.Builder request, int maxResponseBytes) {
-        return call(
-                kv -> kv.withMaxInboundMessageSize(maxResponseBytes).range(request.build()), RangeResponse::getHeader);
+        Request read = Request.of(KVGrpc.getRangeMethod(), request.build(), Request.Kind.PAGE, true);
+        return call(read.withMaxResponseBytes(maxResponseBytes), RangeResponse.parser(), RangeResponse::getHeader);
     }
 
     /** Runs a transaction, or returns empty if it is too large. */
     Optional<TxnResponse> tryTxn(TxnRequest request) {
-        return unless(ClusterException.Kind.TOO_LARGE, () -> call(kv -> kv.txn(request), TxnResponse::getHeader));
+        Request write = Request.of(KVGrpc.getTxnMethod(), request, Request.Kind.WRITE, true);
+        return unless(ClusterException.Kind.TOO_LARGE, () -> call(write, TxnResponse.parser(), TxnResponse::getHeader));
     }
 
     /** Writes a key, or returns empty if the request is too large. */
     Optional<PutResponse> tryPut(PutRequest request) {
-        return unless(ClusterException.Kind.TOO_LARGE, () -> call(kv -> kv.put(request), PutResponse::getHeader));
+        Request write = Request.of(KVGrpc.getPutMethod(), request, Request.Kind.WRITE, true);
+        return unless(ClusterException.Kind.TOO_LARGE, () -> call(write, PutResponse.parser(), PutResponse::getHeader));
     }
 
     private static <R> Optional<R> unless(ClusterException.Kind expected, Supplier<R> call) {
@@ -176,13 +137,17 @@ final class ClusterClient implements AutoCloseable {
         }
     }
 
-    private <R> R call(Function<KVGrpc.KVBlockingStub, R> method, Function<R, ResponseHeader> header) {
+    private <R extends Message> R call(Request request, Parser<R> parser, Function<R, ResponseHeader> header) {
+        R response = Rpc.parse(parser, send(request).message());
+        checkCluster(header.apply(response));
+        return response;
+    }
+
+    Rpc.Response send(Request request) {
         try {
-            R response = method.apply(connection().kv());
-            checkCluster(header.apply(response));
-            return response;
-        } catch (StatusRuntimeException e) {
-            throw failure(e.getStatus());
+            return client.rpc().await(request);
+        } catch (RpcException e) {
+            throw failure(e.status());
         }
     }
 
@@ -215,10 +180,7 @@ final class ClusterClient implements AutoCloseable {
 
     /** Makes current and future calls fail. */
     @Override
-    public synchronized void close() {
-        closed = true;
-        if (connection != null) {
-            connection.close();
-        }
+    public void close() {
+        client.close();
     }
 }

@@ -5,6 +5,7 @@
 package dev.nightjar.ctl.command.mirror;
 
 import dev.nightjar.ctl.client.RpcErrors;
+import dev.nightjar.rpc.Errors;
 import io.grpc.Status;
 import java.io.Serial;
 
@@ -16,7 +17,7 @@ final class ClusterException extends RuntimeException {
 
     /** How the mirror can recover. */
     enum Kind {
-        /** Reconnect and resume. A write may or may not have been applied. */
+        /** Resume. A write may or may not have been applied. */
         TRANSIENT,
         /** Read a newer revision. */
         COMPACTED,
@@ -25,26 +26,16 @@ final class ClusterException extends RuntimeException {
         FATAL
     }
 
-    private final String cluster;
     private final Kind kind;
 
     ClusterException(String cluster, Kind kind, String message) {
         super(cluster + ": " + message);
-        this.cluster = cluster;
         this.kind = kind;
     }
 
     ClusterException(String cluster, Status status) {
-        super(
-                cluster + ": " + (RpcErrors.isConnectTimeout(status) ? "no connection" : RpcErrors.format(status)),
-                status.asRuntimeException());
-        this.cluster = cluster;
+        super(cluster + ": " + Errors.text(status), status.asRuntimeException());
         this.kind = classify(status);
-    }
-
-    /** Returns the {@link ClusterClient#name() name} of the cluster that failed. */
-    String cluster() {
-        return cluster;
     }
 
     Kind kind() {
@@ -59,20 +50,14 @@ final class ClusterException extends RuntimeException {
         if (RpcErrors.isTooLarge(status)) {
             return Kind.TOO_LARGE;
         }
-        return switch (String.valueOf(status.getDescription())) {
-            case RpcErrors.COMPACTED -> Kind.COMPACTED;
-            case "etcdserver: mvcc: database space exceeded" -> Kind.FATAL;
-            case "etcdserver: too many requests",
-                    "etcdserver: mvcc: required revision is a future revision",
-                    "etcdserver: invalid auth token",
-                    "etcdserver: revision of auth store is old" -> Kind.TRANSIENT;
-            default ->
-                switch (status.getCode()) {
-                    // etcd reports dropped proposals and its own timeouts as UNKNOWN.
-                    case UNAVAILABLE, DEADLINE_EXCEEDED, CANCELLED, INTERNAL, UNKNOWN, RESOURCE_EXHAUSTED ->
-                        Kind.TRANSIENT;
-                    default -> Kind.FATAL;
-                };
-        };
+        String text = Errors.text(status);
+        if (text.equals(Errors.COMPACTED)) {
+            return Kind.COMPACTED;
+        }
+        boolean temporary = Errors.isTransient(status)
+                || Errors.isStaleToken(status)
+                || text.equals(Errors.FUTURE_REVISION)
+                || !(Errors.isRefusal(status) || Errors.isAuthError(status));
+        return temporary ? Kind.TRANSIENT : Kind.FATAL;
     }
 }

@@ -11,7 +11,7 @@ import dev.nightjar.api.mvccpb.KeyValue;
 import dev.nightjar.ctl.client.CtlException;
 import dev.nightjar.ctl.client.ExitCode;
 import dev.nightjar.ctl.client.RangeScanner;
-import dev.nightjar.ctl.client.RpcErrors;
+import dev.nightjar.rpc.Errors;
 import java.time.Duration;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
@@ -73,19 +73,16 @@ final class Mirror {
      */
     void run() {
         try {
-            ClusterClient failed = null;
+            boolean failed = false;
             do {
                 try {
-                    if (failed != null) {
-                        failed.reconnect();
-                    }
                     resume();
                 } catch (ClusterException e) {
                     handle(e);
-                    failed = e.kind() == ClusterException.Kind.TRANSIENT ? clusterOf(e) : null;
+                    failed = e.kind() == ClusterException.Kind.TRANSIENT;
                 }
                 store.save(checkpoint);
-            } while (!stopped.await(failed != null ? RETRY_DELAY.toNanos() : 0, TimeUnit.NANOSECONDS));
+            } while (!stopped.await(failed ? RETRY_DELAY.toNanos() : 0, TimeUnit.NANOSECONDS));
         } catch (InterruptedException e) {
             throw CtlException.interrupted(e);
         }
@@ -96,10 +93,6 @@ final class Mirror {
         stopped.countDown();
         source.close();
         destination.close();
-    }
-
-    private ClusterClient clusterOf(ClusterException failure) {
-        return failure.cluster().equals(source.name()) ? source : destination;
     }
 
     /** Throws unless resuming can recover from the failure. */
@@ -113,7 +106,7 @@ final class Mirror {
                 if (!options.copies()) {
                     throw new CtlException(
                             ExitCode.ERROR,
-                            RpcErrors.COMPACTED + "\nTo copy the current keys, replace --rev with " + PRUNE_HINT + ".",
+                            Errors.COMPACTED + "\nTo copy the current keys, replace --rev with " + PRUNE_HINT + ".",
                             failure);
                 }
             }

@@ -6,18 +6,17 @@ package dev.nightjar.ctl.command.mirror;
 
 import dev.nightjar.api.etcdserverpb.WatchCreateRequest;
 import dev.nightjar.api.etcdserverpb.WatchGrpc;
-import dev.nightjar.api.etcdserverpb.WatchProgressRequest;
 import dev.nightjar.api.etcdserverpb.WatchRequest;
 import dev.nightjar.api.etcdserverpb.WatchResponse;
-import dev.nightjar.ctl.client.RpcErrors;
+import dev.nightjar.rpc.Call;
+import dev.nightjar.rpc.Errors;
+import dev.nightjar.rpc.Request;
+import dev.nightjar.rpc.Rpc;
 import io.grpc.Status;
-import io.grpc.StatusException;
-import io.grpc.stub.BlockingClientCall;
-import io.grpc.stub.ClientCalls;
 import java.time.Duration;
 import java.util.Optional;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 
 /**
  * A watcher of the mirrored range, on its own stream. Failures are thrown as {@link ClusterException}. Not thread-safe.
@@ -25,65 +24,57 @@ import java.util.concurrent.TimeoutException;
 final class SourceWatch implements AutoCloseable {
 
     private final ClusterClient source;
-    private final BlockingClientCall<WatchRequest, WatchResponse> call;
+    private final Call call;
+    private final Semaphore changed = new Semaphore(0);
 
-    /** Opens a watcher that accepts fragments, so that large revisions and catch-up batches need bounded memory. */
-    SourceWatch(ClusterClient source, long startRevision) throws InterruptedException {
+    /** Opens a watcher. Its responses may be fragments, so that large revisions need bounded memory. */
+    SourceWatch(ClusterClient source, long startRevision) {
         this.source = source;
-        WatchGrpc.WatchStub stub = source.connection().watch();
-        this.call = ClientCalls.blockingBidiStreamingCall(
-                stub.getChannel(), WatchGrpc.getWatchMethod(), stub.getCallOptions());
-        send(WatchRequest.newBuilder()
+        WatchRequest create = WatchRequest.newBuilder()
                 .setCreateRequest(WatchCreateRequest.newBuilder()
                         .setKey(source.range().key())
                         .setRangeEnd(source.range().end())
-                        .setStartRevision(startRevision)
-                        .setFragment(true)));
+                        .setStartRevision(startRevision))
+                .build();
+        call = source.send(Request.of(WatchGrpc.getWatchMethod(), create, Request.Kind.WATCH, true))
+                .call();
+        call.onChange(changed::release);
     }
 
-    /** Requests a response without events that carries the current revision. A server ignores this during catch-up. */
-    void requestProgress() throws InterruptedException {
-        send(WatchRequest.newBuilder().setProgressRequest(WatchProgressRequest.getDefaultInstance()));
-    }
-
-    private void send(WatchRequest.Builder request) throws InterruptedException {
-        try {
-            var _ = call.write(request.build(), source.commandTimeout().toNanos(), TimeUnit.NANOSECONDS);
-        } catch (TimeoutException e) {
-            close();
-            throw source.failure(Status.DEADLINE_EXCEEDED);
-        } catch (StatusException e) {
-            throw source.failure(e.getStatus());
-        }
+    /** Requests a response without events that carries the current revision. A server may ignore this. */
+    void requestProgress() {
+        call.requestProgress();
     }
 
     /** Returns the next event or progress response, or empty if none arrives in time. */
     Optional<WatchResponse> poll(Duration timeout) throws InterruptedException {
-        WatchResponse response;
-        try {
-            response = call.read(timeout.toNanos(), TimeUnit.NANOSECONDS);
-        } catch (TimeoutException e) {
+        byte[] message;
+        do {
+            changed.drainPermits();
+            Status status = call.status();
+            message = call.poll();
+            if (message == null && status != null) {
+                throw source.failure(status);
+            }
+        } while (message == null && changed.tryAcquire(timeout.toNanos(), TimeUnit.NANOSECONDS));
+        if (message == null) {
             return Optional.empty();
-        } catch (StatusException e) {
-            throw source.failure(e.getStatus());
         }
-        if (response == null) {
-            throw source.failure(ClusterException.Kind.TRANSIENT, "the watch stream ended");
-        }
+        WatchResponse response = Rpc.parse(WatchResponse.parser(), message);
         source.checkCluster(response.getHeader());
         if (response.getCompactRevision() != 0) {
-            throw source.failure(ClusterException.Kind.COMPACTED, RpcErrors.COMPACTED);
+            throw source.failure(ClusterException.Kind.COMPACTED, Errors.COMPACTED);
         }
         if (response.getCanceled()) {
             // A lasting cause, such as a revoked permission, also fails the reads that follow a reconnect.
             throw source.failure(
                     ClusterException.Kind.TRANSIENT, "the watch was canceled: " + response.getCancelReason());
         }
-        return response.getCreated() ? Optional.empty() : Optional.of(response);
+        return Optional.of(response);
     }
 
     @Override
     public void close() {
-        call.cancel("watch closed by the client", null);
+        call.cancel();
     }
 }

@@ -4,16 +4,31 @@
  */
 package dev.nightjar.ctl.command.watch;
 
-import dev.nightjar.api.v1.SubscribeRequest;
+import dev.nightjar.Subscription;
+import dev.nightjar.SubscriptionMessage;
+import dev.nightjar.UnavailableException;
+import dev.nightjar.api.v1.Changes;
+import dev.nightjar.api.v1.Event;
+import dev.nightjar.api.v1.KeyValue;
+import dev.nightjar.api.v1.Reset;
+import dev.nightjar.api.v1.SubscribeResponse;
 import dev.nightjar.ctl.client.CtlException;
+import dev.nightjar.ctl.client.JavaClient;
 import dev.nightjar.ctl.client.KeyRange;
 import dev.nightjar.ctl.client.RawText;
 import dev.nightjar.ctl.command.CommandContext;
+import dev.nightjar.ctl.command.Console;
 import dev.nightjar.ctl.command.CtlCommand;
+import dev.nightjar.ctl.print.Formats;
 import dev.nightjar.ctl.print.Printer;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Flow;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -24,15 +39,14 @@ import picocli.CommandLine.Parameters;
         name = "subscribe",
         description = {
             "Prints the state of keys, and then their changes until interrupted.",
-            "Reconnects and resumes by itself. If the history that it needs has been compacted, it prints RESET and the state again. Needs a Nightjar server."
+            "Reconnects and resumes by itself. If the history that it needs has been compacted, it prints RESET and the state again."
         })
 public final class SubscribeCommand extends CtlCommand {
 
     /** The value of {@code --prefix} without an argument. No real argument can contain a NUL. */
     private static final String NO_ARGUMENT = "\0";
 
-    private static final Duration MIN_BOOKMARK_INTERVAL = Duration.ofMillis(10);
-    private static final Duration MAX_BOOKMARK_INTERVAL = Duration.ofHours(1);
+    private static final Duration RETRY_DELAY = Duration.ofSeconds(1);
 
     @Parameters(paramLabel = "[KEY...]", arity = "0..*")
     private List<String> keys = new ArrayList<>();
@@ -74,28 +88,44 @@ public final class SubscribeCommand extends CtlCommand {
     @Override
     protected void run(CommandContext context) {
         Printer printer = context.printer(Printer.Kind.SUBSCRIPTION);
-        SubscriptionCursor cursor = new SubscriptionCursor(request());
-        new SubscribeRunner(context.connectionOptions(), cursor, context.console()).run(response -> {
-            if (!response.hasBookmark() || bookmarkInterval != null) {
-                printer.subscription(response);
+        Subscription subscription = subscription();
+        Console console = context.console();
+        var lost = new AtomicBoolean();
+        Consumer<Boolean> notices = connected -> {
+            if (lost.getAndSet(!connected) == connected) {
+                console.err()
+                        .print(connected ? "subscription connected\n" : "subscription interrupted; reconnecting\n");
+                console.err().flush();
             }
-        });
+        };
+        try (JavaClient client = new JavaClient(context.connectionOptions(), notices)) {
+            while (true) {
+                Output output = new Output(printer);
+                client.store().subscribe(subscription).subscribe(output);
+                RuntimeException error = output.error.join();
+                if (!(error instanceof UnavailableException) || output.started) {
+                    throw error;
+                }
+                if (!lost.getAndSet(true)) {
+                    console.err().print("subscription failed (" + error.getMessage() + "); retrying\n");
+                    console.err().flush();
+                }
+                console.pause().accept(RETRY_DELAY);
+            }
+        }
     }
 
-    private SubscribeRequest request() {
-        SubscribeRequest.Builder request = SubscribeRequest.newBuilder()
-                .setKeysOnly(keysOnly)
-                .setPrevKv(prevKv)
-                .setResumeToken(resumeToken);
-        if (bookmarkInterval != null) {
-            if (bookmarkInterval.compareTo(MIN_BOOKMARK_INTERVAL) < 0
-                    || bookmarkInterval.compareTo(MAX_BOOKMARK_INTERVAL) > 0) {
-                throw CtlException.badArguments("--bookmark-interval must be from 10ms to 1h");
-            }
-            request.setBookmarkIntervalMs(bookmarkInterval.toMillis());
+    private Subscription subscription() {
+        try {
+            Subscription defaults = Subscription.of(ranges().stream()
+                    .map(range ->
+                            new dev.nightjar.KeyRange(JavaClient.bytes(range.key()), JavaClient.bytes(range.end())))
+                    .toList());
+            Duration interval = Objects.requireNonNullElse(bookmarkInterval, defaults.bookmarkInterval());
+            return new Subscription(defaults.ranges(), keysOnly, prevKv, resumeToken, interval);
+        } catch (IllegalArgumentException e) {
+            throw CtlException.badArguments(String.valueOf(e.getMessage()));
         }
-        ranges().forEach(range -> request.addRangesBuilder().setKey(range.key()).setRangeEnd(range.end()));
-        return request.build();
     }
 
     private List<KeyRange> ranges() {
@@ -116,5 +146,71 @@ public final class SubscribeCommand extends CtlCommand {
                     "subscribe needs a non-empty KEY, --prefix or --range; --prefix '' selects all keys");
         }
         return ranges;
+    }
+
+    private static SubscribeResponse.Builder response(SubscriptionMessage message) {
+        SubscribeResponse.Builder response = SubscribeResponse.newBuilder()
+                .setResumeRevision(message.resumeRevision().orElse(0))
+                .setResumeToken(message.resumeToken());
+        switch (message) {
+            case SubscriptionMessage.Reset reset ->
+                response.getResetBuilder()
+                        .setReason(Reset.Reason.valueOf(reset.reason().name()));
+            case SubscriptionMessage.SnapshotChunk chunk ->
+                chunk.entries().forEach(entry -> response.getSnapshotBuilder().addKvs(message(entry)));
+            case SubscriptionMessage.Synced _ -> response.getSyncedBuilder();
+            case SubscriptionMessage.Bookmark _ -> response.getBookmarkBuilder();
+            case SubscriptionMessage.Changes changes -> {
+                Changes.Builder events = response.getChangesBuilder();
+                for (var event : changes.events()) {
+                    var added = events.addEventsBuilder()
+                            .setType(Event.Type.valueOf(event.type().name()))
+                            .setKv(message(event.entry()));
+                    event.previous().ifPresent(previous -> added.setPrevKv(message(previous)));
+                }
+            }
+        }
+        return response;
+    }
+
+    private static KeyValue message(dev.nightjar.KeyValue entry) {
+        return Formats.convert(JavaClient.message(entry), KeyValue.parser());
+    }
+
+    /** Prints the messages. While the output blocks, no further ones are read. */
+    private final class Output implements Flow.Subscriber<SubscriptionMessage> {
+        private final CompletableFuture<RuntimeException> error = new CompletableFuture<>();
+        private final Printer printer;
+        private volatile boolean started;
+
+        Output(Printer printer) {
+            this.printer = printer;
+        }
+
+        @Override
+        public void onSubscribe(Flow.Subscription subscription) {
+            subscription.request(Long.MAX_VALUE);
+        }
+
+        @Override
+        public void onNext(SubscriptionMessage message) {
+            started = true;
+            try {
+                if (!error.isDone()
+                        && (bookmarkInterval != null || !(message instanceof SubscriptionMessage.Bookmark))) {
+                    printer.subscription(response(message).build());
+                }
+            } catch (RuntimeException e) { // such as a closed pipe
+                error.complete(e);
+            }
+        }
+
+        @Override
+        public void onError(Throwable failure) {
+            error.complete((RuntimeException) failure);
+        }
+
+        @Override
+        public void onComplete() {}
     }
 }
