@@ -12,13 +12,14 @@
 
   <artifactId>nightjar-spring-boot-starter</artifactId>
   <name>Nightjar for Spring Boot</name>
-  <description>Connects Spring Boot 3.5 and 4 to Nightjar or etcd: configuration, service discovery, health and metrics.</description>
+  <description>Connects Spring Boot 3.5 and 4 to Nightjar or etcd: configuration, service discovery, locks, health and metrics.</description>
 
   <properties>
     <nightjar.package>dev.nightjar.spring</nightjar.package>
     <!-- The oldest supported generation. examples/spring-boot-4 tests the jar on the next one. -->
     <spring-boot.version>3.5.16</spring-boot.version>
     <spring-cloud.version>4.3.0</spring-cloud.version>
+    <shedlock.version>6.6.1</shedlock.version>
   </properties>
 
   <dependencies>
@@ -35,6 +36,18 @@
     <dependency>
       <groupId>org.junit.platform</groupId>
       <artifactId>junit-platform-testkit</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>net.javacrumbs.shedlock</groupId>
+      <artifactId>shedlock-test-support</artifactId>
+      <version>${shedlock.version}</version>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.yaml</groupId>
+      <artifactId>snakeyaml</artifactId>
+      <version>2.4</version>
       <scope>test</scope>
     </dependency>
     <dependency>
@@ -114,6 +127,18 @@
           <groupId>org.springframework.cloud</groupId>
           <artifactId>spring-cloud-commons</artifactId>
           <version>${spring-cloud.version}</version>
+          <scope>provided</scope>
+        </dependency>
+        <dependency>
+          <groupId>org.springframework.integration</groupId>
+          <artifactId>spring-integration-core</artifactId>
+          <version>6.5.10</version>
+          <scope>provided</scope>
+        </dependency>
+        <dependency>
+          <groupId>net.javacrumbs.shedlock</groupId>
+          <artifactId>shedlock-core</artifactId>
+          <version>${shedlock.version}</version>
           <scope>provided</scope>
         </dependency>
         <dependency>

@@ -8,6 +8,9 @@ import dev.nightjar.Store;
 import dev.nightjar.junit.NightjarTest;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.time.Duration;
+import java.time.Instant;
+import net.javacrumbs.shedlock.core.LockConfiguration;
+import net.javacrumbs.shedlock.core.LockProvider;
 import org.junit.jupiter.api.Test;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.health.actuate.endpoint.HealthEndpoint;
@@ -15,6 +18,7 @@ import org.springframework.boot.test.context.SpringBootTest;
 import org.springframework.boot.test.context.SpringBootTest.WebEnvironment;
 import org.springframework.boot.test.web.server.LocalServerPort;
 import org.springframework.cloud.client.discovery.DiscoveryClient;
+import org.springframework.integration.support.locks.LockRegistry;
 
 @SpringBootTest(webEnvironment = WebEnvironment.RANDOM_PORT)
 @NightjarTest(seed = "/config/app/greeting/name=Ada", tls = true)
@@ -35,6 +39,15 @@ class GreeterTest {
         await().atMost(TIMEOUT).until(() -> discovery.getServices().contains("greeter"));
 
         assertThat(discovery.getInstances("greeter").get(0).getUri()).hasScheme("http").hasPort(port);
+    }
+
+    @Test
+    void providesLocks(@Autowired LockRegistry<?> registry, @Autowired LockProvider provider) throws Exception {
+        var nightly = new LockConfiguration(Instant.now(), "nightly", TIMEOUT, Duration.ZERO);
+
+        assertThat(registry.<String, RuntimeException>executeLocked("report", () -> "done")).isEqualTo("done");
+        assertThat(provider.lock(nightly)).isPresent();
+        assertThat(provider.lock(nightly)).isEmpty();
     }
 
     @Test

@@ -6,73 +6,133 @@ package dev.nightjar.spring;
 
 import dev.nightjar.WatchListener;
 import dev.nightjar.recipes.ServiceInstance;
-import dev.nightjar.recipes.ServiceRegistry;
-import java.net.URI;
-import java.net.URISyntaxException;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
 import java.util.Objects;
-import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import org.jspecify.annotations.Nullable;
 import org.springframework.boot.context.event.ApplicationReadyEvent;
-import org.springframework.boot.context.properties.bind.Bindable;
-import org.springframework.boot.context.properties.bind.Binder;
+import org.springframework.cloud.client.discovery.event.InstancePreRegisteredEvent;
 import org.springframework.cloud.client.discovery.event.InstanceRegisteredEvent;
+import org.springframework.cloud.client.serviceregistry.AutoServiceRegistration;
+import org.springframework.cloud.client.serviceregistry.Registration;
+import org.springframework.cloud.client.serviceregistry.ServiceRegistry;
 import org.springframework.context.ApplicationContext;
 import org.springframework.context.event.ContextClosedEvent;
 import org.springframework.context.event.EventListener;
-import org.springframework.core.env.Environment;
 
-/** Registers the application once it is ready, and deregisters it before its web server shuts down. Thread-safe. */
-final class AutoRegistration {
+/**
+ * Spring Cloud's registry. It registers the application once that is ready, and deregisters all instances before the web
+ * server shuts down. Only an instance with the status {@code UP} has a key. Thread-safe.
+ */
+final class AutoRegistration implements ServiceRegistry<Registration>, AutoServiceRegistration {
+    private static final String UP = "UP";
+    private static final String UNKNOWN = "UNKNOWN";
+    private static final List<String> STATUSES = List.of(UP, "DOWN", "OUT_OF_SERVICE");
+
+    private record Entry(String status, WatchListener.Registration handle) {}
+
     private final ApplicationContext context;
-    private final ServiceRegistry registry;
-    private final NightjarDiscoveryProperties properties;
+    private final dev.nightjar.recipes.ServiceRegistry registry;
+    private final LocalRegistration local;
     private final RetryingExecutor registrar = new RetryingExecutor("register this instance");
-    private final CompletableFuture<WatchListener.Registration> registration = new CompletableFuture<>();
 
-    AutoRegistration(ApplicationContext context, ServiceRegistry registry, NightjarDiscoveryProperties properties) {
+    /** Changed under the lock. */
+    private final Map<String, Entry> entries = new ConcurrentHashMap<>();
+
+    private boolean closed;
+
+    AutoRegistration(
+            ApplicationContext context, dev.nightjar.recipes.ServiceRegistry registry, LocalRegistration local) {
         this.context = context;
         this.registry = registry;
-        this.properties = properties;
+        this.local = local;
     }
 
     @EventListener
-    void register(ApplicationReadyEvent event) throws URISyntaxException {
-        Integer port = properties.port() != null
-                ? properties.port()
-                : context.getEnvironment().getProperty("local.server.port", Integer.class);
-        if (context.equals(event.getApplicationContext()) && port != null && port > 0) {
-            ServiceInstance instance = instance(port);
+    void start(ApplicationReadyEvent event) {
+        if (context.equals(event.getApplicationContext()) && local.getPort() > 0) {
+            context.publishEvent(new InstancePreRegisteredEvent(this, local));
+            var unused = convert(local); // an invalid one fails the start
             registrar.execute(() -> {
-                if (!registration.isDone()) { // a listener of the event may have thrown
-                    registration.complete(registry.register(instance));
-                    context.publishEvent(new InstanceRegisteredEvent<>(this, properties));
-                }
+                registerIfUnknown();
+                context.publishEvent(new InstanceRegisteredEvent<>(this, local.properties()));
             });
         }
     }
 
-    @EventListener
-    void deregister(ContextClosedEvent event) {
-        if (context.equals(event.getApplicationContext())) {
-            registrar.close();
-            var unused = registration.thenAccept(WatchListener.Registration::close);
+    /** An operator may have set a status while the store was away. */
+    private synchronized void registerIfUnknown() {
+        if (!entries.containsKey(key(local))) {
+            register(local);
         }
     }
 
-    private ServiceInstance instance(int port) throws URISyntaxException {
-        Environment environment = context.getEnvironment();
-        String host = Objects.requireNonNullElseGet(
-                properties.host(), () -> environment.getRequiredProperty("spring.cloud.client.ip-address"));
-        boolean secure = Objects.requireNonNullElseGet(
-                properties.secure(),
-                () -> Binder.get(environment)
-                        .bind("server.ssl", Bindable.mapOf(String.class, String.class))
-                        .map(ssl -> environment.getProperty("server.ssl.enabled", Boolean.class, true))
-                        .orElse(false));
-        URI uri = new URI(secure ? "https" : "http", null, host, port, null, null, null);
+    @EventListener
+    void stop(ContextClosedEvent event) {
+        if (context.equals(event.getApplicationContext())) {
+            close();
+        }
+    }
+
+    @Override
+    public void register(Registration registration) {
+        setStatus(registration, UP);
+    }
+
+    @Override
+    public synchronized void deregister(Registration registration) {
+        close(entries.put(key(registration), new Entry("DOWN", () -> {})));
+    }
+
+    @Override
+    public synchronized void setStatus(Registration registration, String status) {
+        String name = status.toUpperCase(Locale.ROOT);
+        if (!STATUSES.contains(name)) {
+            throw new IllegalArgumentException("the status " + status + " is none of " + STATUSES);
+        }
+        if (closed) {
+            throw new IllegalStateException("the application is closed");
+        }
+        var entry = new Entry(name, name.equals(UP) ? registry.register(convert(registration)) : () -> {});
+        close(entries.put(key(registration), entry));
+    }
+
+    @Override
+    @SuppressWarnings({"unchecked", "TypeParameterUnusedInFormals"}) // the interface leaves the type to the caller
+    public <T> T getStatus(Registration registration) {
+        Entry entry = entries.get(key(registration));
+        return (T) (entry == null ? UNKNOWN : entry.status());
+    }
+
+    @Override
+    public void close() {
+        registrar.close();
+        synchronized (this) {
+            closed = true;
+            entries.values().forEach(AutoRegistration::close);
+            entries.clear();
+        }
+    }
+
+    private static void close(@Nullable Entry entry) {
+        if (entry != null) {
+            entry.handle().close();
+        }
+    }
+
+    private static String key(Registration registration) {
+        return registration.getServiceId() + "/" + id(registration);
+    }
+
+    private static String id(Registration registration) {
+        return Objects.requireNonNullElse(
+                registration.getInstanceId(), registration.getUri().getAuthority());
+    }
+
+    private static ServiceInstance convert(Registration registration) {
         return new ServiceInstance(
-                environment.getProperty("spring.application.name", "application"),
-                Objects.requireNonNullElse(properties.instanceId(), uri.getAuthority()),
-                uri,
-                properties.metadata());
+                registration.getServiceId(), id(registration), registration.getUri(), registration.getMetadata());
     }
 }

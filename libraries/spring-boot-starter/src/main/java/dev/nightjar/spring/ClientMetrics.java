@@ -24,8 +24,8 @@ import org.springframework.aop.framework.ProxyFactory;
 
 /** Reports the connection state of a client, and times the requests of its store. Thread-safe. */
 final class ClientMetrics implements MeterBinder {
-    /** The work of these methods continues after they return. */
-    private static final Set<String> STREAMING = Set.of("watch", "subscribe", "cache", "scan");
+    /** These methods send no request, or their work continues after they return. */
+    private static final Set<String> UNTIMED = Set.of("isClosed", "watch", "subscribe", "cache", "scan");
 
     private final NightjarClient client;
 
@@ -59,7 +59,7 @@ final class ClientMetrics implements MeterBinder {
         if (method.getReturnType() == Store.class || method.getReturnType() == AsyncStore.class) {
             return timed(method.getReturnType(), call.proceed());
         }
-        if (method.getDeclaringClass() == Object.class || STREAMING.contains(method.getName())) {
+        if (method.getDeclaringClass() == Object.class || UNTIMED.contains(method.getName())) {
             return call.proceed();
         }
         Timer.Sample sample = Timer.start(registries);

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.spring;
 
+import dev.nightjar.AuthException;
 import dev.nightjar.KeyValue;
 import dev.nightjar.NightjarException;
 import dev.nightjar.Op;
@@ -11,8 +12,12 @@ import dev.nightjar.Result;
 import dev.nightjar.Store;
 import dev.nightjar.UnavailableException;
 import dev.nightjar.client.NightjarClient;
-import java.util.Collections;
+import java.util.HashMap;
+import java.util.Iterator;
+import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
+import java.util.Set;
 import org.slf4j.LoggerFactory;
 import org.springframework.boot.autoconfigure.ssl.PropertiesSslBundle;
 import org.springframework.boot.autoconfigure.ssl.SslProperties;
@@ -23,6 +28,7 @@ import org.springframework.boot.ssl.NoSuchSslBundleException;
 import org.springframework.boot.ssl.SslBundle;
 import org.springframework.context.ApplicationListener;
 import org.springframework.core.Ordered;
+import org.springframework.core.env.Environment;
 import org.springframework.core.env.MutablePropertySources;
 
 /**
@@ -53,34 +59,50 @@ final class ConfigImporter implements ApplicationListener<ApplicationEnvironment
         }
         Binder binder = Binder.get(event.getEnvironment());
         NightjarProperties properties = binder.bindOrCreate("nightjar", NightjarProperties.class);
-        List<List<KeyValue>> contents;
+        Environment environment = event.getEnvironment();
+        Set<ConfigPrefix> prefixes = new LinkedHashSet<>();
+        locations.forEach(location -> prefixes.addAll(location.prefixes(environment)));
+        Map<ConfigPrefix, List<KeyValue>> contents = Map.of();
         try (NightjarClient client = properties.connect(name -> bundle(binder, name))) {
-            contents = read(client.store(), locations);
+            try {
+                contents = read(client.store(), prefixes);
+            } catch (AuthException e) { // the user need not have access to a prefix for each profile
+                List<ConfigPrefix> denied = ConfigPrefix.deniedForProfiles(prefixes, environment, client.store());
+                denied.forEach(prefixes::remove);
+                contents = read(client.store(), prefixes);
+                warn(event, "cannot import " + denied + ": " + e.getMessage());
+            }
         } catch (NightjarException e) {
             String message = "cannot import " + locations + " from nightjar.endpoints " + properties.endpoints() + ": "
                     + e.getMessage();
             if (!(e instanceof UnavailableException) || locations.stream().anyMatch(ConfigLocation::isRequired)) {
                 throw new IllegalStateException(message, e);
             }
-            // Initializers run once logging works.
-            event.getSpringApplication()
-                    .addInitializers(context ->
-                            LoggerFactory.getLogger(ConfigImporter.class).warn(message));
-            contents = Collections.nCopies(locations.size(), List.of());
+            warn(event, message);
         }
-        for (int i = 0; i < locations.size(); i++) {
-            ConfigLocation location = locations.get(i);
-            sources.addAfter(location.markerName(), location.prefix().toSource(contents.get(i)));
+        for (ConfigLocation location : locations) {
+            for (ConfigPrefix prefix : location.prefixes(environment)) {
+                sources.addAfter(
+                        location.markerName(), prefix.toSource(contents.getOrDefault(prefix, List.of()), environment));
+            }
         }
     }
 
-    private static List<List<KeyValue>> read(Store store, List<ConfigLocation> locations) {
-        List<Op> reads = locations.stream()
-                .<Op>map(location -> Op.range(location.prefix().range()))
-                .toList();
-        return store.txn(new Op.Txn(List.of(), reads, List.of())).results().stream()
-                .map(result -> ((Result.Range) result).entries())
-                .toList();
+    /** Initializers run once logging works. */
+    private static void warn(ApplicationEnvironmentPreparedEvent event, String message) {
+        event.getSpringApplication()
+                .addInitializers(
+                        context -> LoggerFactory.getLogger(ConfigImporter.class).warn(message));
+    }
+
+    private static Map<ConfigPrefix, List<KeyValue>> read(Store store, Set<ConfigPrefix> prefixes) {
+        List<Op> reads =
+                prefixes.stream().<Op>map(prefix -> Op.range(prefix.range())).toList();
+        Iterator<Result> results =
+                store.txn(new Op.Txn(List.of(), reads, List.of())).results().iterator();
+        Map<ConfigPrefix, List<KeyValue>> contents = new HashMap<>();
+        prefixes.forEach(prefix -> contents.put(prefix, ((Result.Range) results.next()).entries()));
+        return contents;
     }
 
     /** Builds a bundle from its properties, because there is no {@code SslBundles} bean yet. */

@@ -6,6 +6,7 @@ package dev.nightjar.spring;
 
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.springframework.boot.context.config.ConfigData;
 import org.springframework.boot.context.config.ConfigDataLoader;
@@ -14,6 +15,7 @@ import org.springframework.boot.context.config.ConfigDataLocation;
 import org.springframework.boot.context.config.ConfigDataLocationResolver;
 import org.springframework.boot.context.config.ConfigDataLocationResolverContext;
 import org.springframework.boot.context.config.ConfigDataResource;
+import org.springframework.core.env.Environment;
 import org.springframework.core.env.MapPropertySource;
 
 /** A {@code nightjar:} location in {@code spring.config.import}. It loads as a marker for {@link ConfigImporter}. */
@@ -26,8 +28,10 @@ final class ConfigLocation extends ConfigDataResource {
         this.required = !location.isOptional();
     }
 
-    ConfigPrefix prefix() {
-        return prefix;
+    /** Returns its prefix and those of the active profiles, by rising precedence. */
+    List<ConfigPrefix> prefixes(Environment environment) {
+        return Stream.concat(Stream.of(prefix), prefix.forProfiles(environment).stream())
+                .toList();
     }
 
     boolean isRequired() {

@@ -7,8 +7,10 @@ package dev.nightjar.spring;
 import dev.nightjar.Event;
 import dev.nightjar.LocalCache;
 import dev.nightjar.NightjarException;
+import dev.nightjar.Store;
 import dev.nightjar.Subscription;
 import dev.nightjar.client.NightjarClient;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
@@ -78,9 +80,11 @@ final class ConfigRefresher implements LocalCache.Listener {
     }
 
     private void subscribe() {
-        Subscription all =
-                Subscription.of(prefixes.stream().map(ConfigPrefix::range).toList());
-        Objects.requireNonNull(client).store().cache(all).addListener(this);
+        Store store = Objects.requireNonNull(client).store();
+        List<ConfigPrefix> permitted = new ArrayList<>(prefixes);
+        permitted.removeAll(ConfigPrefix.deniedForProfiles(prefixes, context.getEnvironment(), store));
+        store.cache(Subscription.of(permitted.stream().map(ConfigPrefix::range).toList()))
+                .addListener(this);
     }
 
     /** The cache has failed, for example because a permission was revoked, which may be granted again. */
@@ -91,10 +95,18 @@ final class ConfigRefresher implements LocalCache.Listener {
 
     @Override
     public void onChange(LocalCache.Snapshot snapshot, List<Event> events) {
+        List<MapPropertySource> updated;
+        try {
+            updated = prefixes.stream()
+                    .map(prefix ->
+                            prefix.toSource(snapshot.range(prefix.range()).values(), context.getEnvironment()))
+                    .toList();
+        } catch (IllegalArgumentException e) {
+            LOG.error("keeping the configuration from before revision {}: {}", snapshot.revision(), e.getMessage());
+            return;
+        }
         Set<String> changed = new TreeSet<>();
-        for (ConfigPrefix prefix : prefixes) {
-            MapPropertySource next =
-                    prefix.toSource(snapshot.range(prefix.range()).values());
+        for (MapPropertySource next : updated) {
             if (sources.get(next.getName()) instanceof EnumerablePropertySource<?> previous) {
                 Stream.of(previous.getPropertyNames(), next.getPropertyNames())
                         .flatMap(Stream::of)

@@ -4,10 +4,14 @@
  */
 package dev.nightjar.spring;
 
+import dev.nightjar.NightjarException;
 import dev.nightjar.Store;
 import dev.nightjar.client.NightjarClient;
+import dev.nightjar.recipes.SessionSupplier;
 import io.micrometer.core.instrument.binder.MeterBinder;
 import java.util.Map;
+import java.util.function.Supplier;
+import net.javacrumbs.shedlock.core.LockProvider;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnBean;
@@ -25,8 +29,10 @@ import org.springframework.cloud.context.scope.refresh.RefreshScope;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
+import org.springframework.context.annotation.Lazy;
+import org.springframework.integration.support.locks.LockRegistry;
 
-/** Provides the client and its store, and what the class path allows of health, metrics and live refresh. */
+/** Provides the client and its store, and what the class path allows of health, metrics, locks and live refresh. */
 @AutoConfiguration(afterName = "org.springframework.cloud.autoconfigure.RefreshAutoConfiguration")
 @EnableConfigurationProperties(NightjarProperties.class)
 public final class NightjarAutoConfiguration {
@@ -47,17 +53,33 @@ public final class NightjarAutoConfiguration {
         return client.store();
     }
 
+    @Bean
+    @Lazy
+    @ConditionalOnMissingBean
+    SessionSupplier nightjarSessions(Store store, NightjarProperties properties) {
+        return new SessionSupplier(store, properties.locks().ttl());
+    }
+
     private static NightjarClient connect(NightjarProperties properties, ObjectProvider<SslBundles> bundles) {
         // Resolved here, because the bean factory may be locked when a thread of the client needs the bundle.
         return properties.connect(bundles.getIfAvailable(DefaultSslBundleRegistry::new)::getBundle);
     }
 
-    /** Returns the details of a healthy client, or throws. */
-    private static Map<String, String> checkHealth(NightjarClient client, NightjarProperties properties) {
-        client.awaitConnected(properties.failoverTimeout());
-        // Looking up an absent lease needs a valid login, but no permission.
-        client.store().withTimeout(properties.failoverTimeout()).lease(0);
-        return client.endpoint().map(uri -> Map.of("endpoint", uri.toString())).orElse(Map.of());
+    /** Returns a check that gives details, with an error if it fails. It waits only for the first connection. */
+    private static Supplier<Map<String, String>> healthCheck(NightjarClient client, NightjarProperties properties) {
+        long start = System.nanoTime();
+        return () -> {
+            try {
+                client.awaitConnected(properties.failoverTimeout().minusNanos(System.nanoTime() - start));
+                // Looking up an absent lease needs a valid login, but no permission.
+                client.store().withTimeout(properties.failoverTimeout()).lease(0);
+            } catch (NightjarException e) { // Spring would log a stack trace for each probe
+                return Map.of("error", e.toString());
+            }
+            return client.endpoint()
+                    .map(uri -> Map.of("endpoint", uri.toString()))
+                    .orElse(Map.of());
+        };
     }
 
     @Configuration(proxyBeanMethods = false)
@@ -68,10 +90,12 @@ public final class NightjarAutoConfiguration {
         @ConditionalOnMissingBean(name = "nightjarHealthIndicator")
         org.springframework.boot.actuate.health.HealthIndicator nightjarHealthIndicator(
                 NightjarClient client, NightjarProperties properties) {
+            var check = healthCheck(client, properties);
             return new org.springframework.boot.actuate.health.AbstractHealthIndicator() {
                 @Override
                 protected void doHealthCheck(org.springframework.boot.actuate.health.Health.Builder health) {
-                    health.withDetails(checkHealth(client, properties)).up();
+                    Map<String, String> details = check.get();
+                    health.withDetails(details).status(details.containsKey("error") ? "DOWN" : "UP");
                 }
             };
         }
@@ -84,10 +108,12 @@ public final class NightjarAutoConfiguration {
         @Bean
         @ConditionalOnMissingBean(name = "nightjarHealthIndicator")
         HealthIndicator nightjarHealthIndicator(NightjarClient client, NightjarProperties properties) {
+            var check = healthCheck(client, properties);
             return new AbstractHealthIndicator() {
                 @Override
                 protected void doHealthCheck(Health.Builder health) {
-                    health.withDetails(checkHealth(client, properties)).up();
+                    Map<String, String> details = check.get();
+                    health.withDetails(details).status(details.containsKey("error") ? "DOWN" : "UP");
                 }
             };
         }
@@ -106,6 +132,28 @@ public final class NightjarAutoConfiguration {
         @ConditionalOnMissingBean
         Store nightjarStore(ClientMetrics metrics) {
             return metrics.timedStore();
+        }
+    }
+
+    @Configuration(proxyBeanMethods = false)
+    @ConditionalOnClass(LockProvider.class)
+    static class ShedLock {
+        @Bean
+        @Lazy
+        @ConditionalOnMissingBean
+        LockProvider nightjarLockProvider(Store store, NightjarProperties properties) {
+            return new NightjarLockProvider(store, properties.locks().prefix());
+        }
+    }
+
+    @Configuration(proxyBeanMethods = false)
+    @ConditionalOnClass(LockRegistry.class)
+    static class Integration {
+        @Bean
+        @Lazy
+        @ConditionalOnMissingBean(LockRegistry.class)
+        NightjarLockRegistry nightjarLockRegistry(SessionSupplier sessions, NightjarProperties properties) {
+            return new NightjarLockRegistry(sessions, properties.locks().prefix());
         }
     }
 

@@ -6,6 +6,7 @@ package dev.nightjar.spring;
 
 import dev.nightjar.Store;
 import dev.nightjar.recipes.ServiceRegistry;
+import java.util.concurrent.ConcurrentHashMap;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
@@ -16,19 +17,24 @@ import org.springframework.cloud.client.discovery.ReactiveDiscoveryClient;
 import org.springframework.context.ApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
+import org.springframework.context.annotation.Fallback;
+import org.springframework.context.annotation.PropertySource;
+import org.springframework.core.env.Environment;
 import reactor.core.publisher.Flux;
 
 /** Provides Spring Cloud's discovery clients over a {@link ServiceRegistry}, and registers the application there. */
 @AutoConfiguration(
         beforeName = {
             "org.springframework.cloud.client.CommonsClientAutoConfiguration",
-            "org.springframework.cloud.client.ReactiveCommonsClientAutoConfiguration"
+            "org.springframework.cloud.client.ReactiveCommonsClientAutoConfiguration",
+            "org.springframework.cloud.client.serviceregistry.ServiceRegistryAutoConfiguration"
         })
 @ConditionalOnClass(DiscoveryClient.class)
 @ConditionalOnProperty(
         name = {"spring.cloud.discovery.enabled", "nightjar.discovery.enabled"},
         matchIfMissing = true)
 @EnableConfigurationProperties(NightjarDiscoveryProperties.class)
+@PropertySource("classpath:dev/nightjar/spring/discovery-defaults.properties")
 public final class NightjarDiscoveryAutoConfiguration {
     NightjarDiscoveryAutoConfiguration() {}
 
@@ -39,18 +45,34 @@ public final class NightjarDiscoveryAutoConfiguration {
     }
 
     @Bean
-    @ConditionalOnProperty(name = "spring.cloud.discovery.blocking.enabled", matchIfMissing = true)
-    DiscoveryClient nightjarDiscoveryClient(ServiceRegistry registry) {
-        return new RegistryDiscoveryClient(registry);
+    InstanceCache nightjarInstanceCache(ApplicationContext context, ServiceRegistry registry) {
+        return new InstanceCache(context, registry);
     }
 
     @Bean
+    @ConditionalOnProperty(name = "spring.cloud.discovery.blocking.enabled", matchIfMissing = true)
+    DiscoveryClient nightjarDiscoveryClient(InstanceCache cache) {
+        return new RegistryDiscoveryClient(cache);
+    }
+
+    /** Spring Cloud injects one registry and one registration, so those of another starter win. */
+    @Configuration(proxyBeanMethods = false)
     @ConditionalOnProperty(
             name = {"spring.cloud.service-registry.auto-registration.enabled", "nightjar.discovery.register"},
             matchIfMissing = true)
-    AutoRegistration nightjarRegistration(
-            ApplicationContext context, ServiceRegistry registry, NightjarDiscoveryProperties properties) {
-        return new AutoRegistration(context, registry, properties);
+    static class Register {
+        @Bean
+        @Fallback
+        LocalRegistration nightjarLocalRegistration(Environment environment, NightjarDiscoveryProperties properties) {
+            return new LocalRegistration(environment, properties, new ConcurrentHashMap<>(properties.metadata()));
+        }
+
+        @Bean
+        @Fallback
+        AutoRegistration nightjarRegistration(
+                ApplicationContext context, ServiceRegistry registry, LocalRegistration local) {
+            return new AutoRegistration(context, registry, local);
+        }
     }
 
     /** With WebFlux present, Spring Cloud LoadBalancer asks only the reactive clients. */
@@ -59,8 +81,8 @@ public final class NightjarDiscoveryAutoConfiguration {
     @ConditionalOnProperty(name = "spring.cloud.discovery.reactive.enabled", matchIfMissing = true)
     static class Reactive {
         @Bean
-        ReactiveDiscoveryClient nightjarReactiveDiscoveryClient(ServiceRegistry registry) {
-            return new RegistryDiscoveryClient.Reactive(new RegistryDiscoveryClient(registry));
+        ReactiveDiscoveryClient nightjarReactiveDiscoveryClient(InstanceCache cache) {
+            return new RegistryDiscoveryClient.Reactive(new RegistryDiscoveryClient(cache));
         }
     }
 }

@@ -23,6 +23,7 @@ import org.springframework.boot.ssl.SslBundle;
  * @param requestTimeout Deadline of each request, including connecting, logging in and retries.
  * @param failoverTimeout Time without a response after which the client looks for another member.
  * @param ssl TLS settings.
+ * @param locks Settings of locks.
  */
 @ConfigurationProperties("nightjar")
 public record NightjarProperties(
@@ -33,20 +34,35 @@ public record NightjarProperties(
         @DefaultValue("true") boolean memberDiscovery,
         @DefaultValue("10s") Duration requestTimeout,
         @DefaultValue("2s") Duration failoverTimeout,
-        @DefaultValue Ssl ssl) {
+        @DefaultValue Ssl ssl,
+        @DefaultValue Locks locks) {
 
     /**
      * The {@code nightjar.ssl.*} properties.
      *
      * @param bundle Name of the SSL bundle with the trusted certificates and the client certificate.
+     * @param serverName Name that the certificates of servers must have, instead of the host of each endpoint.
      */
-    public record Ssl(@DefaultValue("") String bundle) {}
+    public record Ssl(
+            @DefaultValue("") String bundle,
+            @DefaultValue("") String serverName) {}
+
+    /**
+     * The {@code nightjar.locks.*} properties.
+     *
+     * @param prefix Prefix of the keys of the LockProvider and the LockRegistry.
+     * @param ttl How long the locks of the LockRegistry and the SessionSupplier outlive a crashed process.
+     */
+    public record Locks(
+            @DefaultValue("/locks/") String prefix,
+            @DefaultValue("10s") Duration ttl) {}
 
     /** Creates a client, which looks up its bundle for each new connection and thus follows reloads. */
     NightjarClient connect(Function<String, SslBundle> bundles) {
         NightjarClient.Builder builder = NightjarClient.builder()
                 .endpoints(endpoints.toArray(String[]::new))
                 .namespace(namespace)
+                .tlsServerName(ssl.serverName())
                 .discovery(memberDiscovery)
                 .requestTimeout(requestTimeout)
                 .failoverTimeout(failoverTimeout);

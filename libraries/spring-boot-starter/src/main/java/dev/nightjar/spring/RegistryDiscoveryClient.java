@@ -4,9 +4,10 @@
  */
 package dev.nightjar.spring;
 
-import dev.nightjar.recipes.ServiceRegistry;
+import dev.nightjar.UnavailableException;
 import java.util.HashMap;
 import java.util.List;
+import java.util.function.Supplier;
 import org.springframework.cloud.client.DefaultServiceInstance;
 import org.springframework.cloud.client.ServiceInstance;
 import org.springframework.cloud.client.discovery.DiscoveryClient;
@@ -14,8 +15,8 @@ import org.springframework.cloud.client.discovery.ReactiveDiscoveryClient;
 import reactor.core.publisher.Flux;
 import reactor.core.scheduler.Schedulers;
 
-/** Reads the registry for each call. Thread-safe. */
-record RegistryDiscoveryClient(ServiceRegistry registry) implements DiscoveryClient {
+/** Spring Cloud's view of an {@link InstanceCache}. Thread-safe. */
+record RegistryDiscoveryClient(InstanceCache cache) implements DiscoveryClient {
     @Override
     public String description() {
         return "Nightjar";
@@ -23,12 +24,12 @@ record RegistryDiscoveryClient(ServiceRegistry registry) implements DiscoveryCli
 
     @Override
     public List<String> getServices() {
-        return registry.services();
+        return cache.services();
     }
 
     @Override
     public List<ServiceInstance> getInstances(String service) {
-        return registry.instances(service).stream()
+        return cache.instances(service).stream()
                 .map(RegistryDiscoveryClient::convert)
                 .toList();
     }
@@ -44,7 +45,7 @@ record RegistryDiscoveryClient(ServiceRegistry registry) implements DiscoveryCli
                 new HashMap<>(instance.metadata()));
     }
 
-    record Reactive(DiscoveryClient blocking) implements ReactiveDiscoveryClient {
+    record Reactive(RegistryDiscoveryClient blocking) implements ReactiveDiscoveryClient {
         @Override
         public String description() {
             return blocking.description();
@@ -52,13 +53,19 @@ record RegistryDiscoveryClient(ServiceRegistry registry) implements DiscoveryCli
 
         @Override
         public Flux<String> getServices() {
-            return Flux.defer(() -> Flux.fromIterable(blocking.getServices())).subscribeOn(Schedulers.boundedElastic());
+            // A gateway would fail to start. The cache has logged the error, and announces when it is loaded.
+            return read(blocking::getServices).onErrorComplete(UnavailableException.class);
         }
 
         @Override
         public Flux<ServiceInstance> getInstances(String service) {
-            return Flux.defer(() -> Flux.fromIterable(blocking.getInstances(service)))
-                    .subscribeOn(Schedulers.boundedElastic());
+            return read(() -> blocking.getInstances(service));
+        }
+
+        /** Stays on the caller's thread if it can, so that the route updates of a gateway do not overtake each other. */
+        private <T> Flux<T> read(Supplier<List<T>> list) {
+            return Flux.defer(() -> Flux.defer(() -> Flux.fromIterable(list.get()))
+                    .subscribeOn(blocking.cache.isLoaded() ? Schedulers.immediate() : Schedulers.boundedElastic()));
         }
     }
 }

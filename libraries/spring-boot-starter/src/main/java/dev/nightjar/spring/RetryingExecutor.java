@@ -19,6 +19,7 @@ final class RetryingExecutor implements Executor, AutoCloseable {
 
     private final String purpose;
     private final ScheduledThreadPoolExecutor executor;
+    private volatile String lastFailure = "";
 
     RetryingExecutor(String purpose) {
         CustomizableThreadFactory threads = new CustomizableThreadFactory("nightjar-spring-");
@@ -40,7 +41,10 @@ final class RetryingExecutor implements Executor, AutoCloseable {
 
     void retry(Runnable task, RuntimeException failure) {
         if (!executor.isShutdown()) {
-            LOG.warn("cannot {}, retrying: {}", purpose, failure.toString());
+            if (!failure.toString().equals(lastFailure)) {
+                lastFailure = failure.toString();
+                LOG.warn("cannot {}, retrying: {}", purpose, lastFailure);
+            }
             var unused = executor.schedule(() -> execute(task), RETRY_DELAY_SECONDS, TimeUnit.SECONDS);
         }
     }

@@ -10,6 +10,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.nightjar.AuthException;
 import dev.nightjar.LeaseNotFoundException;
 import dev.nightjar.Store;
+import dev.nightjar.UnavailableException;
 import dev.nightjar.client.NightjarClient;
 import dev.nightjar.junit.NightjarCluster;
 import dev.nightjar.junit.NightjarTest;
@@ -20,7 +21,10 @@ import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.File;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
@@ -35,7 +39,11 @@ import org.springframework.boot.ssl.pem.PemSslStoreBundle;
 import org.springframework.boot.ssl.pem.PemSslStoreDetails;
 import org.springframework.cloud.client.discovery.DiscoveryClient;
 import org.springframework.cloud.client.discovery.ReactiveDiscoveryClient;
+import org.springframework.cloud.client.discovery.event.HeartbeatEvent;
+import org.springframework.cloud.client.serviceregistry.Registration;
+import org.springframework.cloud.client.serviceregistry.ServiceRegistry;
 import org.springframework.context.ApplicationContext;
+import org.springframework.context.ApplicationListener;
 
 @NightjarTest(resetBeforeEach = true)
 @Tag("full")
@@ -55,11 +63,12 @@ class AutoConfigurationTest {
 
     @Test
     void requests_are_timed_by_operation_and_outcome(NightjarCluster cluster) {
-        try (var context = Application.run(cluster, "--nightjar.namespace=a/")) {
+        try (var context = Application.run(cluster, "--nightjar.namespace=a/", "--nightjar.discovery.enabled=false")) {
             MeterRegistry meters = meters(context);
             Store store = context.getBean(Store.class);
 
             store.put("key", "1");
+            assertThat(store.isClosed()).isFalse();
             store.withNamespace("b/").async().put("key", "2").join();
             assertThatThrownBy(() -> store.revokeLease(7)).isInstanceOf(LeaseNotFoundException.class);
             assertThatThrownBy(() -> store.async().revokeLease(7).join())
@@ -142,10 +151,17 @@ class AutoConfigurationTest {
                 "--nightjar.discovery.host=10.0.0.7",
                 "--nightjar.discovery.port=8443",
                 "--nightjar.discovery.ttl=10m",
+                "--nightjar.request-timeout=2s",
                 "--nightjar.discovery.metadata.zone=a")) {
+            assertThat(context.getBean(ReactiveDiscoveryClient.class)
+                            .getServices()
+                            .toIterable())
+                    .isEmpty();
             cluster.member(0).start();
             DiscoveryClient discovery = context.getBean(DiscoveryClient.class);
-            Application.eventually().until(() -> discovery.getServices().contains("orders"));
+            Application.eventually()
+                    .ignoreException(UnavailableException.class)
+                    .until(() -> discovery.getServices().contains("orders"));
 
             assertThat(discovery.getInstances("orders")).singleElement().satisfies(instance -> {
                 assertThat(instance.getUri()).hasToString("https://10.0.0.7:8443");
@@ -161,11 +177,62 @@ class AutoConfigurationTest {
     }
 
     @Test
+    void outage_leaves_the_last_instances_and_delays_no_health_check(NightjarCluster cluster) {
+        try (var context = Application.run(cluster, "--nightjar.failover-timeout=1s")) {
+            DiscoveryClient discovery = context.getBean(DiscoveryClient.class);
+            List<Object> heartbeats = new CopyOnWriteArrayList<>();
+            context.addApplicationListener(
+                    (ApplicationListener<HeartbeatEvent>) event -> heartbeats.add(discovery.getServices()));
+            cluster.put("/services/no host name/1", "http://10.0.0.6:80");
+            cluster.put("/services/orders/1", "http://10.0.0.7:80");
+            Application.eventually().until(() -> heartbeats.contains(List.of("orders")));
+
+            cluster.member(0).kill();
+            awaitHealth(context, "DOWN");
+
+            assertThat(discovery.getInstances("orders")).hasSize(1);
+            HealthIndicator indicator = context.getBean("nightjarHealthIndicator", HealthIndicator.class);
+            Application.eventually().until(() -> {
+                long start = System.nanoTime();
+                var _ = indicator.health();
+                return System.nanoTime() - start < TimeUnit.MILLISECONDS.toNanos(500);
+            });
+        }
+    }
+
+    @Test
+    @NightjarTest(users = @NightjarTest.User(name = "app", password = "app", prefixes = "/services/orders/"))
+    void user_with_access_to_one_service_finds_it(NightjarCluster cluster) {
+        cluster.put("/services/orders/1", "http://10.0.0.7:80");
+        try (var context = Application.run(cluster, "--nightjar.username=app", "--nightjar.password=app")) {
+            assertThat(context.getBean(DiscoveryClient.class).getInstances("orders"))
+                    .hasSize(1);
+        }
+    }
+
+    @Test
+    void instance_has_the_address_of_its_server_and_can_be_taken_out_of_service(NightjarCluster cluster) {
+        try (var context = Application.run(cluster, "--server.address=127.0.0.9", "--nightjar.discovery.port=80")) {
+            ServiceRegistry<Registration> registry = context.getBean(AutoRegistration.class);
+            Registration local = context.getBean(Registration.class);
+            Application.eventually().until(() -> "UP".equals(registry.getStatus(local)));
+            assertThat(cluster.getPrefix("/services/")).containsOnlyKeys("/services/application/127.0.0.9:80");
+
+            registry.setStatus(local, "OUT_OF_SERVICE");
+            assertThat(cluster.getPrefix("/services/")).isEmpty();
+            assertThatThrownBy(() -> registry.setStatus(local, "asleep")).isInstanceOf(IllegalArgumentException.class);
+            registry.setStatus(local, "up");
+            assertThat(cluster.getPrefix("/services/")).hasSize(1);
+        }
+    }
+
+    @Test
     void works_without_actuator_micrometer_cloud_and_the_junit_extension(
             NightjarCluster cluster, @TempDir Path directory) throws Exception {
         String classPath = Stream.of(System.getProperty("java.class.path").split(File.pathSeparator))
-                .filter(entry ->
-                        !entry.matches(".*(actuator|health|micrometer-core|cloud|reactor|junit|spring-test)[^/]*"))
+                .filter(
+                        entry -> !entry.matches(
+                                ".*(actuator|health|micrometer-core|cloud|reactor|shedlock|integration|junit|spring-test)[^/]*"))
                 .collect(Collectors.joining(File.pathSeparator));
         cluster.put("app/greeting", "hello");
         Path output = directory.resolve("output");

@@ -19,13 +19,20 @@ import java.util.HashSet;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.beans.factory.BeanCreationException;
 import org.springframework.boot.builder.SpringApplicationBuilder;
+import org.springframework.boot.test.system.CapturedOutput;
+import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.cloud.context.environment.EnvironmentChangeEvent;
 import org.springframework.cloud.context.refresh.ContextRefresher;
 import org.springframework.context.ApplicationContext;
+import org.springframework.core.env.Environment;
 
 @NightjarTest(
         seed = {"/app/min=1", "/shared/max=2"},
@@ -69,6 +76,76 @@ class ConfigTest {
             assertThat(context.getEnvironment().getProperty("db.url")).isEqualTo("app");
             assertThat(context.getEnvironment().getProperty("le")).isNull();
             assertThat(context.getBean(NightjarProperties.class).namespace()).isEmpty();
+        }
+    }
+
+    @Test
+    void documents_and_profiles_have_the_usual_precedence(NightjarCluster cluster) {
+        cluster.put("/app/application.yml", """
+                min: 5
+                db: {url: yaml, hosts: [a, b]}
+                nightjar.namespace: other
+                ---
+                spring.config.activate.on-profile: dev
+                db.hosts: [c]
+                ---
+                spring.config.activate.on-profile: prod
+                db.url: prod
+                """);
+        cluster.put(
+                "/app,dev/data",
+                "db.user=d\u00e9v\ndb.pool=1\n#---\nspring.config.activate.on-profile=prod\ndb.user=prod");
+        cluster.put("/app/export/yaml", "true");
+        cluster.put("/app,eu/db/pool", "2");
+
+        try (var context = Application.run(
+                cluster, IMPORT, "--spring.profiles.active=dev,eu", "--nightjar.config.format=properties")) {
+            Environment environment = context.getEnvironment();
+            assertThat(Stream.of(
+                            "min", "db.url", "db.hosts[0]", "db.hosts[1]", "db.user", "db.pool", "nightjar.namespace"))
+                    .map(environment::getProperty)
+                    .containsExactly("1", "yaml", "c", null, "d\u00e9v", "2", null);
+
+            cluster.put("/app,eu/limits.properties", "min=2");
+            awaitLimits(context, "2..2");
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"password: [hunter2", "just text"})
+    @ExtendWith(OutputCaptureExtension.class)
+    void broken_document_keeps_the_last_configuration_and_is_named(
+            String broken, NightjarCluster cluster, CapturedOutput log) {
+        cluster.put("/app/limits.yaml", "max: 3");
+        try (var context = Application.run(cluster, IMPORT)) {
+            cluster.put("/app/limits.yaml", broken);
+            Application.eventually().until(() -> log.getAll().contains("the key /app/limits.yaml is malformed"));
+            assertThat(limits(context)).isEqualTo("1..3");
+            assertThatThrownBy(() -> Application.run(cluster, IMPORT)).hasMessageContaining("/app/limits.yaml");
+            assertThat(log.getAll()).doesNotContain("hunter2");
+
+            cluster.put("/app/limits.yaml", "max: 4");
+            awaitLimits(context, "1..4");
+        }
+    }
+
+    @Test
+    @NightjarTest(
+            users =
+                    @NightjarTest.User(
+                            name = "app",
+                            password = "app",
+                            prefixes = {"/app/", "/app,eu/"}))
+    void prefix_of_a_profile_is_left_out_if_the_user_may_not_read_it(NightjarCluster cluster) {
+        cluster.put("/app,eu/max", "8");
+        try (var context = Application.run(
+                cluster,
+                "--spring.config.import=nightjar:/app",
+                "--spring.profiles.active=dev,eu",
+                "--nightjar.username=app",
+                "--nightjar.password=app")) {
+            cluster.put("/app/min", "7");
+            awaitLimits(context, "7..8");
         }
     }
 
