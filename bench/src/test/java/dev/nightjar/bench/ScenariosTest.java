@@ -160,8 +160,9 @@ class ScenariosTest {
         assertThat(failures).as(output.toString()).isZero();
         assertThat(Results.read(directory).rows())
                 .extracting(Row::title)
-                .hasSize(10)
-                .contains("Put until its event, NightjarClient", "Put until its event, jetcd");
+                .hasSize(14)
+                .contains("Put until its event, NightjarClient", "Put until its event, jetcd")
+                .contains("50 idle watches, NightjarClient: CPU of the server");
         assertNothingIsLeft();
     }
 

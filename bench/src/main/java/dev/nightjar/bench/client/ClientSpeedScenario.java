@@ -6,6 +6,8 @@ package dev.nightjar.bench.client;
 
 import dev.nightjar.bench.cluster.Client;
 import dev.nightjar.bench.cluster.Cluster;
+import dev.nightjar.bench.cluster.Delays;
+import dev.nightjar.bench.cluster.Member;
 import dev.nightjar.bench.load.Check;
 import dev.nightjar.bench.load.Load;
 import dev.nightjar.bench.load.Measurement;
@@ -25,9 +27,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
+import java.util.function.Supplier;
 
 /** Measures the throughput and latency of both libraries on one member, in alternating rounds. */
 public final class ClientSpeedScenario implements Scenario {
@@ -43,12 +47,12 @@ public final class ClientSpeedScenario implements Scenario {
 
     @Override
     public String description() {
-        return "Throughput and latency of NightjarClient and jetcd";
+        return "Throughput, latency and idle cost of NightjarClient and jetcd";
     }
 
     @Override
     public Duration estimate(Scale scale) {
-        return Duration.ofSeconds(scale.pick(5, 52, 180));
+        return Duration.ofSeconds(scale.pick(6, 85, 215));
     }
 
     @Override
@@ -83,6 +87,42 @@ public final class ClientSpeedScenario implements Scenario {
                 measure(trial, cluster, workload, List.of(nightjar, jetcd));
             }
         }
+        measureIdle(trial, cluster, () -> Library.Nightjar.connect(List.of(url), url));
+        measureIdle(trial, cluster, () -> Library.Jetcd.connect(List.of(url)));
+    }
+
+    /** Reports what watches cost while nothing is written. */
+    private static void measureIdle(Trial trial, Cluster cluster, Supplier<Library> connect)
+            throws IOException, InterruptedException {
+        int count = trial.scale().pick(50, 5000);
+        Duration window = Duration.ofMillis(trial.scale().pick(100, 6000));
+        Member member = cluster.members().getFirst();
+        String key = cluster.key("idle").toStringUtf8();
+        try (Library library = connect.get()) {
+            long start = Client.await(library.put(key, VALUE));
+            CountDownLatch registered = new CountDownLatch(count);
+            for (int i = 0; i < count; i++) {
+                library.watch(key, start + 1, _ -> registered.countDown());
+            }
+            var _ = Client.await(library.put(key, VALUE));
+            Check.that(registered.await(5, TimeUnit.MINUTES), "each watch receives the event");
+            Delays.waitFor(window); // lets the JIT compilers finish
+            Duration client = ownCpuTime();
+            Duration server = member.cpuTime();
+            Delays.waitFor(window);
+            String name = "%,d idle watches, %s: CPU of the ".formatted(count, library.name());
+            trial.report(Row.named(name + "client").figure(percent(ownCpuTime().minus(client), window), "%"));
+            trial.report(
+                    Row.named(name + "server").figure(percent(member.cpuTime().minus(server), window), "%"));
+        }
+    }
+
+    private static Duration ownCpuTime() {
+        return ProcessHandle.current().info().totalCpuDuration().orElseThrow();
+    }
+
+    private static double percent(Duration part, Duration whole) {
+        return 100.0 * part.toNanos() / whole.toNanos();
     }
 
     /** Returns a put that is complete when both its response and its event have arrived. */
