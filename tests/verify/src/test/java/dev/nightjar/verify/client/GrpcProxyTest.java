@@ -12,6 +12,7 @@ import dev.nightjar.api.etcdserverpb.WatchResponse;
 import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.FreshServer;
 import dev.nightjar.verify.driver.OnEveryServer;
+import dev.nightjar.verify.driver.ProxyProcess;
 import dev.nightjar.verify.driver.ServerKind;
 import dev.nightjar.verify.driver.WatchCall;
 import java.io.IOException;
@@ -48,7 +49,7 @@ class GrpcProxyTest {
         assumeTrue(events <= 1000 || fresh.kind().isNightjar(), "etcd loses events beyond 1,000 revisions");
         ByteString value = ByteString.copyFrom(new byte[valueBytes]);
         fresh.api().putConcurrently(events, i -> ApiClient.putRequest("k/" + i, value));
-        try (GrpcProxy proxy = new GrpcProxy(fresh.server(), directory);
+        try (ProxyProcess proxy = ProxyProcess.grpcProxy(fresh.server().endpoint(), directory);
                 ApiClient api = new ApiClient(proxy.endpoint());
                 WatchCall existing = WatchCall.open(api);
                 WatchCall joining = WatchCall.open(api)) {

@@ -94,7 +94,12 @@ public final class Cluster implements AutoCloseable {
 
     /** Like {@link #startWithFaultInjection}, with ordinary disks. */
     public static Cluster startWithPeerLinks(ServerKind kind, Path directory, int members, String... flags) {
-        return new Cluster(kind::newServer, directory, List.of(flags), true, false).startNew(members);
+        return startWithPeerLinks(kind::newServer, directory, members, flags);
+    }
+
+    public static Cluster startWithPeerLinks(
+            BiFunction<Path, List<String>, ServerUnderTest> newServer, Path directory, int members, String... flags) {
+        return new Cluster(newServer, directory, List.of(flags), true, false).startNew(members);
     }
 
     private Cluster startNew(int members) {

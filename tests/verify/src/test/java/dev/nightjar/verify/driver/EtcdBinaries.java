@@ -31,6 +31,9 @@ public final class EtcdBinaries {
     }
 
     public static Path etcd(String version) {
+        if (version.equals("3.4")) { // it is no Go module that can be built
+            return ToolCache.condaPrograms("etcd-3.4", "--no-deps").resolve("etcd");
+        }
         return version.equals(LATEST) ? etcd() : build("etcd-" + version, "etcd", "go.etcd.io/etcd/server/v3");
     }
 

@@ -12,12 +12,17 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
-/** An etcd process of the version that Nightjar is compatible with. Not thread-safe. */
+/** An etcd process of the version that Nightjar is compatible with, or of an earlier one. Not thread-safe. */
 public class EtcdProcess extends ServerUnderTest {
-    private final Path program = EtcdBinaries.etcd();
+    private final Path program;
 
     EtcdProcess(Path directory, List<String> flags) {
+        this(EtcdBinaries.LATEST, directory, flags);
+    }
+
+    EtcdProcess(String version, Path directory, List<String> flags) {
         super(directory, flags);
+        program = EtcdBinaries.etcd(version);
     }
 
     @Override

@@ -11,6 +11,7 @@ import java.io.UncheckedIOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
+import java.net.URI;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -23,18 +24,24 @@ public final class Relay implements AutoCloseable {
     private final ServerSocket listener;
     private final int serverPort;
     private final Set<Socket> sockets = ConcurrentHashMap.newKeySet();
+    private final Set<Socket> silenced = ConcurrentHashMap.newKeySet();
     private volatile boolean droppingRequests;
     private volatile boolean droppingResponses;
     private volatile long nanosPerByte;
 
     public Relay(ServerUnderTest server) {
-        serverPort = server.clientPort();
+        this(server.endpoint());
+    }
+
+    /** @param target a {@code host:port} on the loopback interface */
+    public Relay(String target) {
+        serverPort = URI.create("//" + target).getPort();
         try {
             listener = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
-        TrafficRecorder.addEndpoint(server.endpoint(), endpoint());
+        TrafficRecorder.addEndpoint(target, endpoint());
         Thread.ofVirtual().name("relay").start(this::accept);
     }
 
@@ -52,6 +59,11 @@ public final class Relay implements AutoCloseable {
     /** Silently drops what the server sends. It still receives requests. */
     public void dropResponses() {
         droppingResponses = true;
+    }
+
+    /** Silently drops the further traffic of the existing connections. New ones work. */
+    public void silenceConnections() {
+        silenced.addAll(sockets);
     }
 
     /** Limits each direction of each connection. */
@@ -88,8 +100,8 @@ public final class Relay implements AutoCloseable {
                 sockets.add(socket);
                 socket.setTcpNoDelay(true);
             }
-            Thread.ofVirtual().start(() -> copy(client, server, () -> droppingRequests));
-            Thread.ofVirtual().start(() -> copy(server, client, () -> droppingResponses));
+            Thread.ofVirtual().start(() -> copy(client, server, () -> droppingRequests || silenced.contains(client)));
+            Thread.ofVirtual().start(() -> copy(server, client, () -> droppingResponses || silenced.contains(server)));
         } catch (IOException e) {
             reset(client); // the server is down
         }

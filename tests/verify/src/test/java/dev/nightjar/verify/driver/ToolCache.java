@@ -14,6 +14,7 @@ import java.nio.file.StandardOpenOption;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.concurrent.locks.ReentrantLock;
@@ -65,6 +66,25 @@ public final class ToolCache {
                 target,
                 Duration.ofMinutes(10),
                 List.of("npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund", "--loglevel=error"));
+    }
+
+    /** Installs the pinned conda packages of a directory in {@code tests/verify/clients}, and returns their {@code bin}. */
+    public static Path condaPrograms(String client, String... options) {
+        Path packages = clients().resolve(client).resolve("conda-packages.txt");
+        return get(client, List.of(packages), target -> {
+                    List<String> command = new ArrayList<>(List.of(
+                            "micromamba",
+                            "create",
+                            "--yes",
+                            "--quiet",
+                            "--override-channels",
+                            "--channel=conda-forge",
+                            "--prefix=" + target.resolve("env"),
+                            "--file=" + packages));
+                    command.addAll(List.of(options));
+                    var _ = Commands.run(target, Duration.ofMinutes(10), command);
+                })
+                .resolve("env/bin");
     }
 
     /** Returns the directory that {@code build} produces from {@code inputs}, building it if it is not cached. */

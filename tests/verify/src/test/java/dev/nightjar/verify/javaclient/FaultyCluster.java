@@ -11,10 +11,11 @@ import dev.nightjar.client.NightjarClient;
 import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.Await;
 import dev.nightjar.verify.driver.Cluster;
+import dev.nightjar.verify.driver.Deployment;
 import dev.nightjar.verify.driver.FreshServer;
 import dev.nightjar.verify.driver.PeerLinks;
+import dev.nightjar.verify.driver.ProxyProcess;
 import dev.nightjar.verify.driver.Relay;
-import dev.nightjar.verify.driver.ServerKind;
 import dev.nightjar.verify.driver.ServerUnderTest;
 import java.io.IOException;
 import java.net.URI;
@@ -26,7 +27,7 @@ import java.util.Optional;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
-/** Three server processes, with a relay in front of each, and the Java clients of one test. Not thread-safe. */
+/** Three server processes, with a relay and possibly a proxy in front of each, and the Java clients of one test. Not thread-safe. */
 final class FaultyCluster implements AutoCloseable {
     /** Only detects hangs. Recovery normally takes less than five seconds. */
     static final Duration TIMEOUT = Duration.ofSeconds(60);
@@ -54,15 +55,29 @@ final class FaultyCluster implements AutoCloseable {
     private final Path directory;
     private final Cluster members;
     private final List<Relay> relays;
+    private final List<ProxyProcess> proxies = new ArrayList<>();
+    private final List<String> endpoints = new ArrayList<>();
     private final List<ServerUnderTest> paused = new ArrayList<>();
     private final List<ServerUnderTest> stopping = new ArrayList<>();
     private final List<NightjarClient> clients = new ArrayList<>();
     private boolean keepFiles;
 
-    FaultyCluster(ServerKind kind) throws IOException {
+    FaultyCluster(Deployment deployment) throws IOException {
         directory = FreshServer.newDirectory();
-        members = Cluster.startWithPeerLinks(kind, directory, SIZE, "--bcrypt-cost=4", "--strict-reconfig-check=false");
+        members = Cluster.startWithPeerLinks(
+                deployment::newServer,
+                directory,
+                SIZE,
+                "--pre-vote=true",
+                "--bcrypt-cost=4",
+                "--strict-reconfig-check=false");
         relays = servers().map(Relay::new).toList();
+        for (Relay relay : relays) {
+            Optional<ProxyProcess> proxy =
+                    deployment.startProxy(relay.endpoint(), directory.resolve("proxy" + endpoints.size()));
+            proxy.ifPresent(proxies::add);
+            endpoints.add(proxy.map(ProxyProcess::endpoint).orElse(relay.endpoint()));
+        }
     }
 
     Cluster members() {
@@ -88,14 +103,14 @@ final class FaultyCluster implements AutoCloseable {
     /** Returns settings with all members, which a client reaches only through their relays. */
     NightjarClient.Builder settings() {
         return NightjarClient.builder()
-                .endpoints(relays.stream().map(Relay::endpoint).toArray(String[]::new))
+                .endpoints(endpoints.toArray(String[]::new))
                 .discovery(false)
                 .requestTimeout(TIMEOUT);
     }
 
     /** Like {@link #settings()}, with one member. */
     NightjarClient.Builder settings(int member) {
-        return settings().endpoints(relays.get(member).endpoint());
+        return settings().endpoints(endpoints.get(member));
     }
 
     /** Returns a store that faults of the relays do not affect, and that stays with a slow member. */
@@ -138,7 +153,7 @@ final class FaultyCluster implements AutoCloseable {
         String address = endpoint.get().getAuthority();
         return IntStream.range(0, members.size())
                 .filter(i -> members.server(i).endpoint().equals(address)
-                        || (i < SIZE && relays.get(i).endpoint().equals(address)))
+                        || (i < SIZE && endpoints.get(i).equals(address)))
                 .findFirst()
                 .orElseThrow();
     }
@@ -208,6 +223,7 @@ final class FaultyCluster implements AutoCloseable {
 
     @Override
     public void close() {
+        proxies.forEach(ProxyProcess::close);
         relays.forEach(Relay::close);
         members.close();
         if (!keepFiles) {

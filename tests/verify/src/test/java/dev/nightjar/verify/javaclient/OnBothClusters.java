@@ -4,8 +4,10 @@
  */
 package dev.nightjar.verify.javaclient;
 
+import dev.nightjar.verify.driver.Deployment;
 import dev.nightjar.verify.driver.ServerKind;
 import java.io.IOException;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -18,7 +20,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 
 /** Runs the tests of a subclass on one shared cluster for each selected kind of server: Nightjar, etcd or both. */
 @ParameterizedClass(name = "{0}", allowZeroInvocations = true)
-@MethodSource("dev.nightjar.verify.driver.ServerKind#selected()")
+@MethodSource("deployments")
 @Tag("go")
 @SuppressWarnings("NullAway.Init") // JUnit sets the fields
 abstract class OnBothClusters {
@@ -31,10 +33,14 @@ abstract class OnBothClusters {
     };
 
     @Parameter
-    ServerKind kind;
+    Deployment kind;
+
+    static Stream<Deployment> deployments() {
+        return ServerKind.selected().stream().map(server -> server.isEtcd() ? Deployment.ETCD : Deployment.NIGHTJAR);
+    }
 
     @BeforeParameterizedClassInvocation
-    static void startCluster(ServerKind kind) throws IOException {
+    static void startCluster(Deployment kind) throws IOException {
         cluster = new FaultyCluster(kind);
     }
 

@@ -13,7 +13,6 @@ import dev.nightjar.verify.driver.ToolCache;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -88,25 +87,8 @@ final class KubeApiServer implements AutoCloseable {
         if (!configured.isEmpty()) {
             return Path.of(configured);
         }
-        Path packages = ToolCache.clients().resolve("kubernetes/conda-packages.txt");
         // The binary is statically linked, so it needs no dependencies and can be moved.
-        Path installed = ToolCache.get(
-                "kubernetes",
-                List.of(packages),
-                target -> Commands.run(
-                        target,
-                        Duration.ofMinutes(10),
-                        List.of(
-                                "micromamba",
-                                "create",
-                                "--yes",
-                                "--quiet",
-                                "--no-deps",
-                                "--override-channels",
-                                "--channel=conda-forge",
-                                "--prefix=" + target.resolve("env"),
-                                "--file=" + packages)));
-        return installed.resolve("env/bin/kube-apiserver");
+        return ToolCache.condaPrograms("kubernetes", "--no-deps").resolve("kube-apiserver");
     }
 
     /** Waits until {@code /readyz}, which includes checks of the storage, succeeds. */

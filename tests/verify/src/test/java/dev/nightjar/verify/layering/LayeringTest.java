@@ -263,6 +263,8 @@ class LayeringTest {
         noClasses()
                 .that()
                 .doNotHaveSimpleName("ResourceBudget")
+                .and()
+                .doNotHaveFullyQualifiedName("dev.nightjar.rpc.Call") // a client has no budget
                 .should()
                 .accessTargetWhere(describe("is a memory limit", LayeringTest::isMemoryLimit))
                 .check(ALL);

@@ -28,6 +28,9 @@ class TestedSoftwareDocTest {
         etcd and etcdutl 3.6 | tests/verify/clients/etcd-3.6/go.mod         | server/v3 v
         etcd and etcdutl 3.5 | tests/verify/clients/etcd-3.5/go.mod         | server/v3 v
         grpc-proxy     | tests/verify/clients/peers/go.mod                  | server/v3 v
+        etcd 3.4       | tests/verify/clients/etcd-3.4/conda-packages.txt   | etcd=
+        nginx          | tests/verify/clients/nginx/conda-packages.txt      | nginx=
+        ShedLock       | libraries/spring-boot-starter/pom.xml              | <shedlock.version>
         clientv3       | tests/verify/clients/go/go.mod                     | client/v3 v
         jetcd          | pom.xml                                      | <jetcd.version>
         aetcd          | tests/verify/clients/python/requirements.txt       | aetcd==

@@ -22,6 +22,7 @@ import dev.nightjar.recipes.ServiceInstance;
 import dev.nightjar.recipes.ServiceRegistry;
 import dev.nightjar.recipes.Session;
 import dev.nightjar.recipes.SessionLostException;
+import dev.nightjar.recipes.SessionSupplier;
 import java.net.URI;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -292,5 +293,37 @@ abstract class RecipeContract extends RecipeFixture {
 
     private boolean passes(Ownership held) {
         return store.txn(Op.when(held.guard()).then(Op.put("guarded", ""))).succeeded();
+    }
+
+    @Test
+    void what_is_held_or_awaited_takes_no_thread() throws Exception {
+        int count = 100;
+        int before = Thread.getAllStackTraces().size();
+        ServiceRegistry registry = new ServiceRegistry(store, "services", LONG_TTL);
+        for (int i = 0; i < count; i++) {
+            var _ = new Lock(session(store), "lock" + i).lock();
+            closeLater(new LeaderElection(store, "a", LONG_TTL).join("value", candidate(new LinkedBlockingQueue<>())));
+            closeLater(registry.register(new ServiceInstance("service", "id" + i, URI.create("http://host"))));
+        }
+        awaitContenders(count);
+
+        await("few threads", () -> Thread.getAllStackTraces().size() < before + count / 2);
+    }
+
+    @Test
+    void supplier_replaces_a_lost_session_whose_lock_stays_lost() throws Exception {
+        SessionSupplier sessions = closeLater(new SessionSupplier(store, LONG_TTL));
+        Session first = sessions.get();
+        Ownership held = new Lock(first, "a").lock();
+        assertThat(sessions.get()).isSameAs(first);
+
+        store.revokeLease(first.leaseId());
+        await("the loss", () -> !first.isValid());
+
+        assertThat(new Lock(sessions.get(), "a").tryLock()).isPresent();
+        assertThat(held.isHeld()).isFalse();
+        sessions.close();
+        assertThat(store.range(KeyRange.prefix("a/")).entries()).isEmpty();
+        assertThatThrownBy(sessions::get).isInstanceOf(IllegalStateException.class);
     }
 }

@@ -8,10 +8,12 @@ import com.google.common.io.MoreFiles;
 import com.google.common.io.RecursiveDeleteOption;
 import dev.nightjar.Nightjar;
 import dev.nightjar.Store;
+import dev.nightjar.client.ConnectionState;
 import dev.nightjar.client.NightjarClient;
 import dev.nightjar.verify.driver.Await;
+import dev.nightjar.verify.driver.Deployment;
 import dev.nightjar.verify.driver.Ports;
-import dev.nightjar.verify.driver.ServerKind;
+import dev.nightjar.verify.driver.ProxyProcess;
 import dev.nightjar.verify.driver.ServerUnderTest;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -24,16 +26,22 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.assertj.core.util.Files;
 import org.jspecify.annotations.Nullable;
 
 /** A single server, and stores that reach it through one of the transports. */
 final class Backend implements AutoCloseable {
-    enum Kind {
-        EMBEDDED,
-        CLIENT,
-        ETCD
+    record Kind(boolean remote, Deployment deployment) {
+        static final Kind EMBEDDED = new Kind(false, Deployment.NIGHTJAR);
+        static final Kind CLIENT = new Kind(true, Deployment.NIGHTJAR);
+        static final Kind ETCD = new Kind(true, Deployment.ETCD);
+
+        Kind withoutProxy() {
+            boolean direct = !deployment.hasGrpcProxy() && !deployment.hasNginx();
+            return direct ? this : deployment.isEtcd() ? ETCD : CLIENT;
+        }
     }
 
     private final Kind kind;
@@ -41,6 +49,7 @@ final class Backend implements AutoCloseable {
     private final List<String> flags = new ArrayList<>(List.of("unsafe-no-fsync=true", "bcrypt-cost=4"));
     private final List<NightjarClient> clients = new CopyOnWriteArrayList<>();
     private final String url;
+    private final Optional<ProxyProcess> proxy;
     private @Nullable Nightjar nightjar;
     private @Nullable ServerUnderTest etcd;
     private @Nullable Store store;
@@ -52,14 +61,15 @@ final class Backend implements AutoCloseable {
         String scheme = flags.stream().anyMatch(flag -> flag.startsWith("cert-file")) ? "https://" : "http://";
         if (isEtcd()) {
             flags.addAll(List.of("heartbeat-interval=10", "election-timeout=100")); // shortens the start
-            etcd = ServerKind.ETCD.newServer(
-                    directory, flags.stream().map("--"::concat).toList());
+            etcd = kind.deployment()
+                    .newServer(directory, flags.stream().map("--"::concat).toList());
             url = scheme + etcd.endpoint();
         } else {
             url = scheme + "127.0.0.1:" + Ports.free();
             flags.addAll(List.of("listen-client-urls=" + url, "data-dir=" + directory.resolve("data")));
         }
         start();
+        proxy = kind.deployment().startProxy(URI.create(url).getAuthority(), directory.resolve("proxy"));
     }
 
     void start() {
@@ -80,9 +90,15 @@ final class Backend implements AutoCloseable {
         }
     }
 
-    /** Starts again without any data, under the same cluster ID. */
+    /** Starts again without any data, under the same cluster ID. grpc-proxy hides an outage that no health check meets. */
     void rebuild() {
         stop();
+        if (kind.deployment().hasGrpcProxy()) {
+            Await.until(
+                    "a failed health check",
+                    Duration.ofMinutes(1),
+                    () -> clients.stream().allMatch(client -> client.state() == ConnectionState.RECONNECTING));
+        }
         delete(directory.resolve("data"));
         start();
     }
@@ -92,15 +108,29 @@ final class Backend implements AutoCloseable {
     }
 
     boolean isEtcd() {
-        return kind == Kind.ETCD;
+        return kind.deployment().isEtcd();
+    }
+
+    /** Returns whether subscriptions are built from lists and watches. */
+    boolean lacksSubscribe() {
+        return isEtcd() || kind.deployment().hasGrpcProxy();
+    }
+
+    boolean reportsProgress() {
+        return kind.deployment().reportsProgress();
     }
 
     boolean isRemote() {
-        return kind != Kind.EMBEDDED;
+        return kind.remote();
     }
 
     String url() {
         return url;
+    }
+
+    /** Returns the URL of the proxy, if there is one, and otherwise that of the server. */
+    String clientUrl() {
+        return proxy.map(started -> "http://" + started.endpoint()).orElse(url);
     }
 
     Store store() {
@@ -121,7 +151,7 @@ final class Backend implements AutoCloseable {
     /** Returns settings under which a busy machine causes neither a timeout nor a failover. */
     NightjarClient.Builder client() {
         return NightjarClient.builder()
-                .endpoints(url)
+                .endpoints(clientUrl())
                 .requestTimeout(Duration.ofMinutes(1))
                 .failoverTimeout(Duration.ofMinutes(1));
     }
@@ -136,6 +166,7 @@ final class Backend implements AutoCloseable {
     @Override
     public void close() {
         clients.forEach(NightjarClient::close);
+        proxy.ifPresent(ProxyProcess::close);
         stop();
         delete(directory);
     }
@@ -158,6 +189,13 @@ final class Backend implements AutoCloseable {
                 .findFirst()
                 .orElseThrow();
         return Double.parseDouble(line.substring(name.length() + 1));
+    }
+
+    /** Leaves out the two watchers that grpc-proxy has for itself. */
+    void awaitWatchers(int expected) {
+        awaitMetric(
+                "etcd_debugging_mvcc_watcher_total",
+                expected + (kind.deployment().hasGrpcProxy() ? 2 : 0));
     }
 
     void awaitMetric(String name, int expected) {

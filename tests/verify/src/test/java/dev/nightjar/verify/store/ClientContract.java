@@ -81,7 +81,9 @@ abstract class ClientContract {
             Recorder watch = Recorder.subscribe(stores.get(0), Watch.key("a")).request(1);
             stores.get(1).put(Op.put("a", "2").withLease(lease));
             assertThat(watch.take(1).getFirst().entry().version()).isEqualTo(5);
-            assertThat(stores.get(2).renewLease(lease).id()).isEqualTo(lease);
+            if (!kind.deployment().hasGrpcProxy()) { // it renews leases without the client's token
+                assertThat(stores.get(2).renewLease(lease).id()).isEqualTo(lease);
+            }
             assertThat(stores.get(3).cache(Subscription.key("a")).get("a")).isPresent();
         }
     }
@@ -96,9 +98,15 @@ abstract class ClientContract {
             var _ = Accounts.enable(api).put("c1", "1");
             Store store = server.store("reader", "reader");
 
-            assertThat(store.cache(Subscription.of(KeyRange.of("a"), KeyRange.prefix("c")))
-                            .get("c1"))
-                    .isPresent();
+            Subscription permitted = Subscription.of(KeyRange.of("a"), KeyRange.prefix("c"));
+            if (server.reportsProgress()) {
+                assertThat(store.cache(permitted).get("c1")).isPresent();
+            } else {
+                assertThat(store.cache(Subscription.prefix("c")).get("c1")).isPresent();
+                assertThatThrownBy(() -> store.cache(permitted))
+                        .hasMessageContaining(
+                                kind.deployment().hasGrpcProxy() ? "as a prefix" : "the keys between them");
+            }
             assertThatThrownBy(() -> store.cache(Subscription.of(KeyRange.of("a"), KeyRange.of("b"))))
                     .isInstanceOf(AuthException.class);
         }
@@ -109,7 +117,8 @@ abstract class ClientContract {
     void rebuilt_cluster_ends_a_watch_and_resets_a_subscription_and_a_cache(int writes, int compactions)
             throws Exception {
         try (Backend server = new Backend(kind)) {
-            Store store = server.store();
+            Store store = server.connect(server.client().failoverTimeout(Duration.ofSeconds(2)))
+                    .store();
             store.put("k/lost", "old");
             Semaphore gate = new Semaphore(0);
             CompletableFuture<NightjarException> error = new CompletableFuture<>();
@@ -155,14 +164,14 @@ abstract class ClientContract {
             assertThatThrownBy(() -> impatient.put("a", "late"))
                     .isExactlyInstanceOf(UnavailableException.class)
                     .hasMessageContaining("timed out")
-                    .hasMessageContaining(server.url());
+                    .hasMessageContaining(server.clientUrl());
             assertThatThrownBy(impatient.async().put("a", "late")::join)
                     .hasCauseExactlyInstanceOf(UnavailableException.class);
 
             CompletableFuture<Result.Put> waiting = store.async().put("a", "1");
-            Op.Put large = Op.put("a", "x".repeat(1 << 20));
+            Op.Put large = Op.put("a", "x".repeat(1_000_000));
             List<CompletableFuture<Result.Put>> flood =
-                    Stream.generate(() -> store.async().put(large)).limit(128).toList();
+                    Stream.generate(() -> store.async().put(large)).limit(135).toList();
             assertThatThrownBy(flood.getLast()::join).hasMessageContaining("too many requests");
             flood.forEach(put -> put.cancel(false));
             server.start();
@@ -176,7 +185,7 @@ abstract class ClientContract {
     void certificates_are_verified_and_can_be_rotated(@TempDir Path directory) throws Exception {
         CertificateFiles files = new CertificateFiles(directory);
         try (Backend server = new Backend(
-                kind,
+                kind.withoutProxy(),
                 "cert-file=" + files.certificate("server"),
                 "key-file=" + files.key("server"),
                 "trusted-ca-file=" + files.authority(),
@@ -199,6 +208,14 @@ abstract class ClientContract {
             String otherName = server.url().replace("127.0.0.1", "localhost");
             awaitRefusal(pem.get().endpoints(otherName), "CertificateRejectedException");
             awaitRefusal(server.client().sslContext(context.context()).endpoints(otherName), "No name matching");
+            server.connect(pem.get().endpoints(otherName).tlsServerName("127.0.0.1"))
+                    .awaitConnected(TIMEOUT);
+            server.connect(server.client()
+                            .sslContext(context.context())
+                            .endpoints(otherName)
+                            .tlsServerName("127.0.0.1"))
+                    .awaitConnected(TIMEOUT);
+            awaitRefusal(pem.get().tlsServerName("other.example"), "CertificateRejectedException");
             awaitRefusal(server.client(), "unknown authority");
 
             server.stop();

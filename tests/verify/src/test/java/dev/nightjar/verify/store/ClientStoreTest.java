@@ -44,4 +44,11 @@ class ClientStoreTest {
             super(Backend.Kind.CLIENT);
         }
     }
+
+    @Nested
+    class Load extends RemoteLoadContract {
+        Load() {
+            super(Backend.Kind.CLIENT);
+        }
+    }
 }

@@ -44,4 +44,11 @@ class EtcdStoreTest {
             super(Backend.Kind.ETCD);
         }
     }
+
+    @Nested
+    class Load extends RemoteLoadContract {
+        Load() {
+            super(Backend.Kind.ETCD);
+        }
+    }
 }

@@ -43,7 +43,6 @@ import org.junit.jupiter.api.Timeout;
 
 @Timeout(120)
 abstract class LocalCacheContract {
-    private static final String WATCHERS = "etcd_debugging_mvcc_watcher_total";
     private static final Bytes A = Bytes.of("k/a");
     private static final Bytes B = Bytes.of("k/b");
 
@@ -213,7 +212,7 @@ abstract class LocalCacheContract {
         assertThatThrownBy(() -> cache.awaitRevision(99, Duration.ofMillis(30)))
                 .isInstanceOf(UnavailableException.class)
                 .hasMessageContaining("is at revision 1 and did not reach 99");
-        server.awaitMetric(WATCHERS, 1);
+        server.awaitWatchers(1);
 
         Thread.currentThread().interrupt();
         assertThatThrownBy(() -> cache.awaitRevision(99)).hasMessageContaining("interrupted");
@@ -224,7 +223,7 @@ abstract class LocalCacheContract {
         assertThatThrownBy(waiter::get).hasRootCauseMessage("the cache is closed");
         assertThat(cache.state()).isEqualTo(State.CLOSED);
         assertThatThrownBy(() -> cache.addListener(new Calls())).isInstanceOf(IllegalStateException.class);
-        server.awaitMetric(WATCHERS, 0);
+        server.awaitWatchers(0);
     }
 
     @Test
@@ -262,11 +261,11 @@ abstract class LocalCacheContract {
                 .isInstanceOf(IllegalArgumentException.class);
     }
 
-    /** Returns once the waiter's probe has joined the watcher of the cache. */
+    /** Returns once the waiter's probe has joined the watcher of the cache, if the server allows one. */
     private Future<?> startWaiter(LocalCache cache) throws Exception {
         FutureTask<Snapshot> waiter = new FutureTask<>(() -> cache.awaitRevision(99, Duration.ofDays(1)));
         new Thread(waiter).start();
-        server.awaitMetric(WATCHERS, 2);
+        server.awaitWatchers(server.reportsProgress() ? 2 : 1);
         return waiter;
     }
 

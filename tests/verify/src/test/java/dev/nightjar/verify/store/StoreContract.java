@@ -111,7 +111,7 @@ abstract class StoreContract {
     @Test
     void response_that_is_sent_in_chunks_arrives_whole() {
         List<Bytes> values = IntStream.range(0, 20)
-                .mapToObj(i -> Bytes.of(String.valueOf((char) ('a' + i)).repeat(1 << 20)))
+                .mapToObj(i -> Bytes.of(String.valueOf((char) ('a' + i)).repeat(1_000_000)))
                 .toList();
         values.forEach(value -> store.put(Bytes.of(value.toString().substring(0, 1)), value));
         assertThat(store.range(KeyRange.all()).entries().stream()
@@ -200,8 +200,14 @@ abstract class StoreContract {
     @Test
     void invalid_requests_get_the_errors_of_the_network_api() {
         assertInvalid(() -> store.put("", "x"), "etcdserver: key is not provided");
-        assertInvalid(() -> store.put("a", "x".repeat(1_600_000)), "etcdserver: request is too large");
-        assertInvalid(() -> store.put("a", "x".repeat(3 << 20)), "large");
+        if (server.kind().deployment().hasNginx()) {
+            assertInvalid(() -> store.put("a", "x".repeat(1_100_000)), "HTTP status code 413 from a proxy");
+        } else if (server.kind().deployment().hasGrpcProxy()) {
+            assertThatThrownBy(() -> store.put("a", "x".repeat(1_600_000))).hasMessageContaining("larger than max");
+        } else {
+            assertInvalid(() -> store.put("a", "x".repeat(1_600_000)), "etcdserver: request is too large");
+            assertInvalid(() -> store.put("a", "x".repeat(3 << 20)), "large");
+        }
         assertInvalid(() -> store.range(Op.get("a").withRevision(9)), "required revision is a future revision");
         assertInvalid(() -> store.txn(Op.when().then(Op.put("a", "1"), Op.put("a", "2"))), "duplicate key");
         Op[] many = IntStream.range(0, 129).mapToObj(i -> Op.get("k" + i)).toArray(Op[]::new);
@@ -259,7 +265,7 @@ abstract class StoreContract {
             server.post("auth/role/add", "{\"name\":\"%s\"}".formatted(user));
             server.post("auth/user/grant", "{\"user\":\"%s\",\"role\":\"%s\"}".formatted(user, user));
         }
-        server.post("auth/role/grant", "{\"name\":\"reader\",\"perm\":{\"key\":\"YQ==\"}}");
+        server.post("auth/role/grant", "{\"name\":\"reader\",\"perm\":{\"key\":\"YQ==\",\"range_end\":\"Yg==\"}}");
         server.post("auth/enable", "{}");
 
         assertThatThrownBy(() -> store.get("a")).isInstanceOf(AuthException.class);
@@ -276,7 +282,9 @@ abstract class StoreContract {
         long lease = root.grantLease(Duration.ofMinutes(1)).id();
         root.put(Op.put("a", "2").withLease(lease));
         assertThat(watch.request(1).take(1).get(0).value()).hasToString("2");
-        assertThat(server.store("root", "secret").renewLease(lease).id()).isEqualTo(lease);
+        if (!server.kind().deployment().hasGrpcProxy()) { // it renews leases without the client's token
+            assertThat(server.store("root", "secret").renewLease(lease).id()).isEqualTo(lease);
+        }
 
         String login = server.post("auth/authenticate", "{\"name\":\"root\",\"password\":\"secret\"}");
         String token = login.replaceAll("(?s).*\"token\":\"([^\"]*)\".*", "$1");
@@ -292,7 +300,7 @@ abstract class StoreContract {
                             .mapToObj(n -> Op.put("k/a" + n, "small"))
                             .toArray(Op[]::new)));
         }
-        IntStream.range(0, 10).forEach(i -> store.put("k/b" + i, "x".repeat(1 << 20))); // more than a page may hold
+        IntStream.range(0, 10).forEach(i -> store.put("k/b" + i, "x".repeat(1_000_000))); // more than a page may hold
         store.put("l", "outside");
         Result.Range expected = store.range(KeyRange.prefix("k/"));
 

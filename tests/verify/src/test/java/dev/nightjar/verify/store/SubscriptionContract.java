@@ -69,6 +69,21 @@ abstract class SubscriptionContract {
         assertThat(changes).isEqualTo(new Changes(events, OptionalLong.of(3), changes.resumeToken()));
     }
 
+    /** Without progress responses, the client receives those too. */
+    @Test
+    void gets_past_a_backlog_of_changes_between_its_ranges() throws Exception {
+        Reader reader = subscribe(Subscription.of(KeyRange.of("a"), KeyRange.of("c")));
+        for (int i = 0; i < 20; i++) {
+            store.put("b", "1");
+        }
+        long revision = store.put("c", "1").revision();
+
+        SubscriptionMessage message;
+        do {
+            message = reader.next();
+        } while (message.resumeRevision().orElse(0) < revision);
+    }
+
     @Test
     void resumes_without_a_snapshot_and_omits_values() throws Exception {
         store.put("a", "1");
@@ -101,6 +116,11 @@ abstract class SubscriptionContract {
         store.subscribe(fromNow(Subscription.key("a")).withBookmarkInterval(Duration.ofMillis(10)))
                 .subscribe(reader);
         long expected = store.put("other", "1").revision();
+        if (!server.reportsProgress()) {
+            assertThat(List.of(reader.next(), reader.next(), reader.next()))
+                    .allMatch(message -> ((Bookmark) message).revision() == 1);
+            return;
+        }
         long revision;
         do {
             revision = ((Bookmark) reader.next()).revision();
@@ -111,7 +131,7 @@ abstract class SubscriptionContract {
     @Test
     void rejection_and_server_close_are_signalled_without_demand() {
         assertThat(subscribe(Subscription.key("")).error.join()).isInstanceOf(InvalidRequestException.class);
-        assertThat(subscribe(Subscription.key("a").withResumeToken(server.isEtcd() ? "etcd.1" : "1"))
+        assertThat(subscribe(Subscription.key("a").withResumeToken(server.lacksSubscribe() ? "etcd.1" : "1"))
                         .error
                         .join())
                 .isInstanceOf(InvalidRequestException.class);
@@ -133,7 +153,8 @@ abstract class SubscriptionContract {
 
     @Test
     void token_of_the_other_kind_of_server_gives_a_reset() throws Exception {
-        Reader reader = subscribe(Subscription.key("a").withResumeToken(server.isEtcd() ? "AQID" : "etcd.AQID"));
+        Reader reader =
+                subscribe(Subscription.key("a").withResumeToken(server.lacksSubscribe() ? "AQID" : "etcd.AQID"));
         assertThat(reader.next()).isEqualTo(new Reset(Reset.Reason.DIVERGED));
         assertThat(reader.next()).isInstanceOf(Synced.class);
     }

@@ -24,10 +24,16 @@ import dev.nightjar.WatchListener;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Flow;
+import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.Phaser;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.LockSupport;
+import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -35,7 +41,6 @@ import org.junit.jupiter.api.Timeout;
 
 @Timeout(120)
 abstract class WatchContract {
-    private static final String WATCHERS = "etcd_debugging_mvcc_watcher_total";
     static final String SLOW_WATCHERS = "etcd_debugging_mvcc_slow_watcher_total";
 
     final Backend server;
@@ -126,7 +131,7 @@ abstract class WatchContract {
     @Test
     void huge_revision_arrives_in_one_batch() throws Exception {
         for (int i = 0; i < 24; i++) {
-            store.put("k" + i, "x".repeat(1 << 20));
+            store.put("k" + i, "x".repeat(1_000_000));
         }
         Recorder watch = Recorder.subscribe(store, Watch.prefix("k").withPrevious());
         store.delete(KeyRange.all());
@@ -134,7 +139,7 @@ abstract class WatchContract {
         assertThat(watch.request(1).batches.take().events().stream()
                         .map(event -> event.previous().orElseThrow().value().size()))
                 .hasSize(24)
-                .containsOnly(1 << 20);
+                .containsOnly(1_000_000);
         assertThat(watch.request(1).take(1).get(0).value()).hasToString("after");
     }
 
@@ -169,18 +174,18 @@ abstract class WatchContract {
         assertThat(error.get()).hasRootCauseMessage("expected by the test");
         store.put("a", "2");
         assertThat(other.take(2)).hasSize(2);
-        server.awaitMetric(WATCHERS, 1);
+        server.awaitWatchers(1);
     }
 
     @Test
     void cancelling_removes_the_watcher() throws Exception {
         Recorder watch = Recorder.subscribe(store, Watch.key("a")).request(9);
-        WatchListener.Registration registration = store.watch(Watch.key("a"), batch -> {});
-        server.awaitMetric(WATCHERS, 2);
+        WatchListener.Registration registration = store.watch(Watch.key("b"), batch -> {});
+        server.awaitWatchers(2);
         watch.cancel();
         registration.close();
         registration.close();
-        server.awaitMetric(WATCHERS, 0);
+        server.awaitWatchers(0);
         store.put("a", "1");
         server.close();
         assertThat(watch.batches).isEmpty();
@@ -238,6 +243,45 @@ abstract class WatchContract {
         for (Recorder watch : watches) {
             assertThat(watch.take(5)).extracting(Event::revision).containsExactly(2L, 3L, 4L, 5L, 6L);
         }
+    }
+
+    @Test
+    void slow_listeners_take_few_threads_and_do_not_delay_a_quick_one() throws Exception {
+        int count = 1000;
+        BlockingQueue<WatchBatch> quick = new LinkedBlockingQueue<>();
+        store.watch(Watch.key("quick"), quick::add);
+        for (int i = 0; i < 3; i++) {
+            store.put("quick", "before");
+            quick.take();
+        }
+        AtomicInteger running = new AtomicInteger();
+        AtomicInteger peak = new AtomicInteger();
+        CountDownLatch done = new CountDownLatch(count);
+        for (int i = 0; i < count; i++) {
+            store.watch(Watch.key("slow"), _ -> {
+                peak.accumulateAndGet(running.incrementAndGet(), Math::max);
+                LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(300));
+                running.decrementAndGet();
+                done.countDown();
+            });
+        }
+
+        store.put("slow", "value");
+        store.put("quick", "after");
+        quick.take();
+
+        assertThat(done.getCount()).isPositive();
+        done.await();
+        assertThat(peak).hasValueLessThan(count / 4);
+    }
+
+    @Test
+    void watch_from_a_future_revision_skips_earlier_events() throws Exception {
+        Recorder watch =
+                Recorder.subscribe(store, Watch.key("a").withStartRevision(4)).request(9);
+        IntStream.range(0, 3).forEach(_ -> store.put("a", "value"));
+
+        assertThat(watch.take(1)).extracting(Event::revision).containsExactly(4L);
     }
 
     @Test
