@@ -39,7 +39,13 @@ public final class TimeSlicedQueue {
     }
 
     private static void runAfterPoll(EventLoop loop, ArrayDeque<Runnable> queue) {
-        var _ = loop.schedule(() -> runSlice(loop, queue), 0, TimeUnit.NANOSECONDS);
+        var _ = loop.schedule(() -> runSlice(loop, queue), 0, TimeUnit.NANOSECONDS)
+                .addListener(slice -> {
+                    // An event loop that shuts down cancels what is scheduled, but a task may have a buffer to release.
+                    while (slice.isCancelled() && !queue.isEmpty()) {
+                        queue.remove().run();
+                    }
+                });
     }
 
     private static void runSlice(EventLoop loop, ArrayDeque<Runnable> queue) {

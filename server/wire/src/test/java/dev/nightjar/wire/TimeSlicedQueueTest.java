@@ -10,6 +10,7 @@ import io.netty.channel.EventLoop;
 import java.util.List;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Test;
 
 class TimeSlicedQueueTest {
@@ -24,6 +25,22 @@ class TimeSlicedQueueTest {
             Thread.onSpinWait();
         }
         done.add(name);
+    }
+
+    /** A task may own a buffer. */
+    @Test
+    void tasks_run_although_their_event_loop_shuts_down() {
+        var ran = new AtomicBoolean();
+        try (EventLoops stopping = EventLoops.create(1)) {
+            EventLoop loop = stopping.all().getFirst();
+            loop.submit(() -> {
+                        new TimeSlicedQueue().submit(loop, () -> ran.set(true));
+                        var _ = loop.shutdownGracefully(0, 1, TimeUnit.MINUTES);
+                    })
+                    .syncUninterruptibly();
+        }
+
+        assertThat(ran).isTrue();
     }
 
     @Test
