@@ -108,9 +108,12 @@ final class Evictor {
             } else if (demand.need.priority() == Priority.UNRESERVED && holder.client.isAnonymous()) {
                 stallNanos = holder.use == Use.NEW_CONNECTIONS ? stallNanos : 1;
             }
+            // Calls keep their requests, which cannot be evicted by themselves once they have arrived.
+            boolean holdsSameUse =
+                    holder.use == demand.need.use() || (holder.use == Use.CALLS && demand.need.use() == Use.REQUESTS);
             if (holder.stalledNanos >= stallNanos
                     && (!anonymous || holder.client.isAnonymous() || holder.use == Use.NEW_CONNECTIONS)
-                    && ((holder.use == demand.need.use() && holder.client.equals(demand.need.client()))
+                    && ((holdsSameUse && holder.client.equals(demand.need.client()))
                             || pool.held(account.slot, resource, holder.use) >= held)) {
                 missing -= evict(holder, stallNanos);
                 if (missing <= 0) {

@@ -390,11 +390,13 @@ class ResourcePoolTest {
         assertThat(evicted).isEmpty();
     }
 
-    @Test
-    void calls_behind_unread_responses_are_evicted_once_their_connection_reads_nothing() {
+    @ParameterizedTest
+    @CsvSource({"26, 2", "6, 16"})
+    void calls_behind_unread_responses_are_evicted_once_their_connection_reads_nothing(long callMib, long requestMib) {
         Peer reader = new Peer("reader", 1).as("");
-        assertThat(reader.watch(0) && reader.account.tryOpenCall(26 * MIB)).isTrue();
-        assertThat(new Call(reader).memory.request().tryRetain(2 * MIB)).isTrue();
+        assertThat(reader.watch(0) && reader.account.tryOpenCall(callMib * MIB)).isTrue();
+        assertThat(new Call(reader).memory.request().tryRetain(requestMib * MIB))
+                .isTrue();
         CallAccount response = new Call(reader).memory;
         response.onQueued(MIB);
         Call put = new Call(new Peer("writer", 1).as("")).announce(MIB);
