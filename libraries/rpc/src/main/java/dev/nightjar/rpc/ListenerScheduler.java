@@ -52,7 +52,7 @@ final class ListenerScheduler {
             if (full && !threads.isClosed() && tryStartTimer(permitted.element().startNanos + PERMIT_NANOS - now)) {
                 return;
             }
-            // They take turns, because the quick ones may all have become slow.
+            // Alternate between the queues, because the quick listeners may all have become slow.
             tookSlow = !slow.isEmpty() && (quick.isEmpty() || (!tookSlow && permitted.size() < PERMITS));
             Task task = tookSlow ? slow.remove() : quick.remove();
             task.startNanos = now;
@@ -92,7 +92,7 @@ final class ListenerScheduler {
             this.action = action;
         }
 
-        /** A listener that has never been called goes before the slow ones, which it may be far better than. */
+        /** A listener that has never been called may be quick, so it goes before the slow ones. */
         void submit() {
             synchronized (ListenerScheduler.this) {
                 try {

@@ -116,7 +116,7 @@ final class WatchStream {
      * Opens a stream of the kind that its first watcher needs.
      *
      * @param starter starts a call with the headers
-     * @param onServerKnown receives what the server has turned out to be
+     * @param onServerKnown receives the detected kind of server
      */
     WatchStream(
             Request first,
@@ -224,7 +224,7 @@ final class WatchStream {
         }
     }
 
-    /** Makes sure that a healthy server has something to send. */
+    /** Requests progress or sends a ping, so that a healthy stream is never silent. */
     private void tick() {
         read();
         synchronized (this) {
@@ -254,7 +254,7 @@ final class WatchStream {
             } catch (IOException | RuntimeException | Error e) {
                 if (failure == null) {
                     failure = e;
-                    pendingReads.incrementAndGet(); // the next round tells the watchers, or else the next tick
+                    pendingReads.incrementAndGet(); // the next iteration or tick fails the watchers
                 }
             }
         }
@@ -283,7 +283,7 @@ final class WatchStream {
         return !shared && active.values().stream().anyMatch(Watcher::isFull);
     }
 
-    /** Nobody knows which watcher a message was for that did not fit, so each tries again on a stream of its own. */
+    /** The watcher of an oversized message is unknown, so each watcher resumes on an exclusive stream. */
     private synchronized List<Watcher> end(Status status) {
         closed = true;
         boolean tooLarge = Errors.isResponseTooLarge(status) || status.getCause() instanceof OutOfMemoryError;
