@@ -61,6 +61,7 @@
     <picocli.version>4.7.7</picocli.version>
     <pcollections.version>5.0.0</pcollections.version>
     <gson.version>2.14.0</gson.version>
+    <java-diff-utils.version>4.18</java-diff-utils.version>
     <jspecify.version>1.0.1</jspecify.version>
     <snakeyaml.version>3.2</snakeyaml.version>
     <opentelemetry.version>1.68.0</opentelemetry.version>
@@ -282,6 +283,11 @@
         <groupId>com.google.code.gson</groupId>
         <artifactId>gson</artifactId>
         <version>${gson.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.github.java-diff-utils</groupId>
+        <artifactId>java-diff-utils</artifactId>
+        <version>${java-diff-utils.version}</version>
       </dependency>
       <dependency>
         <groupId>org.webjars.npm</groupId>

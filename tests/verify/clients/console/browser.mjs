@@ -60,10 +60,12 @@ export async function newContext(options) {
  *
  * @param {string} name
  * @param {(page: import('playwright-core').Page) => Promise<void>} body
+ * @param {import('playwright-core').BrowserContextOptions} [options]
  */
-export function browserTest(name, body) {
+export function browserTest(name, body, options = {}) {
   test(name, async () => {
-    const context = await newContext({ baseURL: `${origin}/console/`, viewport: { width: 1280, height: 800 } });
+    const viewport = { width: 1280, height: 800 };
+    const context = await newContext({ baseURL: `${origin}/console/`, viewport, ...options });
     const page = await context.newPage();
     const problems = [];
     page.on('pageerror', (error) => problems.push(error.stack));

@@ -168,8 +168,9 @@ browserTest('history_has_diffs_and_deletions_down_to_the_compaction', async (pag
   await button(page, 'History').click();
   await page.getByText('Older history has been compacted').waitFor();
   assert.deepEqual(
-    (await page.locator('.revision').allInnerTexts()).map((text) => text.replace(/\s+/g, ' ')),
-    [`rev ${third} v2`, `rev ${second} Created`, `rev ${deletion} Deleted`, `rev ${first} v2`]);
+    await page.locator('.revision > :not(.stamp)').allInnerTexts(),
+    [`rev ${third}`, 'v2', `rev ${second}`, 'Created', `rev ${deletion}`, 'Deleted', `rev ${first}`, 'v2']);
+  await page.locator('.revision', { hasText: `rev ${first}` }).locator('time + .author').waitFor();
   await page.locator('del', { hasText: /^two$/ }).waitFor();
   await page.getByLabel('Compare with').selectOption({ label: `rev ${first}` });
   await page.locator('del', { hasText: /^one$/ }).waitFor();
@@ -241,7 +242,7 @@ browserTest('a_restore_replaces_only_the_value_that_it_has_shown', async (page) 
   await restore(page);
   assert.equal((await stored('/undo')).value, base64('theirs'));
 
-  await button(page, `rev ${good} Created`).click();
+  await page.getByRole('button', { name: `rev ${good} Created` }).click();
   await page.locator('.hex').waitFor();
   await call('/v3/kv/compaction', { revision: written });
   await button(page, 'Restore this version').click();

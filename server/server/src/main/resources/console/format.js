@@ -3,7 +3,7 @@
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
 
-/** @file Formatting of numbers. The functions also accept the gateway's decimal strings and absent fields. */
+/** @file Formatting of numbers and times. The functions accept the gateway's decimal strings and absent fields. */
 
 const SIZE_UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
 
@@ -40,4 +40,10 @@ export function formatDuration(seconds = 0) {
 /** Formats a member or lease ID in hex, as the command-line client does. */
 export function formatId(id = 0) {
   return BigInt(id).toString(16);
+}
+
+/** Formats milliseconds since the epoch in the browser's time zone, such as `2026-12-29 14:05:11`. */
+export function formatTime(millis) {
+  const date = new Date(Number(millis));
+  return new Date(date - date.getTimezoneOffset() * 60_000).toISOString().slice(0, 19).replace('T', ' ');
 }

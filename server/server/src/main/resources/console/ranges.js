@@ -9,7 +9,10 @@ import { call } from './api.js';
 import { fromBase64, prefixEnd } from './bytes.js';
 import { session } from './session.js';
 
-/** @typedef {{start: string, end: string}} Range the byte strings from `start` up to, but not including, `end` */
+/**
+ * @typedef {{start: string, end: string, revision?: bigint}} Range the byte strings from `start` up to, but not
+ *     including, `end`; its keys are read at `revision`, or at the current revision without one
+ */
 
 /** Sorts after every byte string. */
 const UNBOUNDED = '\u0100';
@@ -32,7 +35,7 @@ export function apiRangeEnd({ end }) {
 /** Returns the parts of `ranges` that are within `bounds`. */
 export function intersect(ranges, bounds) {
   return ranges
-    .map(({ start, end }) => ({ start: max(start, bounds.start), end: end < bounds.end ? end : bounds.end }))
+    .map((part) => ({ ...part, start: max(part.start, bounds.start), end: min(part.end, bounds.end) }))
     .filter(({ start, end }) => start < end);
 }
 
@@ -46,7 +49,16 @@ export function covers(ranges, bounds) {
  *
  * @returns {Promise<Range[]>}
  */
-export async function readableRanges(signal) {
+export function readableRanges(signal) {
+  return permittedRanges('READ', signal);
+}
+
+/** Like {@link readableRanges}, for writing. */
+export function writableRanges(signal) {
+  return permittedRanges('WRITE', signal);
+}
+
+async function permittedRanges(access, signal) {
   const { roles = [] } = session.user ? await call('/v3/auth/user/get', { name: session.user }, signal) : {};
   if (!session.user || roles.includes('root')) {
     return [prefixRange('')];
@@ -54,7 +66,7 @@ export async function readableRanges(signal) {
   const responses = await Promise.all(roles.map((role) => call('/v3/auth/role/get', { role }, signal)));
   return merge(responses
     .flatMap(({ perm = [] }) => perm)
-    .filter(({ permType }) => permType !== 'WRITE')
+    .filter(({ permType = 'READ' }) => permType === access || permType === 'READWRITE')
     .map((permission) => fromApiRange(fromBase64(permission.key), fromBase64(permission.range_end))));
 }
 
@@ -77,4 +89,8 @@ function merge(ranges) {
 
 function max(a, b) {
   return a > b ? a : b;
+}
+
+function min(a, b) {
+  return a < b ? a : b;
 }

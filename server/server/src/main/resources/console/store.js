@@ -143,7 +143,7 @@ function range(request, signal) {
 }
 
 function bounds(part) {
-  return { key: toBase64(part.start), range_end: toBase64(apiRangeEnd(part)) };
+  return { key: toBase64(part.start), range_end: toBase64(apiRangeEnd(part)), revision: part.revision?.toString() };
 }
 
 function firstEntry({ kvs }) {

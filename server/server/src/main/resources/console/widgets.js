@@ -6,6 +6,8 @@
 /** @file Templates that all views share. */
 
 import { Code } from './api.js';
+import { escapeBytes, fromText } from './bytes.js';
+import { formatTime } from './format.js';
 import { html, svg } from './lib/lit-html.js';
 
 /** Outlines on a grid of 16 by 16. */
@@ -25,6 +27,8 @@ const ICONS = {
   theme: svg`<circle cx="8" cy="8" r="6"/><path d="M8 2a6 6 0 0 1 0 12z" fill="currentColor"/>`,
   timer: svg`<circle cx="8" cy="8" r="6"/><path d="M8 4.5V8l2.2 1.5"/>`,
 };
+
+const AUTHOR_PREFIXES = { CERTIFICATE: 'certificate ', LEASE: 'lease ' };
 
 /** A decorative icon. */
 export function icon(name) {
@@ -64,4 +68,22 @@ export function segmented(label, names, selected, onSelect) {
     ${names.map((name) => html`
       <button type="button" aria-pressed=${name === selected} @click=${() => onSelect(name)}>${name}</button>`)}
   </div>`;
+}
+
+/** The `time_ms` field of an event or a log entry. */
+export function revisionTime(millis) {
+  if (!millis) {
+    return html`<span title="Written by etcd or Nightjar 0.2.0, or during an upgrade from it">No time recorded</span>`;
+  }
+  return html`<time title=${new Date(Number(millis)).toISOString()}>${formatTime(millis)}</time>`;
+}
+
+/** The `author` field of an event or a log entry, if it has one. The name is untrusted text. */
+export function revisionAuthor(author) {
+  if (!author) {
+    return '';
+  }
+  const name = escapeBytes(fromText(author.name ?? ''));
+  const title = `${author.kind.toLowerCase()} ${name}`;
+  return html`<span class="author" title=${title}><i>${AUTHOR_PREFIXES[author.kind]}</i><bdi>${name}</bdi></span>`;
 }

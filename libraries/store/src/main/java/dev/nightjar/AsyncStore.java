@@ -5,6 +5,7 @@
 package dev.nightjar;
 
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -55,6 +56,9 @@ public interface AsyncStore {
 
     /** See {@link Store#compact(long)}. */
     CompletableFuture<@Nullable Void> compact(long revision);
+
+    /** See {@link Store#revisionAt(Instant)}. */
+    CompletableFuture<Long> revisionAt(Instant time);
 
     /** See {@link Store#grantLease(Duration)}. */
     CompletableFuture<Lease> grantLease(Duration ttl);

@@ -19,7 +19,7 @@ public final class CompactedException extends NightjarException {
 
     /**
      * Returns the oldest revision that was still available when the error occurred, or 0 if it is unknown. A remote
-     * server reports it only to watches.
+     * server reports it only to watches and to {@link Store#revisionAt}.
      */
     public long compactRevision() {
         return compactRevision;

@@ -4,6 +4,7 @@
  */
 package dev.nightjar;
 
+import java.time.Instant;
 import java.util.Optional;
 
 /**
@@ -13,8 +14,19 @@ import java.util.Optional;
  * @param entry the key after a put; for a deletion only its key and {@code modRevision} are set
  * @param previous the key before the change, if it existed, was {@linkplain Watch#withPrevious requested}, and has not
  *     been compacted; a {@link LocalCache} always provides it
+ * @param time the leader's wall clock at the revision, to the millisecond, if it was {@linkplain Subscription#withTimes
+ *     requested}; it never decreases with the revision. Empty in a watch, and if etcd or Nightjar 0.2.0 wrote or serves
+ *     the revision
+ * @param author who caused the revision, if that was {@linkplain Subscription#withAuthors requested} and is known;
+ *     empty in the same cases as the time
  */
-public record Event(Type type, KeyValue entry, Optional<KeyValue> previous) {
+public record Event(
+        Type type, KeyValue entry, Optional<KeyValue> previous, Optional<Instant> time, Optional<Author> author) {
+    /** Creates an event without a time and an author. */
+    public Event(Type type, KeyValue entry, Optional<KeyValue> previous) {
+        this(type, entry, previous, Optional.empty(), Optional.empty());
+    }
+
     /** The kind of a change. */
     public enum Type {
         /** The key was created or updated. */

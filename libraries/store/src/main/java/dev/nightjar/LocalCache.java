@@ -151,7 +151,8 @@ public interface LocalCache extends AutoCloseable {
      *
      * <p>A listener normally receives every event. If the cache has reloaded, or about 16 MiB of events are waiting for
      * the listener, it receives the difference from its previous snapshot instead: one event for each key that differs.
-     * A deletion then has the revision of the new snapshot.
+     * A deletion then has the revision of the new snapshot. Such events, and those of the first call, have no
+     * {@linkplain Event#time time} and no {@linkplain Event#author author}.
      */
     @FunctionalInterface
     interface Listener {

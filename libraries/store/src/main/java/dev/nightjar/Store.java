@@ -5,6 +5,7 @@
 package dev.nightjar;
 
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Flow;
@@ -100,6 +101,20 @@ public interface Store {
     void compact(long revision);
 
     /**
+     * Finds the revision that was current at a time: the newest one whose {@linkplain Event#time time} is not after it.
+     * A time in the future selects the current revision. Linearizable; needs no permission for any key.
+     *
+     * <p>Times come from the leader's clock and have a resolution of one millisecond, which revisions can share.
+     *
+     * @return a revision for {@link Op.Range#withRevision}
+     * @throws CompactedException if the time is before the compacted revision; the message names the oldest available
+     *     time
+     * @throws InvalidRequestException if the time is before the first recorded one, or the cluster records no times:
+     *     it is etcd, or has a member of Nightjar 0.2.0
+     */
+    long revisionAt(Instant time);
+
+    /**
      * Creates a lease, which expires unless it is {@linkplain #renewLease renewed}.
      *
      * @param ttl rounded up to whole seconds, and to the server's minimum (2 seconds by default)
@@ -160,8 +175,8 @@ public interface Store {
      * <p>Unlike a watch, a subscription does not fail if history that it needs has been compacted: it starts again with
      * a new snapshot. Threads, backpressure and failover are as described for {@link #watch(Watch)}.
      *
-     * <p>With etcd, the client lists and watches the ranges instead. Messages may then exceed 1 MiB, and a revoked
-     * permission is noticed only on reconnecting.
+     * <p>With etcd, the client lists and watches the ranges instead. Messages may then exceed 1 MiB, events have no
+     * times and authors, and a revoked permission is noticed only on reconnecting.
      *
      * @return a cold publisher that never completes normally. It fails with {@link AuthException} if the user lacks or
      *     loses permission to read one of the ranges, {@link InvalidRequestException} if a range is malformed, or
@@ -172,8 +187,8 @@ public interface Store {
     /**
      * Loads key ranges into a cache that stays current until it is closed. Returns once the cache is loaded.
      *
-     * @param subscription the ranges, and whether to omit values; the cache chooses its own bookmark interval, and
-     *     always provides previous entries
+     * @param subscription the ranges, whether to omit values, and whether events have times and authors; the cache
+     *     chooses its own bookmark interval, and always provides previous entries
      * @throws IllegalArgumentException if the subscription has a resume token
      * @throws InvalidRequestException if a range is malformed
      * @throws UnavailableException if the load makes no progress for the {@linkplain #withTimeout

@@ -17,9 +17,17 @@ import java.util.Objects;
  * @param previous whether events carry the entry that they replace
  * @param resumeToken identifies the copy that the subscriber already has; empty if it needs a snapshot
  * @param bookmarkInterval the time without a message after which a bookmark is sent, from 10 milliseconds to one hour
+ * @param times whether events carry the time of their revision
+ * @param authors whether events carry the author of their revision
  */
 public record Subscription(
-        List<KeyRange> ranges, boolean keysOnly, boolean previous, String resumeToken, Duration bookmarkInterval) {
+        List<KeyRange> ranges,
+        boolean keysOnly,
+        boolean previous,
+        String resumeToken,
+        Duration bookmarkInterval,
+        boolean times,
+        boolean authors) {
     private static final int MAX_RANGES = 128;
     private static final Duration MIN_BOOKMARK_INTERVAL = Duration.ofMillis(10);
     private static final Duration DEFAULT_BOOKMARK_INTERVAL = Duration.ofSeconds(10);
@@ -44,6 +52,16 @@ public record Subscription(
         }
     }
 
+    /**
+     * Creates a subscription without times and authors.
+     *
+     * @throws IllegalArgumentException if a component is outside its limits
+     */
+    public Subscription(
+            List<KeyRange> ranges, boolean keysOnly, boolean previous, String resumeToken, Duration bookmarkInterval) {
+        this(ranges, keysOnly, previous, resumeToken, bookmarkInterval, false, false);
+    }
+
     /** Subscribes to the keys and values of some ranges, with a snapshot and a bookmark interval of 10 seconds. */
     public static Subscription of(List<KeyRange> ranges) {
         return new Subscription(ranges, false, false, "", DEFAULT_BOOKMARK_INTERVAL);
@@ -66,27 +84,40 @@ public record Subscription(
 
     /** Leaves all values empty, also in {@link Event#previous}. */
     public Subscription withKeysOnly() {
-        return new Subscription(ranges, true, previous, resumeToken, bookmarkInterval);
+        return new Subscription(ranges, true, previous, resumeToken, bookmarkInterval, times, authors);
     }
 
     /** Fills {@link Event#previous}. */
     public Subscription withPrevious() {
-        return new Subscription(ranges, keysOnly, true, resumeToken, bookmarkInterval);
+        return new Subscription(ranges, keysOnly, true, resumeToken, bookmarkInterval, times, authors);
+    }
+
+    /** Fills {@link Event#time} for the revisions that have one. */
+    public Subscription withTimes() {
+        return new Subscription(ranges, keysOnly, previous, resumeToken, bookmarkInterval, true, authors);
+    }
+
+    /**
+     * Fills {@link Event#author} for the revisions that have one. Nightjar fails the subscription with an
+     * {@link AuthException} unless the user may also write every range.
+     */
+    public Subscription withAuthors() {
+        return new Subscription(ranges, keysOnly, previous, resumeToken, bookmarkInterval, times, true);
     }
 
     /**
      * Continues an earlier subscription without a snapshot. It starts with a reset instead if the token is from another
-     * history, as after a restore, or for other ranges or options; only the bookmark interval may differ. A malformed
-     * token fails the subscription with an {@link InvalidRequestException}.
+     * history, as after a restore, or for other ranges or options; only the bookmark interval, times and authors may
+     * differ. A malformed token fails the subscription with an {@link InvalidRequestException}.
      *
      * @param token the last {@linkplain SubscriptionMessage#resumeToken resume token} that was applied, or empty
      */
     public Subscription withResumeToken(String token) {
-        return new Subscription(ranges, keysOnly, previous, token, bookmarkInterval);
+        return new Subscription(ranges, keysOnly, previous, token, bookmarkInterval, times, authors);
     }
 
     /** Sets the time without a message after which a {@linkplain SubscriptionMessage.Bookmark bookmark} is sent. */
     public Subscription withBookmarkInterval(Duration interval) {
-        return new Subscription(ranges, keysOnly, previous, resumeToken, interval);
+        return new Subscription(ranges, keysOnly, previous, resumeToken, interval, times, authors);
     }
 }

@@ -8,7 +8,6 @@
 import './delete-dialog.js';
 import './key-editor.js';
 import './key-history.js';
-import './lease-status.js';
 import './restore-dialog.js';
 import './value-viewer.js';
 import { abbreviate } from '../bytes.js';
@@ -19,6 +18,7 @@ import { href } from '../router.js';
 import { get } from '../store.js';
 import { View } from '../view.js';
 import { emptyState, errorNotice, errorState, loadingState } from '../widgets.js';
+import { leaseLink } from './lease-status.js';
 import { LiveQuery } from './live-query.js';
 
 const MAX_TITLE_BYTES = 400;
@@ -27,6 +27,10 @@ const MAX_TITLE_BYTES = 400;
 class KeyDetail extends View {
   /** The key; set before the element is connected. */
   key;
+
+  /** A past time and its revision, if the key is shown as it was then; set before the element is connected. */
+  at;
+  revision;
 
   #query;
   #tab = 'Value';
@@ -37,7 +41,8 @@ class KeyDetail extends View {
   #change;
 
   start() {
-    this.#query = new LiveQuery((signal) => get(this.key, {}, signal), () => this.update(), this.signal);
+    const read = (signal) => get(this.key, { revision: this.revision }, signal);
+    this.#query = new LiveQuery(read, () => this.update(), this.signal);
   }
 
   /** Reads the key again. */
@@ -53,7 +58,9 @@ class KeyDetail extends View {
 
   #end({ detail: writtenKey }) {
     this.#change = undefined;
-    if (writtenKey) {
+    if (writtenKey && this.at) {
+      location.hash = href('keys', { key: writtenKey });
+    } else if (writtenKey) {
       // Drops the old entry, so that the next change does not start from it.
       this.start();
     } else {
@@ -71,10 +78,10 @@ class KeyDetail extends View {
   render() {
     const { value: entry, error } = this.#query;
     return html`
-      <a class="back" href=${href('keys')}>← All keys</a>
+      <a class="back" href=${href('keys', { at: this.at })}>← All keys</a>
       <header>
         <h1 class="bytes">${abbreviate(this.key, MAX_TITLE_BYTES)}</h1>
-        ${entry === undefined || this.#change?.action === 'edit' ? '' : this.#actions(entry)}
+        ${entry === undefined || this.at || this.#change?.action === 'edit' ? '' : this.#actions(entry)}
       </header>
       ${entry === undefined ? (error ? errorState(error) : loadingState()) : this.#content(entry, error)}
       ${this.#change?.action === 'delete'
@@ -95,7 +102,7 @@ class KeyDetail extends View {
   #content(entry, error) {
     return html`
       ${errorNotice(error)}
-      ${entry ? metadata(entry) : ''}
+      ${entry ? metadata(entry, this.at) : ''}
       ${this.#change?.action === 'edit'
         ? html`<key-editor .key=${this.key} .expected=${this.#change.entry} @editor-closed=${this.#end}></key-editor>`
         : this.#tabs(entry)}`;
@@ -109,27 +116,30 @@ class KeyDetail extends View {
     return html`
       <div class="tabs">${tab('Value', 'v')}${tab('History', 'h')}</div>
       ${this.#tab === 'History'
-        ? html`<key-history .key=${this.key} .modRevision=${entry?.modRevision ?? 0n}
+        ? html`<key-history .key=${this.key} .maxRevision=${this.revision}
+                            .modRevision=${this.at ? undefined : entry?.modRevision ?? 0n}
                             @restore-requested=${({ detail }) => this.#begin('restore', detail)}></key-history>`
-        : valueOf(entry)}`;
+        : valueOf(entry, this.at)}`;
   }
 }
 
-function valueOf(entry) {
+function valueOf(entry, at) {
+  const title = at ? 'This key did not exist then' : 'This key does not exist';
   return entry
     ? html`<value-viewer .value=${entry.value}></value-viewer>`
-    : emptyState('key', 'This key does not exist', 'If it has been deleted, its history may still have its values.');
+    : emptyState('key', title, 'If it has been deleted, its history may still have its values.');
 }
 
-function metadata({ createRevision, modRevision, version, value, lease }) {
+function metadata({ createRevision, modRevision, version, value, lease }, at) {
   const item = (name, content) => html`<div><dt>${name}</dt><dd>${content}</dd></div>`;
+  const status = at ? leaseLink(lease) : keyed(lease, html`<lease-status .lease=${lease}></lease-status>`);
   return html`
     <dl class="metadata">
       ${item('Version', `${version}`)}
       ${item('Modified', `rev ${modRevision}`)}
       ${item('Created', `rev ${createRevision}`)}
       ${item('Size', formatSize(value.length))}
-      ${item('Lease', lease ? keyed(lease, html`<lease-status .lease=${lease}></lease-status>`) : 'None')}
+      ${item('Lease', lease ? status : 'None')}
     </dl>`;
 }
 

@@ -9,9 +9,9 @@ import './value-viewer.js';
 import { html } from '../lib/lit-html.js';
 import { get } from '../store.js';
 import { View } from '../view.js';
-import { errorNotice, loadingState } from '../widgets.js';
+import { errorNotice, loadingState, revisionAuthor, revisionTime } from '../widgets.js';
 import { renderDiff } from './diff.js';
-import { revisionsOf } from './revisions.js';
+import { logOf, revisionsOf } from './revisions.js';
 
 const PAGE_SIZE = 20;
 
@@ -22,6 +22,9 @@ const PAGE_SIZE = 20;
 class KeyHistory extends View {
   /** The key; set before the element is connected. */
   key;
+
+  /** The newest revision to list, if there is a limit; set before the element is connected. */
+  maxRevision;
 
   #currentModRevision;
   #listedModRevision;
@@ -34,13 +37,17 @@ class KeyHistory extends View {
   #state;
   #listError;
 
+  /** The time and author of each revision, and a note on what they lack. */
+  #log = new Map();
+  #logNote;
+
   /** Indexes of the revision to show and of the one to compare it with, which may not exist. */
   #selection;
 
   /** The template for the selection, once it has loaded. */
   #comparison;
 
-  /** @param {bigint} revision the key's current revision, or 0 if it does not exist */
+  /** @param {bigint | undefined} revision the key's current revision if known, and 0 if it does not exist */
   set modRevision(revision) {
     this.#currentModRevision = revision;
     this.update();
@@ -48,7 +55,7 @@ class KeyHistory extends View {
 
   start() {
     this.#listedModRevision = this.#currentModRevision;
-    this.#source = revisionsOf(this.key, this.signal);
+    this.#source = revisionsOf(this.key, this.maxRevision, this.signal);
     this.#revisions = [];
     this.#selection = undefined;
     this.#listError = undefined;
@@ -74,6 +81,22 @@ class KeyHistory extends View {
     } catch (error) {
       this.#state = 'failed';
       this.#listError = error;
+    }
+    this.update();
+    this.#loadLog(this.#revisions.filter(({ revision }) => !this.#log.has(revision)));
+  }
+
+  /** The list does not wait for this, so that it works without a quorum. */
+  async #loadLog(revisions) {
+    if (revisions.length === 0) {
+      return;
+    }
+    try {
+      const log = await logOf(this.key, revisions.at(-1).revision, revisions[0].revision, this.signal);
+      log.entries.forEach(({ revision, time_ms: time, author }) => this.#log.set(BigInt(revision), { time, author }));
+      this.#logNote = log.authorsHidden ? 'Authors need write permission.' : undefined;
+    } catch (error) {
+      this.#logNote = `Failed to load times and authors: ${error.message}`;
     }
     this.update();
   }
@@ -112,8 +135,10 @@ class KeyHistory extends View {
             ${version > 1n ? html`<span class="muted">v${`${version}`}</span>` : ''}
             ${version === 1n ? html`<span class="badge ok">Created</span>` : ''}
             ${version === 0n ? html`<span class="badge danger">Deleted</span>` : ''}
+            ${stamp(this.#log.get(revision))}
           </button>`)}
         ${this.#listEnd()}
+        ${this.#logNote ? html`<p class="muted">${this.#logNote}</p>` : ''}
       </div>
       <div class="comparison">
         ${errorNotice(this.#listError)}
@@ -160,6 +185,10 @@ class KeyHistory extends View {
         </select>
       </label>`;
   }
+}
+
+function stamp(entry) {
+  return html`<span class="stamp muted">${entry && [revisionTime(entry.time), revisionAuthor(entry.author)]}</span>`;
 }
 
 customElements.define('key-history', KeyHistory);

@@ -7,7 +7,7 @@
  * @file The Keys view: the tree or the search results, next to the selected key.
  *
  * The view never loads a snapshot. It subscribes to all readable keys from the current revision, without values, and
- * uses the events only to decide what to read again.
+ * uses the events only to decide what to read again. At a past time, it reads at one revision and does not subscribe.
  */
 
 import './key-detail.js';
@@ -25,6 +25,7 @@ import { emptyState, errorState, icon, loadingState } from '../widgets.js';
 import { Folder } from './folder.js';
 import { confirmDiscard } from './key-editor.js';
 import { LiveQuery } from './live-query.js';
+import { findRevision, pastNotice, timeForm } from './past.js';
 import { Search } from './search.js';
 
 const RECONNECT_MILLIS = 1000;
@@ -43,10 +44,51 @@ class KeysView extends View {
   #selectedKey;
   #creating = false;
 
+  /** The selected time, or empty for the current keys. */
+  #at;
+
+  /** The result of {@link findRevision} for that time. */
+  #past = {};
+
+  /** Aborted when the time changes. */
+  #timeClosed;
+
+  /** Aborted when the tree is dropped. */
+  #treeClosed;
+
   start() {
     addEventListener('hashchange', () => this.#showRoute(), { signal: this.signal });
     this.#showRoute();
-    this.poll(RECONNECT_MILLIS, (signal) => this.#follow(signal));
+  }
+
+  #showTime(at) {
+    this.#at = at;
+    this.#past = {};
+    this.error = undefined;
+    this.#dropTree();
+    this.#timeClosed?.abort();
+    this.#timeClosed = new AbortController();
+    const signal = AbortSignal.any([this.signal, this.#timeClosed.signal]);
+    this.poll(RECONNECT_MILLIS, () => (at ? this.#findPast(signal) : this.#follow(signal)), signal);
+  }
+
+  #dropTree() {
+    this.#treeClosed?.abort();
+    this.#treeClosed = new AbortController();
+    this.#root = undefined;
+  }
+
+  /** Is repeated to notice a compaction. A future time keeps its first revision, so that the tree stays open. */
+  async #findPast(signal) {
+    const past = await findRevision(this.#at, signal);
+    if (past.problem) {
+      this.#past = past;
+      this.#dropTree();
+    } else if (!this.#root) {
+      this.#scope = (await readableRanges(signal)).map((range) => ({ ...range, revision: past.revision }));
+      this.#past = past;
+      this.#reload();
+    }
   }
 
   /** Reads everything visible again, and then follows the changes until that has to be repeated. */
@@ -83,8 +125,10 @@ class KeysView extends View {
       this.querySelector('key-detail')?.invalidate();
       return;
     }
-    this.#root = new Folder('', this.#context, this.signal);
-    this.#total = new LiveQuery((signal) => countKeys(this.#scope, signal), () => this.update(), this.signal);
+    const closed = AbortSignal.any([this.signal, this.#treeClosed.signal]);
+    this.#root = new Folder('', this.#context, closed);
+    this.#total = new LiveQuery((signal) => countKeys(this.#scope, signal), () => this.update(), closed);
+    this.#startSearch();
     this.#showRoute();
   }
 
@@ -102,7 +146,12 @@ class KeysView extends View {
   }
 
   #showRoute() {
-    this.#selectedKey = currentRoute().parameters.get('key');
+    const { parameters } = currentRoute();
+    const at = parameters.get('at') ?? '';
+    if (at !== this.#at) {
+      this.#showTime(at);
+    }
+    this.#selectedKey = parameters.get('key');
     if (this.#selectedKey) {
       this.#root?.reveal(this.#selectedKey);
     }
@@ -110,7 +159,7 @@ class KeysView extends View {
   }
 
   #select(key) {
-    const target = href('keys', { key });
+    const target = href('keys', { key, at: this.#at });
     if (location.hash === target && this.#creating && !confirmDiscard()) {
       return;
     }
@@ -132,11 +181,12 @@ class KeysView extends View {
     this.update();
   }
 
-  #onSearchInput({ target }) {
+  #startSearch() {
+    const text = this.querySelector('[type=search]').value;
     this.#searchClosed?.abort();
     this.#searchClosed = new AbortController();
-    const signal = AbortSignal.any([this.signal, this.#searchClosed.signal]);
-    this.#search = target.value ? new Search(unescapeBytes(target.value), this.#context, signal) : undefined;
+    const signal = AbortSignal.any([this.signal, this.#treeClosed.signal, this.#searchClosed.signal]);
+    this.#search = text ? new Search(unescapeBytes(text), this.#context, signal) : undefined;
     this.update();
   }
 
@@ -157,38 +207,55 @@ class KeysView extends View {
   }
 
   render() {
-    if (!this.#root) {
-      return this.error ? errorState(this.error) : loadingState();
-    }
+    const isOpen = this.#root && (this.#creating || this.#selectedKey);
+    const notice = this.#at ? pastNotice(this.#at, this.#past.revision, this.#selectedKey) : '';
     return html`
+      ${notice}
       <aside>
         <div class="toolbar">
           <label class="field">
             ${icon('search')}
             <input type="search" placeholder="Search keys" aria-label="Search keys" aria-keyshortcuts="/"
-                   spellcheck="false" @input=${this.#onSearchInput} @keydown=${this.#onSearchKeyDown}>
+                   spellcheck="false" ?disabled=${!this.#root} @input=${this.#startSearch}
+                   @keydown=${this.#onSearchKeyDown}>
           </label>
-          <button aria-keyshortcuts="n" @click=${this.#onNewKey}>${icon('plus')} New key</button>
+          <button aria-keyshortcuts="n" ?disabled=${!this.#root || this.#at} @click=${this.#onNewKey}>
+            ${icon('plus')} New key
+          </button>
         </div>
+        ${timeForm(this.#at)}
         ${this.#tree()}
-        <footer>
-          <span>${this.#total.value === undefined ? '' : plural(this.#total.value, 'key')}</span>
-          ${covers(this.#scope, prefixRange('')) ? '' : html`<span class="badge">Limited by your roles</span>`}
-          <span class="spacer"></span>
-          <span class="dot ${this.error ? 'warning' : 'ok'}" title=${this.error?.message ?? ''}>
-            ${this.error ? 'Reconnecting' : 'Live'}
-          </span>
-        </footer>
+        ${this.#root ? this.#footer() : ''}
       </aside>
-      <section class=${this.#creating || this.#selectedKey ? 'open' : ''}>${this.#detail()}</section>`;
+      <section class=${isOpen ? 'open' : ''}>${this.#root ? this.#detail() : ''}</section>`;
+  }
+
+  #footer() {
+    return html`
+      <footer>
+        <span>${this.#total.value === undefined ? '' : plural(this.#total.value, 'key')}</span>
+        ${covers(this.#scope, prefixRange('')) ? '' : html`<span class="badge">Limited by your roles</span>`}
+        <span class="spacer"></span>
+        <span class="dot ${this.error ? 'warning' : 'ok'}" title=${this.error?.message ?? ''} ?hidden=${this.#at}>
+          ${this.error ? 'Reconnecting' : 'Live'}
+        </span>
+      </footer>`;
   }
 
   #tree() {
+    if (this.#past.problem) {
+      return emptyState('timer', 'Time not available', this.#past.problem);
+    }
+    if (!this.#root) {
+      return this.error ? errorState(this.error) : loadingState();
+    }
     if (this.#scope.length === 0) {
       return emptyState('lock', 'No access', 'Your roles do not allow reading any key.');
     }
     if (this.#root.isEmpty) {
-      return emptyState('key', 'No keys yet', 'Keys appear here as soon as they are written.');
+      return this.#at
+        ? emptyState('key', 'No keys', 'There were no keys at that time.')
+        : emptyState('key', 'No keys yet', 'Keys appear here as soon as they are written.');
     }
     return html`
       <key-tree role="tree" aria-label="Keys" tabindex="0" .rows=${(this.#search ?? this.#root).rows()}
@@ -205,8 +272,11 @@ class KeysView extends View {
           <key-editor .suggestedKey=${folder} @editor-closed=${this.#onCreateClosed}></key-editor>
         </div>`;
     }
+    const { revision } = this.#past;
     return key
-      ? keyed(key, html`<key-detail class="detail" .key=${key} @detail-idle=${this.#focusTree}></key-detail>`)
+      ? keyed(`${revision} ${key}`, html`
+        <key-detail class="detail" .key=${key} .revision=${revision} .at=${this.#at}
+                    @detail-idle=${this.#focusTree}></key-detail>`)
       : emptyState('key', 'No key selected', 'Select a key to see its value and history. Press ? for shortcuts.');
   }
 }

@@ -5,8 +5,8 @@
 
 /** @file Finds the revisions of a key that have not been compacted. */
 
-import { ApiError, Code } from '../api.js';
-import { fromBase64 } from '../bytes.js';
+import { ApiError, Code, call } from '../api.js';
+import { fromBase64, toBase64 } from '../bytes.js';
 import { keyRange, prefixRange } from '../ranges.js';
 import { currentRevision, get } from '../store.js';
 import { subscribe } from '../subscription.js';
@@ -29,10 +29,11 @@ const COMPACTED = Symbol('compacted');
 /**
  * Yields the changes of a key, newest first. Each entry names its own revision, so the one before it takes one read.
  *
+ * @param {bigint | undefined} maxRevision the revision to start at, or undefined for the current one
  * @returns {AsyncGenerator<Revision, boolean>} its return value is true if older changes may have been compacted
  */
-export async function* revisionsOf(key, signal) {
-  let readAt = await currentRevision(key, signal);
+export async function* revisionsOf(key, maxRevision, signal) {
+  let readAt = maxRevision ?? await currentRevision(key, signal);
   for (;;) {
     const entry = await read(key, readAt, signal);
     if (entry === COMPACTED) {
@@ -50,6 +51,26 @@ export async function* revisionsOf(key, signal) {
     }
     yield { revision: deletion, version: 0n, readAt };
     readAt = deletion - 1n;
+  }
+}
+
+/**
+ * Returns the times and authors of a key's changes between two revisions, inclusive. Unlike {@link revisionsOf}, this
+ * needs a quorum.
+ *
+ * @returns {Promise<{entries: object[], authorsHidden: boolean}>} `LogEntry` messages
+ */
+export async function logOf(key, oldest, newest, signal) {
+  const request = { range: { key: toBase64(key) }, min_revision: `${oldest}`, max_revision: `${newest}` };
+  const entries = [];
+  for (;;) {
+    const page = await call('/nightjar/v1/history/log', request, signal);
+    entries.push(...page.entries ?? []);
+    if (!page.more) {
+      return { entries, authorsHidden: Boolean(page.authors_hidden) };
+    }
+    request.max_revision = entries.at(-1)?.revision ?? request.max_revision;
+    request.after_key = entries.at(-1)?.key;
   }
 }
 

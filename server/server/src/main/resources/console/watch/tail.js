@@ -8,7 +8,7 @@
 import { ApiError, Code } from '../api.js';
 import { abbreviate } from '../bytes.js';
 import { kubernetesPreview, loadSchemaFor } from '../kubernetes/objects.js';
-import { covers, intersect, prefixRange, readableRanges } from '../ranges.js';
+import { covers, intersect, prefixRange, readableRanges, writableRanges } from '../ranges.js';
 import { keyHref } from '../router.js';
 import { currentRevision, toEntry } from '../store.js';
 import { subscribe } from '../subscription.js';
@@ -17,7 +17,8 @@ import { subscribe } from '../subscription.js';
  * @typedef {object} EventRow an event, abbreviated so that its size is bounded
  * @property {'PUT' | 'DELETE'} type
  * @property {bigint} revision
- * @property {Date} received
+ * @property {string} [time] in milliseconds since the epoch
+ * @property {{kind: string, name: string}} [author]
  * @property {string} label the key
  * @property {string} [link] the key's location in the console, unless the key is too long
  * @property {string} preview the value
@@ -35,6 +36,9 @@ export class Tail {
 
   /** True if the user may read only a part of the prefix. */
   isPartial = false;
+
+  /** True if the user may not write all of the watched keys, which the server requires for authors. */
+  authorsHidden = false;
 
   /** @type {bigint | undefined} all events up to this revision have been received */
   revision;
@@ -58,21 +62,23 @@ export class Tail {
    * @param {AbortSignal} signal
    */
   async follow(onResponse, signal) {
-    const scope = await readableRanges(signal);
+    const [scope, writable] = await Promise.all([readableRanges(signal), writableRanges(signal)]);
     const ranges = intersect(scope, prefixRange(this.prefix));
     if (ranges.length === 0) {
       throw new ApiError({ code: Code.PERMISSION_DENIED, message: 'Your roles do not allow reading this prefix.' });
     }
     this.isPartial = !covers(scope, prefixRange(this.prefix));
+    this.authorsHidden = !ranges.every((range) => covers(writable, range));
     this.revision ??= await currentRevision(ranges[0].start, signal);
 
     // A large transaction spans several responses, and is sent again as a whole if the stream ends within it.
     let staged = { rows: [], eventCount: 0 };
     const position = { changes_after: this.revision, resume_token: this.#resumeToken };
+    const options = { ...position, times: true, authors: !this.authorsHidden };
     let resetReason;
-    for await (const response of subscribe(ranges, position, signal)) {
+    for await (const response of subscribe(ranges, options, signal)) {
       const events = response.changes?.events ?? [];
-      const shown = events.slice(-MAX_ROWS).map(({ type = 'PUT', kv }) => ({ type, ...toEntry(kv) }));
+      const shown = events.slice(-MAX_ROWS).map(({ kv, ...event }) => ({ ...event, ...toEntry(kv) }));
       await loadSchemaFor(shown.map(({ value }) => value));
       signal.throwIfAborted();
       resetReason = response.reset?.reason ?? resetReason;
@@ -105,11 +111,12 @@ function latest(older, newer) {
   return older.concat(newer).slice(-MAX_ROWS);
 }
 
-function toRow({ type, key, value, modRevision }) {
+function toRow({ type = 'PUT', time_ms: time, author, key, value, modRevision }) {
   return {
     type,
     revision: modRevision,
-    received: new Date(),
+    time,
+    author,
     label: abbreviate(key),
     link: keyHref(key),
     preview: kubernetesPreview(value) ?? abbreviate(value),

@@ -12,13 +12,11 @@ import { repeat } from '../lib/directives/repeat.js';
 import { html, nothing } from '../lib/lit-html.js';
 import { currentRoute, href } from '../router.js';
 import { View } from '../view.js';
-import { emptyState, errorState, icon, loadingState } from '../widgets.js';
+import { emptyState, errorState, icon, loadingState, revisionAuthor, revisionTime } from '../widgets.js';
 import { MAX_ROWS, Tail } from './tail.js';
 
 const RECONNECT_MILLIS = 1000;
 const RENDER_MILLIS = 200;
-
-const TIME = new Intl.DateTimeFormat('en-GB', { timeStyle: 'medium' });
 
 class WatchView extends View {
   #tail;
@@ -78,7 +76,7 @@ class WatchView extends View {
   }
 
   render() {
-    const { prefix, eventCount, isPartial, revision } = this.#tail;
+    const { prefix, eventCount, isPartial, authorsHidden, revision } = this.#tail;
     return html`
       <form class="toolbar" @submit=${this.#onSubmit}>
         <label class="field">
@@ -98,6 +96,7 @@ class WatchView extends View {
       <footer>
         <span>${plural(eventCount, 'event')}${eventCount > MAX_ROWS ? `, showing the latest ${MAX_ROWS}` : ''}</span>
         ${isPartial ? html`<span class="badge">Limited by your roles</span>` : ''}
+        ${authorsHidden ? html`<span class="badge">Authors need write permission</span>` : ''}
         <span class="spacer"></span>
         ${revision ? html`<span>rev ${`${revision}`}</span>` : ''}
         ${this.#status()}
@@ -127,27 +126,31 @@ class WatchView extends View {
     return html`
       <table>
         <thead>
-          <tr><th>Received</th><th>Revision</th><th>Type</th><th>Key</th><th>Value</th><th class="number">Size</th></tr>
+          <tr>
+            <th class="time">Time</th><th class="rev">Revision</th><th class="by">Author</th><th class="type">Type</th>
+            <th class="key">Key</th><th>Value</th><th class="size number">Size</th>
+          </tr>
         </thead>
         <tbody>${repeat(rows.toReversed(), (row) => row, (row) => (row.gap ? gapRow(row) : eventRow(row)))}</tbody>
       </table>`;
   }
 }
 
-function eventRow({ type, revision, received, label, link, preview, size }) {
+function eventRow({ type, revision, time, author, label, link, preview, size }) {
   return html`
     <tr>
-      <td class="muted">${TIME.format(received)}</td>
-      <td>${`${revision}`}</td>
-      <td><span class="badge ${type === 'PUT' ? 'ok' : 'danger'}">${type}</span></td>
-      <td><a class="bytes" href=${link ?? nothing}>${label}</a></td>
-      <td><span class="bytes muted" title=${preview}>${preview}</span></td>
-      <td class="number muted">${type === 'PUT' ? formatSize(size) : ''}</td>
+      <td class="time muted">${revisionTime(time)}</td>
+      <td class="rev">${`${revision}`}</td>
+      <td class="by">${revisionAuthor(author)}</td>
+      <td class="type"><span class="badge ${type === 'PUT' ? 'ok' : 'danger'}">${type}</span></td>
+      <td class="key"><a class="bytes" href=${link ?? nothing} title=${label}>${label}</a></td>
+      <td class="preview"><span class="bytes muted" title=${preview}>${preview}</span></td>
+      <td class="size number muted">${type === 'PUT' ? formatSize(size) : ''}</td>
     </tr>`;
 }
 
 function gapRow({ gap }) {
-  return html`<tr class="gap"><td colspan="6">${gap}</td></tr>`;
+  return html`<tr class="gap"><td colspan="7">${gap}</td></tr>`;
 }
 
 customElements.define('watch-view', WatchView);

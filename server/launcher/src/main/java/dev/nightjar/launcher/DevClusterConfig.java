@@ -114,6 +114,7 @@ final class DevClusterConfig {
         String reason = switch (flag) {
             case "name" -> "the members are named m0, m1 and so on";
             case "read-replica" -> "use --replicas to add read replicas";
+            case "audit-log" -> "the members cannot share one file";
             case "wal-dir" -> "each member keeps its Raft log under --data-dir";
             case "listen-client-urls", "advertise-client-urls", "listen-peer-urls", "initial-advertise-peer-urls" ->
                 "use --base-port to choose the ports";

@@ -77,7 +77,8 @@ final class ServerProcess {
         @Override
         public RunningServer start(ServerConfig config) throws StartupException {
             DevCluster.startForTrainingIfRequested();
-            NightjarServer server = NightjarServer.start(config);
+            NightjarServer server = NightjarServer.start(
+                    config, Logging.auditOpener(config.log().rotation()));
             checkTemporaryDirectory(config);
             return new RunningServer(
                     server.memberId(),

@@ -7,6 +7,8 @@ package dev.nightjar.server;
 import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.common.Supervisor;
 import dev.nightjar.consensus.ConsensusStatus;
+import dev.nightjar.server.audit.AuditFile;
+import dev.nightjar.server.audit.AuditLog;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerUrl;
 import dev.nightjar.server.listener.ClientListener;
@@ -53,12 +55,16 @@ public final class NightjarServer implements AutoCloseable {
     private final ClientListener clientListener;
     private final WireServer metricsListener;
     private final @Nullable Tracing tracing;
+    private final @Nullable AuditLog auditLog;
     private final Supervisor supervisor = Supervisor.current();
 
     /** Guards {@link #closed}, and is held for the whole shutdown. */
     private final Object closeLock = new Object();
 
     private boolean closed;
+
+    /** The optional outputs of a server; null if disabled. */
+    record Exporters(@Nullable Tracing tracing, @Nullable AuditLog auditLog) {}
 
     NightjarServer(
             ServerConfig config,
@@ -68,7 +74,7 @@ public final class NightjarServer implements AutoCloseable {
             PeerListener peerListener,
             ClientListener clientListener,
             WireServer metricsListener,
-            @Nullable Tracing tracing) {
+            Exporters exporters) {
         this.config = config;
         this.loops = loops;
         this.node = node;
@@ -76,7 +82,8 @@ public final class NightjarServer implements AutoCloseable {
         this.peerListener = peerListener;
         this.clientListener = clientListener;
         this.metricsListener = metricsListener;
-        this.tracing = tracing;
+        this.tracing = exporters.tracing();
+        this.auditLog = exporters.auditLog();
     }
 
     /** Starts loading the server's libraries in the background, which speeds up a later {@link #start}. Optional. */
@@ -96,14 +103,22 @@ public final class NightjarServer implements AutoCloseable {
     /** Like {@link #start(ServerConfig)}, but fails if the server is not ready within the timeout. */
     public static NightjarServer start(ServerConfig config, Duration timeout) throws StartupException {
         return Lifecycle.start(
-                () -> new ServerStartup(config, new Metrics(), ServerEnvironment.DEFAULT).run(),
+                () -> new ServerStartup(config, new Metrics(), ServerEnvironment.DEFAULT, AuditFile::append).run(),
                 TimeUnit.NANOSECONDS.convert(timeout));
+    }
+
+    /** Like {@link #start(ServerConfig)}, but opens the file of {@code --audit-log} with the given opener. */
+    public static NightjarServer start(ServerConfig config, AuditFile.Opener auditOpener) throws StartupException {
+        return Lifecycle.start(
+                () -> new ServerStartup(config, new Metrics(), ServerEnvironment.DEFAULT, auditOpener).run(),
+                Long.MAX_VALUE);
     }
 
     /** Like {@link #start(ServerConfig)}, but with injected metrics, event loops, network and disk. */
     public static NightjarServer start(ServerConfig config, Metrics metrics, ServerEnvironment environment)
             throws StartupException {
-        return Lifecycle.start(() -> new ServerStartup(config, metrics, environment).run(), Long.MAX_VALUE);
+        return Lifecycle.start(
+                () -> new ServerStartup(config, metrics, environment, AuditFile::append).run(), Long.MAX_VALUE);
     }
 
     /** Returns the bound addresses of the gRPC listener. */
@@ -213,7 +228,8 @@ public final class NightjarServer implements AutoCloseable {
             peerListener::close,
             node::close,
             peerConnections::close, // Raft needs its outgoing connections until the node has closed
-            loops::close
+            loops::close,
+            auditLog == null ? () -> {} : auditLog::close
         };
         try {
             synchronized (closeLock) {

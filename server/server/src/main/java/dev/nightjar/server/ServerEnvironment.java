@@ -9,25 +9,28 @@ import dev.nightjar.server.node.datadir.MemberDisk;
 import dev.nightjar.server.peer.PeerNetwork;
 import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.RawHandler;
+import java.time.InstantSource;
 import java.util.function.BiFunction;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Injection points for event loops, network, disk and client calls, used by the test kit.
+ * Injection points for event loops, network, disk, client calls and the clock, used by the test kit.
  *
  * @param loops creates the event loops, which the server then owns
  * @param network decorates the peer network of the given member
  * @param disk the file systems of the Raft log and the store
  * @param interceptor decorates the handler of each client method, given the method's full name
  * @param rootToken a secret that authenticates as {@code root}, whatever its password is; null in production
+ * @param clock the wall clock for the times of revisions
  */
 public record ServerEnvironment(
         Supplier<EventLoops> loops,
         BiFunction<MemberId, PeerNetwork, PeerNetwork> network,
         MemberDisk disk,
         BiFunction<String, RawHandler, RawHandler> interceptor,
-        @Nullable String rootToken) {
+        @Nullable String rootToken,
+        InstantSource clock) {
     private static final int MAX_LOOPS = 8;
 
     /** The production environment. */
@@ -39,6 +42,6 @@ public record ServerEnvironment(
     /** Creates an environment that does not intercept calls. */
     public ServerEnvironment(
             Supplier<EventLoops> loops, BiFunction<MemberId, PeerNetwork, PeerNetwork> network, MemberDisk disk) {
-        this(loops, network, disk, (_, handler) -> handler, null);
+        this(loops, network, disk, (_, handler) -> handler, null, InstantSource.system());
     }
 }

@@ -8,6 +8,9 @@ import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.common.Supervisor;
 import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.core.watch.model.WatchLimits;
+import dev.nightjar.server.audit.AuditFile;
+import dev.nightjar.server.audit.AuditLog;
+import dev.nightjar.server.audit.AutomaticActionAuditor;
 import dev.nightjar.server.bootstrap.Bootstrap;
 import dev.nightjar.server.bootstrap.BootstrapException;
 import dev.nightjar.server.bootstrap.Bootstrapper;
@@ -42,6 +45,7 @@ import dev.nightjar.server.metrics.MaintenanceMetrics;
 import dev.nightjar.server.metrics.Metrics;
 import dev.nightjar.server.metrics.NodeMetrics;
 import dev.nightjar.server.metrics.WatchMetrics;
+import dev.nightjar.server.node.AutomaticActionObserver;
 import dev.nightjar.server.node.Node;
 import dev.nightjar.server.node.Node.Observers;
 import dev.nightjar.server.node.NodeSettings;
@@ -62,6 +66,8 @@ import dev.nightjar.wire.memory.Resource;
 import dev.nightjar.wire.memory.ResourcePool;
 import dev.nightjar.wire.server.WireServer;
 import dev.nightjar.wire.server.WireServer.ListenException;
+import java.io.IOException;
+import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.time.InstantSource;
@@ -88,12 +94,15 @@ final class ServerStartup {
     private final ServerConfig config;
     private final Metrics metrics;
     private final ServerEnvironment environment;
+    private final AuditFile.Opener auditOpener;
     private final Deque<Runnable> rollback = new ArrayDeque<>();
+    private @Nullable AuditLog auditLog;
 
-    ServerStartup(ServerConfig config, Metrics metrics, ServerEnvironment environment) {
+    ServerStartup(ServerConfig config, Metrics metrics, ServerEnvironment environment, AuditFile.Opener auditOpener) {
         this.config = config;
         this.metrics = metrics;
         this.environment = environment;
+        this.auditOpener = auditOpener;
     }
 
     /** Blocks until the server serves clients. */
@@ -118,6 +127,7 @@ final class ServerStartup {
         TokenProvider tokens = TokenProvider.create(
                 config.client().auth(), SecureRandom::new, System::nanoTime, InstantSource.system());
         ClientListener.preloadTls(config, Lifecycle.PRELOADER);
+        openAuditLog();
         Bootstrap bootstrap = bootstrap();
 
         // Start the node and connect it to its peers.
@@ -126,8 +136,9 @@ final class ServerStartup {
         EventLoops peerLoop = loops.newDedicatedLoop("nightjar-peer-loop");
         PeerAddressBook addresses =
                 new PeerAddressBook(bootstrap.members(), config.peer().advertiseUrls());
-        PeerConnections connections =
-                PeerListener.newConnections(config, bootstrap.identity(), addresses, peerLoop, metrics);
+        var local = new PeerConnections.Local(
+                bootstrap.identity().clusterId(), bootstrap.identity().memberId(), environment.clock());
+        PeerConnections connections = PeerListener.newConnections(config, local, addresses, peerLoop, metrics);
         rollback.push(connections::close);
         Node node = startNode(bootstrap, loops, connections, addresses, tokens);
         var maxConnections = ResourceBudget.Connections.ofFreeDescriptors();
@@ -157,13 +168,20 @@ final class ServerStartup {
                 metrics,
                 calls,
                 loops.all().getFirst(),
-                (method, handler) -> decorate(method, handler, tracing),
+                new ClientServices.Hooks((method, handler) -> decorate(method, handler, tracing), auditLog),
                 environment.rootToken());
         HttpHandler http = clientHandler(node, monitoring, services.gateway());
         ClientListener clients = ClientListener.open(config, loops, pool, services, http);
         maybeDefragment(node);
-        NightjarServer server =
-                new NightjarServer(config, loops, node, connections, peers, clients, metricsListener, tracing);
+        NightjarServer server = new NightjarServer(
+                config,
+                loops,
+                node,
+                connections,
+                peers,
+                clients,
+                metricsListener,
+                new NightjarServer.Exporters(tracing, auditLog));
         rollback.clear();
         rollback.push(server::abort);
 
@@ -174,6 +192,20 @@ final class ServerStartup {
             publish(node, advertised);
         }
         return server;
+    }
+
+    private void openAuditLog() throws StartupException {
+        Path file = config.log().auditFile();
+        if (file == null) {
+            return;
+        }
+        try {
+            auditLog = AuditLog.open(file, auditOpener, System::nanoTime);
+        } catch (IOException e) {
+            throw new StartupException("cannot open --audit-log " + file + ": " + e, e);
+        }
+        rollback.push(auditLog::close);
+        metrics.auditDropped.bind(auditLog::dropped);
     }
 
     private Bootstrap bootstrap() throws BootstrapException, UnusableFilesException {
@@ -199,7 +231,8 @@ final class ServerStartup {
                 new WatchMetrics(metrics),
                 new MaintenanceMetrics(metrics, InstantSource.system()),
                 new ApplyMetrics(metrics, config.monitoring().slowApplyThreshold()),
-                tokens);
+                tokens,
+                auditLog == null ? AutomaticActionObserver.NONE : new AutomaticActionAuditor(auditLog));
         Node node = Node.start(
                 nodeSettings(bootstrap),
                 loops.all(),
@@ -261,7 +294,8 @@ final class ServerStartup {
                         config.cluster().readReplica(),
                         config.cluster().reconfig().maxReadReplicas()),
                 config.budget(),
-                config.budget().newClientPool(config.client().grpc().maxUnreadBytes()));
+                config.budget().newClientPool(config.client().grpc().maxUnreadBytes()),
+                environment.clock());
     }
 
     private static CompactionSettings compaction(ServerConfig.Compaction settings, Duration maxThrottleDelay) {
@@ -378,7 +412,7 @@ final class ServerStartup {
                     .log("Skipping defragmentation");
             return;
         }
-        node.defragment(error -> {
+        node.defragmentAutomatically(error -> {
             if (error != null) {
                 LOG.atWarn().addKeyValue("error", error.toString()).log("failed to defragment");
             }

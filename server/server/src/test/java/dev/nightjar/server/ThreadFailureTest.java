@@ -26,6 +26,7 @@ import java.io.IOException;
 import java.net.ConnectException;
 import java.nio.channels.SocketChannel;
 import java.nio.file.Path;
+import java.time.InstantSource;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -75,7 +76,8 @@ class ThreadFailureTest {
                     }
                     return handler.start(call, headers);
                 },
-                null);
+                null,
+                InstantSource.system());
         server = NightjarServer.start(config, new Metrics(), environment);
         assertThat(put(KEY).take(TIMEOUT_NANOS)).isNotNull();
         watch = call(

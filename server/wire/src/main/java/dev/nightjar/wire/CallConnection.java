@@ -23,6 +23,11 @@ public interface CallConnection {
     /** Returns the client's address. */
     SocketAddress remoteAddress();
 
+    /** Returns the name of the protocol that carries the call, for logs. */
+    default String transportName() {
+        return "grpc";
+    }
+
     /** Returns the TLS session, which holds the client's certificates, or null on a plaintext connection. */
     default @Nullable SSLSession tlsSession() {
         return null;

@@ -16,6 +16,10 @@ import java.util.Map;
  * the response is sent as one message.
  */
 public interface HttpCall extends CallConnection {
+    @Override
+    default String transportName() {
+        return "http";
+    }
 
     /** Requests more content, the end of the request, or both. The client is subject to backpressure until then. */
     void read();

@@ -20,6 +20,8 @@ import dev.nightjar.wire.EventLoops;
 import io.netty.channel.EventLoop;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
@@ -48,6 +50,7 @@ public final class LocalMember {
     private volatile ServerConfig config;
     private volatile @Nullable Running running;
     private volatile boolean removed;
+    private volatile Duration clockOffset = Duration.ZERO;
     private volatile CompletableFuture<Throwable> stopped = new CompletableFuture<>();
 
     /** Blocks the event loops while the member is paused; null otherwise. Writes are guarded by this. */
@@ -80,6 +83,11 @@ public final class LocalMember {
     /** Returns the simulated disk, for fault injection. */
     public LocalDisk disk() {
         return disk;
+    }
+
+    /** Sets how far ahead the wall clock is that this member uses for the times of revisions. Survives restarts. */
+    public void setClockOffset(Duration offset) {
+        clockOffset = offset;
     }
 
     /** Returns whether the member has started and has not stopped since. A paused member is running. */
@@ -149,8 +157,13 @@ public final class LocalMember {
         };
         NetworkInterceptor network = new NetworkInterceptor(firewall, index);
         WatchStreams watches = new WatchStreams();
-        ServerEnvironment environment =
-                new ServerEnvironment(loopFactory, network::wrap, disk.asMemberDisk(), watches::intercept, ROOT_TOKEN);
+        ServerEnvironment environment = new ServerEnvironment(
+                loopFactory,
+                network::wrap,
+                disk.asMemberDisk(),
+                watches::intercept,
+                ROOT_TOKEN,
+                () -> Instant.now().plus(clockOffset));
         NightjarServer server = NightjarServer.start(config, new Metrics(), environment);
         running = new Running(server, loops.join(), network, watches);
         stopped = server.stopped();

@@ -10,6 +10,7 @@ import dev.nightjar.server.peer.PeerException;
 import dev.nightjar.server.peer.PeerNetwork;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.Executor;
@@ -93,6 +94,11 @@ final class NetworkInterceptor {
         @Override
         public int minorVersion(MemberId member) {
             return real.minorVersion(member);
+        }
+
+        @Override
+        public OptionalLong clockMillis(MemberId member) {
+            return real.clockMillis(member);
         }
 
         @Override

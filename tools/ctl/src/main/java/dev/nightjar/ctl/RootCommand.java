@@ -24,6 +24,7 @@ import dev.nightjar.ctl.command.cluster.SnapshotCommand;
 import dev.nightjar.ctl.command.cluster.StatusCommand;
 import dev.nightjar.ctl.command.cluster.UsageCommand;
 import dev.nightjar.ctl.command.history.DiffCommand;
+import dev.nightjar.ctl.command.history.LogCommand;
 import dev.nightjar.ctl.command.history.RevertCommand;
 import dev.nightjar.ctl.command.kv.CompactionCommand;
 import dev.nightjar.ctl.command.kv.DelCommand;
@@ -63,6 +64,7 @@ final class RootCommand extends CommandGroup {
             Map.entry("txn", TxnCommand.class),
             Map.entry("watch", WatchCommand.class),
             Map.entry("subscribe", SubscribeCommand.class),
+            Map.entry("log", LogCommand.class),
             Map.entry("diff", DiffCommand.class),
             Map.entry("revert", RevertCommand.class),
             Map.entry("lease", LeaseCommand.class),

@@ -178,7 +178,8 @@ final class CacheUpdater {
         }
 
         private void stage(Event event) {
-            stagedEvents.add(new Event(event.type(), event.entry(), Optional.ofNullable(staged.get(event.key()))));
+            Optional<KeyValue> previous = Optional.ofNullable(staged.get(event.key()));
+            stagedEvents.add(new Event(event.type(), event.entry(), previous, event.time(), event.author()));
             staged = event.type() == Event.Type.PUT
                     ? staged.plus(event.key(), event.entry())
                     : staged.minus(event.key());

@@ -71,7 +71,14 @@ public final class SubscribedCache implements LocalCache {
         if (!requested.resumeToken().isEmpty()) {
             throw new IllegalArgumentException("a cache starts empty, so it cannot resume");
         }
-        var subscription = new Subscription(requested.ranges(), requested.keysOnly(), false, "", BOOKMARK_INTERVAL);
+        var subscription = new Subscription(
+                requested.ranges(),
+                requested.keysOnly(),
+                false,
+                "",
+                BOOKMARK_INTERVAL,
+                requested.times(),
+                requested.authors());
         var cache = new SubscribedCache(source, subscription, rpc, store);
         cache.updater.start();
         try {

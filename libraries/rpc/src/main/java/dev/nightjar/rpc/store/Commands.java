@@ -6,6 +6,8 @@ package dev.nightjar.rpc.store;
 
 import com.google.protobuf.Message;
 import com.google.protobuf.Parser;
+import dev.nightjar.CompactedException;
+import dev.nightjar.InvalidRequestException;
 import dev.nightjar.Lease;
 import dev.nightjar.LeaseNotFoundException;
 import dev.nightjar.Member;
@@ -34,16 +36,22 @@ import dev.nightjar.api.etcdserverpb.PutResponse;
 import dev.nightjar.api.etcdserverpb.RangeRequest;
 import dev.nightjar.api.etcdserverpb.RangeResponse;
 import dev.nightjar.api.etcdserverpb.TxnResponse;
+import dev.nightjar.api.v1.FindRevisionRequest;
+import dev.nightjar.api.v1.FindRevisionResponse;
+import dev.nightjar.api.v1.HistoryGrpc;
 import dev.nightjar.rpc.Errors;
 import dev.nightjar.rpc.Request;
 import dev.nightjar.rpc.Request.Kind;
 import dev.nightjar.rpc.Rpc;
 import io.grpc.MethodDescriptor;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The unary requests of a store, for its blocking and its asynchronous methods alike.
@@ -51,15 +59,27 @@ import java.util.stream.Stream;
  * @param requireLeader whether a member without a leader should reject requests that need one, instead of waiting
  */
 record Commands(Messages messages, boolean requireLeader) {
-    /** A request, and how to convert its response. */
-    record Command<T>(Request request, Function<byte[], T> decoder) {}
+    /**
+     * A request, and how to convert its response.
+     *
+     * @param unimplemented the error text for a server that lacks the method, or null to use the server's
+     */
+    record Command<T>(
+            Request request,
+            Function<byte[], T> decoder,
+            @Nullable String unimplemented) {
+        Command<T> ifUnimplemented(String text) {
+            return new Command<>(request, decoder, text);
+        }
+    }
 
     private <Q extends Message, R extends Message, T> Command<T> command(
             MethodDescriptor<Q, R> method, Kind kind, Q message, Parser<R> parser, Function<R, T> converter) {
         boolean local = message instanceof RangeRequest read && read.getSerializable();
         return new Command<>(
                 Request.of(method, message, kind, requireLeader && !local),
-                response -> converter.apply(Rpc.parse(parser, response)));
+                response -> converter.apply(Rpc.parse(parser, response)),
+                null);
     }
 
     Command<Result.Range> range(Op.Range read) {
@@ -108,6 +128,35 @@ record Commands(Messages messages, boolean requireLeader) {
         var request = CompactionRequest.newBuilder().setRevision(revision).build();
         return command(
                 KVGrpc.getCompactMethod(), Kind.WRITE, request, CompactionResponse.parser(), Function.identity());
+    }
+
+    Command<Long> revisionAt(Instant time) {
+        long millis = TimeUnit.MILLISECONDS.convert(Duration.between(Instant.EPOCH, time)); // saturates
+        var request = FindRevisionRequest.newBuilder().setTimeMs(millis).build();
+        return command(
+                        HistoryGrpc.getFindRevisionMethod(),
+                        Kind.IDEMPOTENT,
+                        request,
+                        FindRevisionResponse.parser(),
+                        response -> foundRevision(time, response))
+                .ifUnimplemented("cannot find a revision by time: etcd keeps no times, and neither does Nightjar 0.2.0;"
+                        + " grpc-proxy does not forward the request");
+    }
+
+    private static long foundRevision(Instant time, FindRevisionResponse response) {
+        if (response.getRevision() != 0) {
+            return response.getRevision();
+        }
+        if (response.getOldestRevision() == 0) {
+            throw new InvalidRequestException(
+                    "the cluster records no times yet; it starts when all members have been upgraded");
+        }
+        String oldest = "; the oldest available time is " + Instant.ofEpochMilli(response.getOldestTimeMs())
+                + " (revision " + response.getOldestRevision() + ")";
+        throw response.getCompacted()
+                ? new CompactedException(
+                        "the history at " + time + " has been compacted" + oldest, response.getOldestRevision())
+                : new InvalidRequestException(time + " is before the first recorded time" + oldest);
     }
 
     Command<Lease> grantLease(Duration ttl) {

@@ -6,6 +6,7 @@ package dev.nightjar.rpc.store;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
+import dev.nightjar.Author;
 import dev.nightjar.Bytes;
 import dev.nightjar.Compare;
 import dev.nightjar.Event;
@@ -37,6 +38,7 @@ import dev.nightjar.api.v1.Reset;
 import dev.nightjar.api.v1.SubscribeRequest;
 import dev.nightjar.api.v1.SubscribeResponse;
 import dev.nightjar.rpc.Rpc;
+import java.time.Instant;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
@@ -265,6 +267,8 @@ final class Messages {
         SubscribeRequest.Builder request = SubscribeRequest.newBuilder()
                 .setKeysOnly(subscription.keysOnly())
                 .setPrevKv(subscription.previous())
+                .setTimes(subscription.times())
+                .setAuthors(subscription.authors())
                 .setResumeToken(subscription.resumeToken())
                 .setBookmarkIntervalMs(subscription.bookmarkInterval().toMillis());
         for (KeyRange range : subscription.ranges()) {
@@ -310,7 +314,20 @@ final class Messages {
         return new Event(
                 event.getType() == dev.nightjar.api.v1.Event.Type.PUT ? Event.Type.PUT : Event.Type.DELETE,
                 subscribedEntry(event.getKv()),
-                event.hasPrevKv() ? Optional.of(subscribedEntry(event.getPrevKv())) : Optional.empty());
+                event.hasPrevKv() ? Optional.of(subscribedEntry(event.getPrevKv())) : Optional.empty(),
+                event.getTimeMs() == 0 ? Optional.empty() : Optional.of(Instant.ofEpochMilli(event.getTimeMs())),
+                event.hasAuthor() ? Optional.of(author(event.getAuthor())) : Optional.empty());
+    }
+
+    private static Author author(dev.nightjar.api.v1.Author author) {
+        Author.Kind kind = switch (author.getKind()) {
+            case USER -> Author.Kind.USER;
+            case CERTIFICATE -> Author.Kind.CERTIFICATE;
+            case ADDRESS -> Author.Kind.ADDRESS;
+            case LEASE -> Author.Kind.LEASE;
+            case KIND_UNSPECIFIED, UNRECOGNIZED -> Author.Kind.OTHER;
+        };
+        return new Author(kind, author.getName());
     }
 
     private KeyValue subscribedEntry(dev.nightjar.api.v1.KeyValue entry) {

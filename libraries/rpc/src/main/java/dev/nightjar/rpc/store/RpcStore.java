@@ -7,9 +7,11 @@ package dev.nightjar.rpc.store;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.protobuf.ByteString;
 import dev.nightjar.AsyncStore;
+import dev.nightjar.InvalidRequestException;
 import dev.nightjar.Lease;
 import dev.nightjar.LocalCache;
 import dev.nightjar.Member;
+import dev.nightjar.NightjarException;
 import dev.nightjar.Op;
 import dev.nightjar.Result;
 import dev.nightjar.Scan;
@@ -24,8 +26,10 @@ import dev.nightjar.rpc.Rpc;
 import dev.nightjar.rpc.RpcException;
 import dev.nightjar.rpc.cache.SubscribedCache;
 import dev.nightjar.rpc.store.Commands.Command;
+import io.grpc.Status;
 import java.net.URI;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -73,7 +77,18 @@ public final class RpcStore implements Store {
 
     @CanIgnoreReturnValue
     private <T> T run(Command<T> command) {
-        return command.decoder().apply(rpc.call(command.request()).message());
+        try {
+            return command.decoder().apply(rpc.await(command.request()).message());
+        } catch (RpcException e) {
+            throw convert(command, e);
+        }
+    }
+
+    private NightjarException convert(Command<?> command, RpcException failure) {
+        String text = command.unimplemented();
+        return text != null && failure.status().getCode() == Status.Code.UNIMPLEMENTED
+                ? new InvalidRequestException(text)
+                : rpc.convert(failure);
     }
 
     @Override
@@ -99,6 +114,11 @@ public final class RpcStore implements Store {
     @Override
     public void compact(long revision) {
         run(commands.compact(revision));
+    }
+
+    @Override
+    public long revisionAt(Instant time) {
+        return run(commands.revisionAt(time));
     }
 
     @Override
@@ -216,7 +236,7 @@ public final class RpcStore implements Store {
                             if (error == null) {
                                 result.complete(command.decoder().apply(response.message()));
                             } else {
-                                result.completeExceptionally(rpc.convert(RpcException.of(error)));
+                                result.completeExceptionally(convert(command, RpcException.of(error)));
                             }
                         } catch (RuntimeException | Error e) {
                             result.completeExceptionally(e);
@@ -258,6 +278,11 @@ public final class RpcStore implements Store {
         @Override
         public CompletableFuture<@Nullable Void> compact(long revision) {
             return withoutResult(submit(commands.compact(revision)));
+        }
+
+        @Override
+        public CompletableFuture<Long> revisionAt(Instant time) {
+            return submit(commands.revisionAt(time));
         }
 
         @Override

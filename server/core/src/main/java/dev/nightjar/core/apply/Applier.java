@@ -33,6 +33,7 @@ import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.ResponseBudget;
 import dev.nightjar.core.mvcc.ResponseBudget.Reservation;
 import dev.nightjar.core.mvcc.RevisionCompactedException;
+import dev.nightjar.core.storage.Author;
 import dev.nightjar.core.watch.WatchableStore;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -138,8 +139,12 @@ public final class Applier {
     }
 
     private void apply(long index, ByteBuffer entry, Supplier<Reservation> reservations, Consumer<Result> results) {
+        long millis = CommandCodec.timeOf(entry);
         int count = CommandCodec.readEntryHeader(entry);
-        kv.beginEntry();
+        if (millis != 0) {
+            store.startTimes(millis);
+        }
+        kv.beginEntry(millis);
         long startNanos = observer.nanoTime();
         for (int i = 0; i < count; i++) {
             Command command = CommandCodec.readCommand(entry);
@@ -202,6 +207,7 @@ public final class Applier {
         }
         byte[] body = command.body();
         RequestPermissions permissions = registries.permissions(command.caller());
+        kv.setAuthor(command.caller().author());
         return switch (command.type()) {
             case PUT -> put(PutCommand.parse(body), permissions, reservation);
             case DELETE_RANGE -> deleteRange(parse(DeleteRangeRequest.parser(), body), permissions, reservation);
@@ -292,6 +298,7 @@ public final class Applier {
 
     /** Has no effect if the lease was renewed or granted again after the leader proposed the expiry. */
     private Result leaseExpire(LeaseCommand command) {
+        kv.setAuthor(Author.lease(command.id()));
         Lease lease = lessor.find(command.id());
         return removeLease(lease != null && lease.recordedMillis() == command.millis() ? lease : null);
     }

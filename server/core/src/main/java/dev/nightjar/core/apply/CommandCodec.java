@@ -4,6 +4,7 @@
  */
 package dev.nightjar.core.apply;
 
+import com.google.protobuf.ByteString;
 import dev.nightjar.api.etcdserverpb.AlarmRequest;
 import dev.nightjar.api.etcdserverpb.CompactionRequest;
 import dev.nightjar.api.etcdserverpb.DeleteRangeRequest;
@@ -16,6 +17,8 @@ import dev.nightjar.core.ProtoParser;
 import dev.nightjar.core.apply.CommandCodec.Command;
 import dev.nightjar.core.apply.LeaseCommand.LeaseRenewals;
 import dev.nightjar.core.auth.Caller;
+import dev.nightjar.core.storage.Author;
+import dev.nightjar.core.storage.Stamp;
 import java.io.IOException;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
@@ -27,28 +30,76 @@ import org.jspecify.annotations.Nullable;
  * Encodes and decodes log entries, each of which is a batch of commands.
  *
  * <pre>
- *   entry   = format (1 byte, 2) | member (8) | number (8) | count (4) | command × count
- *   command = type (1) | caller | length (4) | body
- *   caller  = auth revision (8) | length (4) | user name; absent unless the highest bit of the type is set
+ *   entry   = format (1 byte, 3) | member (8) | number (8) | count (4) | time (8) | command × count
+ *   command = type (1) | caller | author | length (4) | body
+ *   caller  = auth revision (8) | length (4) | user name; absent unless bit 7 of the type is set
+ *   author  = length (1) | {@link Author}; absent unless bit 6 of the type is set
  * </pre>
  *
  * <p>Numbers are big-endian. Member and number are the {@link EntryOrigin}. {@link CommandType} describes the bodies.
+ *
+ * <p>The leader sets the time, in milliseconds since the Unix epoch. Format 2 has neither time nor authors, and is used
+ * as long as a member may run version 0.2.0.
  */
 public final class CommandCodec {
-    private static final byte FORMAT = 2;
+    private static final byte FORMAT_WITHOUT_TIME = 2;
+    private static final byte FORMAT = 3;
+    private static final int TIME_OFFSET = 21;
 
-    public static final int ENTRY_HEADER_BYTES = 21;
+    /** The maximum size of the fields before the commands. */
+    public static final int ENTRY_HEADER_BYTES = TIME_OFFSET + Long.BYTES;
 
     /** Set in the type byte if a caller follows. */
     private static final int HAS_CALLER = 0x80;
+
+    /** Set in the type byte if an author follows. */
+    private static final int HAS_AUTHOR = 0x40;
 
     /** Size of a command without caller and body. */
     public static final int COMMAND_HEADER_BYTES = 5;
 
     private CommandCodec() {}
 
+    /** Writes the header of an entry without a time, whose callers must have no origin. */
     public static void writeEntryHeader(ByteBuffer out, EntryOrigin origin, int commandCount) {
-        out.put(FORMAT).putLong(origin.member()).putLong(origin.number()).putInt(commandCount);
+        out.put(FORMAT_WITHOUT_TIME)
+                .putLong(origin.member())
+                .putLong(origin.number())
+                .putInt(commandCount);
+    }
+
+    /** Writes the header of an entry that has a field for its time. */
+    public static void writeTimedEntryHeader(ByteBuffer out, EntryOrigin origin, int commandCount) {
+        out.put(FORMAT)
+                .putLong(origin.member())
+                .putLong(origin.number())
+                .putInt(commandCount)
+                .putLong(0);
+    }
+
+    /** Returns whether an entry has a field for its time. */
+    public static boolean hasTime(ByteBuffer entry) {
+        return entry.get(entry.position()) == FORMAT;
+    }
+
+    /** Returns the time of an entry, or 0 if it has none. */
+    static long timeOf(ByteBuffer entry) {
+        return hasTime(entry) ? entry.getLong(entry.position() + TIME_OFFSET) : 0;
+    }
+
+    /** Sets the time of an entry: in place if it has the field, and otherwise in a copy. */
+    public static ByteBuffer withTime(ByteBuffer entry, long millis) {
+        long valid = Math.clamp(millis, 1, Stamp.MAX_MILLIS);
+        int start = entry.position();
+        if (hasTime(entry)) {
+            return entry.putLong(start + TIME_OFFSET, valid);
+        }
+        return ByteBuffer.allocate(entry.remaining() + Long.BYTES)
+                .put(entry.slice(start, TIME_OFFSET))
+                .putLong(valid)
+                .put(entry.slice(start + TIME_OFFSET, entry.remaining() - TIME_OFFSET))
+                .put(0, FORMAT)
+                .flip();
     }
 
     /** Returns the origin of an entry without changing its position. */
@@ -61,16 +112,20 @@ public final class CommandCodec {
     /** Returns the encoded size of a command. */
     public static int encodedSize(Caller caller, byte[] body) {
         int callerBytes = isAnonymous(caller) ? 0 : Long.BYTES + Integer.BYTES + name(caller).length;
-        return COMMAND_HEADER_BYTES + callerBytes + body.length;
+        int authorBytes =
+                caller.origin().isKnown() ? 1 + caller.origin().encoded().size() : 0;
+        return COMMAND_HEADER_BYTES + callerBytes + authorBytes + body.length;
     }
 
     public static void writeCommand(ByteBuffer out, CommandType type, Caller caller, byte[] body) {
-        if (isAnonymous(caller)) {
-            out.put((byte) type.number());
-        } else {
+        Author author = caller.origin();
+        out.put((byte) (type.number() | (isAnonymous(caller) ? 0 : HAS_CALLER) | (author.isKnown() ? HAS_AUTHOR : 0)));
+        if (!isAnonymous(caller)) {
             byte[] name = name(caller);
-            out.put((byte) (type.number() | HAS_CALLER));
             out.putLong(caller.authRevision()).putInt(name.length).put(name);
+        }
+        if (author.isKnown()) {
+            author.encoded().copyTo(out.put((byte) author.encoded().size()));
         }
         out.putInt(body.length).put(body);
     }
@@ -85,13 +140,18 @@ public final class CommandCodec {
 
     /** Reads the header of an entry and returns the number of commands. */
     static int readEntryHeader(ByteBuffer in) {
-        checkFormat(in.get());
+        byte format = in.get();
+        checkFormat(format);
         in.position(in.position() + 2 * Long.BYTES);
-        return in.getInt();
+        int count = in.getInt();
+        if (format == FORMAT) {
+            var _ = in.getLong();
+        }
+        return count;
     }
 
     private static void checkFormat(byte format) {
-        if (format != FORMAT) {
+        if (format != FORMAT && format != FORMAT_WITHOUT_TIME) {
             throw new IllegalStateException(
                     "the log holds an entry of format " + format + ", which this version does not know");
         }
@@ -101,11 +161,14 @@ public final class CommandCodec {
 
     static Command readCommand(ByteBuffer in) {
         int first = in.get() & 0xff;
-        CommandType type = CommandType.of(first & ~HAS_CALLER);
+        CommandType type = CommandType.of(first & ~(HAS_CALLER | HAS_AUTHOR));
         Caller caller = Caller.ANONYMOUS;
         if ((first & HAS_CALLER) != 0) {
             long authRevision = in.getLong();
             caller = new Caller(new String(readBytes(in), StandardCharsets.UTF_8), authRevision);
+        }
+        if ((first & HAS_AUTHOR) != 0) {
+            caller = caller.withOrigin(new Author(ByteString.copyFrom(readBytes(in, in.get() & 0xff))));
         }
         return new Command(type, caller, readBytes(in));
     }
@@ -118,13 +181,21 @@ public final class CommandCodec {
             int nameLength = readLength(in);
             in.position(in.position() + nameLength);
         }
+        if ((first & HAS_AUTHOR) != 0) {
+            int authorLength = in.get() & 0xff;
+            in.position(in.position() + authorLength);
+        }
         int length = readLength(in);
-        body.accept(CommandType.of(first & ~HAS_CALLER), in.position());
+        body.accept(CommandType.of(first & ~(HAS_CALLER | HAS_AUTHOR)), in.position());
         in.position(in.position() + length);
     }
 
     private static byte[] readBytes(ByteBuffer in) {
-        byte[] bytes = new byte[readLength(in)];
+        return readBytes(in, readLength(in));
+    }
+
+    private static byte[] readBytes(ByteBuffer in, int length) {
+        byte[] bytes = new byte[length];
         in.get(bytes);
         return bytes;
     }
@@ -150,6 +221,9 @@ public final class CommandCodec {
             int count = readEntryHeader(in);
             for (int i = 0; i < count; i++) {
                 Command command = readCommand(in);
+                if (command.caller.origin().isKnown() && !hasTime(entry)) {
+                    throw new IllegalStateException("an entry without a time has an author");
+                }
                 try {
                     var _ = decode(command.type, command.body);
                 } catch (IOException | RuntimeException e) {
@@ -161,6 +235,8 @@ public final class CommandCodec {
             }
         } catch (BufferUnderflowException e) {
             throw new IllegalStateException("truncated entry", e);
+        } catch (IllegalArgumentException e) {
+            throw new IllegalStateException("malformed entry: " + e.getMessage(), e);
         }
     }
 

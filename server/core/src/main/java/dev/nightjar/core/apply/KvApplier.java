@@ -26,6 +26,8 @@ import dev.nightjar.core.mvcc.RangeResult;
 import dev.nightjar.core.mvcc.ResponseBudget.Reservation;
 import dev.nightjar.core.mvcc.WriteTxn;
 import dev.nightjar.core.mvcc.WriteTxn.DeleteResult;
+import dev.nightjar.core.storage.Author;
+import dev.nightjar.core.storage.Stamp;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.function.LongSupplier;
@@ -59,6 +61,8 @@ final class KvApplier {
     private final OperationCounts counts;
     private final long maxGrowthBytes;
     private long remainingGrowthBytes;
+    private long entryMillis;
+    private Author author = Author.UNKNOWN;
 
     KvApplier(MvccStore store, Lessor lessor, OperationCounts counts, long maxGrowthBytes) {
         this.store = store;
@@ -67,8 +71,19 @@ final class KvApplier {
         this.maxGrowthBytes = maxGrowthBytes;
     }
 
-    void beginEntry() {
+    /** @param millis the time of the entry, or 0 */
+    void beginEntry(long millis) {
         remainingGrowthBytes = maxGrowthBytes;
+        entryMillis = millis;
+    }
+
+    /** Sets the author of the next command. */
+    void setAuthor(Author next) {
+        author = next;
+    }
+
+    private WriteTxn begin() {
+        return store.begin(new Stamp(entryMillis, author));
     }
 
     private boolean tryGrow(long bytes) {
@@ -87,7 +102,7 @@ final class KvApplier {
         if (!isValidLease(put.lease())) {
             return new Result.Failed(ApiError.LEASE_NOT_FOUND);
         }
-        WriteTxn txn = store.begin();
+        WriteTxn txn = begin();
         try {
             ByteBuffer value = put.value();
             long lease = put.lease();
@@ -119,7 +134,7 @@ final class KvApplier {
     }
 
     Result deleteRange(DeleteRangeRequest request, Reservation reservation) {
-        WriteTxn txn = store.begin();
+        WriteTxn txn = begin();
         try {
             byte[] key = request.getKey().toByteArray();
             byte[] end = request.getRangeEnd().toByteArray();
@@ -155,10 +170,10 @@ final class KvApplier {
      * allows millions of keys, was reached first; the remaining keys are left for another attempt.
      */
     boolean deleteLeaseKeys(Lease lease) {
-        WriteTxn txn = store.begin();
+        WriteTxn txn = begin();
         try {
             for (byte[] key : lease.keys()) {
-                if (!tryGrow(WriteTxn.tombstoneBytes(key))) {
+                if (!tryGrow(txn.tombstoneBytes(key))) {
                     return false;
                 }
                 txn.deleteExisting(key);
@@ -172,7 +187,7 @@ final class KvApplier {
     }
 
     Result txn(TxnRequest request, Reservation reservation) {
-        return new TxnExecution(store.begin(), reservation).execute(request);
+        return new TxnExecution(begin(), reservation).execute(request);
     }
 
     private void putKey(WriteTxn txn, byte[] key, ByteBuffer value, long lease) {

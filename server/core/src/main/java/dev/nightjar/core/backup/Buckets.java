@@ -23,6 +23,9 @@ final class Buckets {
     static final String MEMBERS_REMOVED = "members_removed";
     static final String META = "meta";
 
+    /** Our own bucket, which etcd ignores; see {@link StampBucket}. */
+    static final String STAMPS = "nightjar_stamps";
+
     static final String AUTH_ENABLED = "authEnabled";
     static final String AUTH_REVISION = "authRevision";
     static final String CLUSTER_VERSION = "clusterVersion";

@@ -104,7 +104,8 @@ public final class StoreBackup implements AutoCloseable {
                         state.removedMembers.stream()
                                 .map(id -> pair(Long.toHexString(id), bytes(Buckets.REMOVED)))
                                 .toList()),
-                bucket(Buckets.META, meta(state)));
+                bucket(Buckets.META, meta(state)),
+                bucket(Buckets.STAMPS, List.of())); // filled with the keys
     }
 
     private static List<Pair> meta(CapturedState state) {
@@ -141,16 +142,20 @@ public final class StoreBackup implements AutoCloseable {
 
     private static Bucket.Cursor changes(PinnedHistory history) {
         PinnedHistory.Cursor changes = history.cursor();
+        StampBucket.Writer stamps = new StampBucket.Writer();
         return () -> {
             List<EtcdRecord> batch = changes.next();
-            return batch == null ? null : pairs(batch);
+            return batch == null ? null : pairs(batch, stamps.chunk(batch, history::stampOf));
         };
     }
 
-    private static List<Pair> pairs(List<EtcdRecord> changes) {
-        List<Pair> pairs = new ArrayList<>(changes.size());
+    private static List<Pair> pairs(List<EtcdRecord> changes, @Nullable Pair stamps) {
+        List<Pair> pairs = new ArrayList<>(changes.size() + 1);
         for (EtcdRecord change : changes) {
             pairs.add(new Change(change));
+        }
+        if (stamps != null) {
+            pairs.add(stamps);
         }
         return pairs;
     }

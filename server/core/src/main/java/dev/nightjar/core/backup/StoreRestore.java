@@ -20,8 +20,10 @@ import dev.nightjar.core.bbolt.Database;
 import dev.nightjar.core.bbolt.MalformedDatabaseException;
 import dev.nightjar.core.mvcc.EtcdRecord.RevisionKey;
 import dev.nightjar.core.mvcc.MvccStore;
+import dev.nightjar.core.mvcc.RevisionTimes;
 import dev.nightjar.core.mvcc.offline.HistoryWriter;
 import dev.nightjar.core.storage.RecordStore;
+import dev.nightjar.core.storage.Stamp;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
@@ -51,7 +53,8 @@ public final class StoreRestore {
             Buckets.ALARM,
             Buckets.AUTH,
             Buckets.AUTH_USERS,
-            Buckets.AUTH_ROLES);
+            Buckets.AUTH_ROLES,
+            Buckets.STAMPS);
 
     /** The largest revision that the index can represent. */
     private static final long MAX_REVISION = (1L << 47) - 1;
@@ -64,6 +67,8 @@ public final class StoreRestore {
 
     /** The revision set by {@code --bump-revision}, or 0 if there was no bump. */
     private long bumpedRevision;
+
+    private final RevisionTimes.Restore times = new RevisionTimes.Restore();
 
     private StoreRestore(@Nullable Database source, long compactedRevision) {
         this.source = source;
@@ -135,7 +140,8 @@ public final class StoreRestore {
     public void writeHistory(RecordStore target, long revisionBump) throws IOException {
         try (HistoryWriter writer = new HistoryWriter(target)) {
             if (source != null) {
-                source.read(Buckets.KEY, (key, value) -> write(writer, key, value));
+                StampBucket.Reader stamps = new StampBucket.Reader(source);
+                source.read(Buckets.KEY, (key, value) -> write(writer, stamps, key, value));
             }
             long revision = Math.max(Math.max(writer.revision(), bumpedRevision), Math.max(compactedRevision, 1));
             long compacted = compactedRevision;
@@ -147,11 +153,13 @@ public final class StoreRestore {
             if (revision > MAX_REVISION) {
                 throw new IOException("revision " + revision + " exceeds the maximum revision");
             }
+            times.addEmpty(revision);
             writer.end(revision, compacted);
         }
     }
 
-    private void write(HistoryWriter writer, byte[] key, MemorySegment value) throws IOException {
+    private void write(HistoryWriter writer, StampBucket.Reader stamps, byte[] key, MemorySegment value)
+            throws IOException {
         RevisionKey revisionKey = RevisionKey.parse(key);
         long revision = revisionKey.revision();
         long sub = revisionKey.sub();
@@ -160,9 +168,13 @@ public final class StoreRestore {
         }
         if (value.byteSize() == 0 && !revisionKey.tombstone()) {
             bumpedRevision = revision;
+            times.addEmpty(revision);
             return;
         }
         KeyValue change = parse(revision, value);
+        Stamp stamp = stamps.find(revision);
+        writer.setStamp(stamp);
+        times.add(revision, stamp.millis());
         if (revisionKey.tombstone()) {
             writer.delete(revision, (int) sub, change.getKey().toByteArray());
         } else if (change.getModRevision() != revision
@@ -210,6 +222,7 @@ public final class StoreRestore {
         if (source == null) {
             return;
         }
+        times.writeTo(target.store);
         source.read(Buckets.LEASE, (id, lease) -> target.restoreLease(Buckets.copyValue(Buckets.LEASE, lease)));
         source.read(Buckets.ALARM, (alarm, _) -> target.restoreAlarm(alarm));
         target.registries.auth().restore(readAuth(source));

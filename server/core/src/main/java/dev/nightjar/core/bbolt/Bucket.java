@@ -37,6 +37,14 @@ public record Bucket(String name, Supplier<Cursor> pairs) {
         /** Returns the key, which is not empty. */
         byte[] key();
 
+        /**
+         * Returns the name of a later bucket that gets this pair, or null for the cursor's own. This lets one pass over a
+         * source fill two buckets.
+         */
+        default @Nullable String bucket() {
+            return null;
+        }
+
         int valueLength();
 
         void writeValue(byte[] target, int pos);

@@ -8,8 +8,10 @@ import dev.nightjar.core.bbolt.Bucket.Pair;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
+import java.util.HashMap;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -87,6 +89,7 @@ public final class DatabaseEncoder {
         private final PageWriter pages;
         private final TreeWriter rootTree;
         private final Iterator<Bucket> buckets;
+        private final Map<String, TreeWriter> trees = new HashMap<>();
         private @Nullable OpenBucket openBucket;
         private long root;
 
@@ -107,7 +110,7 @@ public final class DatabaseEncoder {
                     return false;
                 }
                 Bucket next = buckets.next();
-                openBucket = new OpenBucket(next.name(), next.pairs().get(), new TreeWriter(pages));
+                openBucket = new OpenBucket(next.name(), next.pairs().get(), tree(next.name()));
                 return true;
             }
             List<? extends Pair> pairs = current.pairs.next();
@@ -116,9 +119,16 @@ public final class DatabaseEncoder {
                         current.name.getBytes(StandardCharsets.UTF_8), bucketHeader(current.tree.finish())));
                 openBucket = null;
             } else {
-                pairs.forEach(current.tree::add);
+                for (Pair pair : pairs) {
+                    String bucket = pair.bucket();
+                    (bucket == null ? current.tree : tree(bucket)).add(pair);
+                }
             }
             return true;
+        }
+
+        private TreeWriter tree(String bucket) {
+            return trees.computeIfAbsent(bucket, _ -> new TreeWriter(pages));
         }
 
         /** Encodes a bucket header. An empty bucket has an inline leaf instead of a root page. */

@@ -5,6 +5,7 @@
 package dev.nightjar.core.mvcc;
 
 import dev.nightjar.core.storage.RecordType;
+import dev.nightjar.core.storage.Stamp;
 import dev.nightjar.core.storage.StoredRecord;
 import java.util.ArrayList;
 import java.util.List;
@@ -36,6 +37,9 @@ public final class Change {
     /** Null while the value exists only in {@link #record}. */
     private volatile byte @Nullable [] keyValue;
 
+    /** The encoded stamp, which the changes of a transaction share; empty while the value exists only in {@link #record}. */
+    private volatile byte[] stamp;
+
     private final long previousAddress;
     /** Identifies the files that {@link #previousAddress} points into; null if the change is not from a store. */
     private final ReadScope.@Nullable Factory origin;
@@ -49,7 +53,7 @@ public final class Change {
      * @param previousAddress address of the key's previous record, or 0 if there is none
      */
     public Change(long revision, int sub, boolean isDelete, byte[] key, byte[] keyValue, long previousAddress) {
-        this(revision, sub, isDelete, key, keyValue, previousAddress, null);
+        this(revision, sub, isDelete, key, keyValue, previousAddress, Stamp.NONE.encode(), null);
     }
 
     /** Creates a change that has just been written. */
@@ -60,7 +64,9 @@ public final class Change {
             byte[] key,
             byte[] keyValue,
             long previousAddress,
+            byte[] stamp,
             ReadScope.@Nullable Factory origin) {
+        this.stamp = stamp;
         this.origin = origin;
         this.revision = revision;
         this.sub = sub;
@@ -83,6 +89,7 @@ public final class Change {
         key = stored.key();
         keyValueBytes = stored.bodyLength();
         record = stored;
+        stamp = Stamp.NONE.encode();
         previousAddress = stored.previousAddress();
     }
 
@@ -101,7 +108,7 @@ public final class Change {
 
     /** Returns the estimated heap size, for charging against a memory budget. */
     public long chargedBytes() {
-        return OVERHEAD_BYTES + key.length + (long) keyValueBytes;
+        return OVERHEAD_BYTES + key.length + (long) keyValueBytes + (record == null ? stamp.length : 0);
     }
 
     public long revision() {
@@ -122,6 +129,12 @@ public final class Change {
         return key;
     }
 
+    /** Returns the time and author of the revision. Readable as long as the value is. */
+    public Stamp stamp() {
+        Stamp stored = record != null && keyValue == null ? record.stamp() : Stamp.decode(stamp);
+        return origin == null ? stored : origin.times().correct(revision, stored);
+    }
+
     /** Returns the length of the encoded KeyValue. */
     public int keyValueBytes() {
         return keyValueBytes;
@@ -130,6 +143,7 @@ public final class Change {
     /** Copies the KeyValue to the heap so that the change stays readable. May block on disk I/O. */
     public void load() {
         if (record != null && keyValue == null) {
+            stamp = record.encodedStamp();
             keyValue = record.body();
         }
     }

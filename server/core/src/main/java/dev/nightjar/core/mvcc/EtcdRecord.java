@@ -8,6 +8,7 @@ import dev.nightjar.core.mvcc.index.ChangeWord;
 import dev.nightjar.core.mvcc.index.KeyIndex;
 import dev.nightjar.core.storage.RecordStore;
 import dev.nightjar.core.storage.RecordType;
+import dev.nightjar.core.storage.Stamp;
 import dev.nightjar.core.storage.StoredRecord;
 import dev.nightjar.core.storage.Varint;
 import java.io.IOException;
@@ -84,6 +85,10 @@ public final class EtcdRecord {
 
     public long revision() {
         return revision;
+    }
+
+    Stamp storedStamp() {
+        return record == null ? Stamp.NONE : record.stamp();
     }
 
     /** Returns the bucket key. */

@@ -13,6 +13,7 @@ import dev.nightjar.core.mvcc.rows.RowTypes;
 import dev.nightjar.core.mvcc.rows.Rows;
 import dev.nightjar.core.storage.CorruptStoreException;
 import dev.nightjar.core.storage.RecordStore;
+import dev.nightjar.core.storage.Stamp;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -317,6 +318,18 @@ public final class MvccStore implements AutoCloseable {
         return state.records.corruption();
     }
 
+    /** Returns the times of the current state. Fetch them again for each use, because {@link #install} replaces them. */
+    public RevisionTimes times() {
+        return state.times;
+    }
+
+    /** Finds the revision that was current at a time in milliseconds since the Unix epoch. May wait for the disk. */
+    public RevisionTimes.Lookup findRevision(long millis) {
+        try (ReadScope scope = openScope()) {
+            return RevisionTimes.find(scope, millis);
+        }
+    }
+
     /** Returns the history that watchers read. */
     public ChangeSource changes() {
         return changes;
@@ -354,9 +367,23 @@ public final class MvccStore implements AutoCloseable {
         return writeState.batch.current().appliedTerm();
     }
 
-    /** Begins a write transaction. The previous one must have ended. */
+    /** Begins a write transaction that has no time or author of its own. */
     public WriteTxn begin() {
-        return new WriteTxn(writeState.batch, writeState.index, writeState.published);
+        return begin(Stamp.NONE);
+    }
+
+    /**
+     * Begins a write transaction. The previous one must have ended.
+     *
+     * @param stamp ignored before {@link #startTimes}; its time is adjusted as {@link RevisionTimes} describes
+     */
+    public WriteTxn begin(Stamp stamp) {
+        return new WriteTxn(writeState.batch, writeState.index, writeState.published, writeState.times, stamp);
+    }
+
+    /** Gives the current revision a time, and all later ones a stamp. Has no effect the second time. */
+    public void startTimes(long millis) {
+        writeState.times.start(writeState.batch, millis);
     }
 
     /** Adds or replaces a metadata row as part of the current batch. */

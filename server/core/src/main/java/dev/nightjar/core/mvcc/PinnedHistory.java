@@ -6,6 +6,7 @@ package dev.nightjar.core.mvcc;
 
 import dev.nightjar.core.storage.FrameInfo;
 import dev.nightjar.core.storage.RecordStore;
+import dev.nightjar.core.storage.Stamp;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
@@ -74,6 +75,11 @@ public final class PinnedHistory implements AutoCloseable {
         EtcdRecord.Scanner changes = new EtcdRecord.Scanner(
                 scope, log.cursor(0, frame.revision()), frame.compactedRevision(), frame.compactedRevision(), true);
         return () -> changes.isDone() ? null : changes.next();
+    }
+
+    /** Returns the time and author of one of this history's changes. */
+    public Stamp stampOf(EtcdRecord change) {
+        return scope.factory().times().correct(change.revision(), change.storedStamp());
     }
 
     /** Returns what this history keeps from being reclaimed. Thread-safe. */

@@ -177,17 +177,23 @@ final class ReadScope implements RangeReader.Source, AutoCloseable {
         private final KeyIndex index;
         private final Rows rows;
         private final PublishedState published;
+        private final RevisionTimes times;
 
         /** One reference per open scope, plus the store's own until {@link #retire}. */
         private final RefCount references = new RefCount();
 
         private volatile Runnable onLastRelease = () -> {};
 
-        Factory(RecordStore records, KeyIndex index, Rows rows, PublishedState published) {
+        Factory(RecordStore records, KeyIndex index, Rows rows, PublishedState published, RevisionTimes times) {
+            this.times = times;
             this.records = records;
             this.index = index;
             this.rows = rows;
             this.published = published;
+        }
+
+        RevisionTimes times() {
+            return times;
         }
 
         /** Opens a scope; returns null if the factory has been retired and its last scope closed. */

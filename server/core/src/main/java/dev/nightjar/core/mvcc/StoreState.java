@@ -7,6 +7,7 @@ package dev.nightjar.core.mvcc;
 import dev.nightjar.core.mvcc.index.IndexSnapshot;
 import dev.nightjar.core.mvcc.index.KeyIndex;
 import dev.nightjar.core.mvcc.rows.RowTable;
+import dev.nightjar.core.mvcc.rows.RowTypes;
 import dev.nightjar.core.mvcc.rows.Rows;
 import dev.nightjar.core.storage.CorruptStoreException;
 import dev.nightjar.core.storage.FrameInfo;
@@ -14,6 +15,7 @@ import dev.nightjar.core.storage.IndexSnapshotReader;
 import dev.nightjar.core.storage.IndexSnapshotWriter;
 import dev.nightjar.core.storage.RecordStore;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicLong;
@@ -32,6 +34,7 @@ final class StoreState {
     final KeyIndex index;
     final Rows rows;
     final PublishedState published;
+    final RevisionTimes times = new RevisionTimes();
     final ReadScope.Factory scopes;
     final WriteBatch batch;
     final Compaction compaction;
@@ -48,7 +51,7 @@ final class StoreState {
         this.index = index;
         this.rows = rows;
         published = new PublishedState(index, records.last());
-        scopes = new ReadScope.Factory(records, index, rows, published);
+        scopes = new ReadScope.Factory(records, index, rows, published, times);
         batch = new WriteBatch(records, rows, scopes, changeBytesInUse, beforeFirstWrite, maxListedBytes);
         hashes = new CompactionHashes(scopes, published, records, CompactionHashes.MAX_STORE_BYTES);
         compaction = new Compaction(records, index, published, changeBytesInUse, hashes, this::newSnapshotWriter);
@@ -97,11 +100,17 @@ final class StoreState {
         }
     }
 
-    private void replay(long loadedRevision) {
+    private void replay(long loadedRevision) throws IOException {
         records.replay(new StoreReplay(index, rows));
+
         changeBytesInUse.set(records.changeBytesInUse());
         compaction.compactIndexAtStartup(loadedRevision);
         publish();
+        try (ReadScope scope = scopes.open()) {
+            times.load(rows.all(RowTypes.TIME_JUMP), scope);
+        } catch (UncheckedIOException e) {
+            throw e.getCause();
+        }
     }
 
     private IndexSnapshot.Writer newSnapshotWriter(IndexSnapshotWriter output) {

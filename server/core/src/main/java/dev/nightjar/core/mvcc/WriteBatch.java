@@ -108,8 +108,8 @@ final class WriteBatch implements IndexSnapshot.FrameCounter {
         long revision = fields.revision;
         Frame pending = frame();
         if (revision > omittedRevision) {
-            Change change =
-                    new Change(revision, fields.sub, delete, key, pending.body(address), previousAddress, scopes);
+            Change change = new Change(
+                    revision, fields.sub, delete, key, pending.body(address), previousAddress, fields.stamp, scopes);
             listedBytes += change.chargedBytes();
             if (listedBytes > maxListedBytes) {
                 omittedRevision = revision;
@@ -216,7 +216,8 @@ final class WriteBatch implements IndexSnapshot.FrameCounter {
         return new KvView(record);
     }
 
-    private ReadScope scope() {
+    /** Returns a scope that is open until the transaction ends. */
+    ReadScope scope() {
         if (scope == null) {
             scope = scopes.open();
         }

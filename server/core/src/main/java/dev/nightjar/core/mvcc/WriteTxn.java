@@ -12,6 +12,7 @@ import dev.nightjar.core.mvcc.index.KeyScan;
 import dev.nightjar.core.storage.Frame;
 import dev.nightjar.core.storage.Frame.RecordFields;
 import dev.nightjar.core.storage.RecordStore;
+import dev.nightjar.core.storage.Stamp;
 import dev.nightjar.core.storage.StoredRecord;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -36,7 +37,9 @@ public final class WriteTxn {
     private final WriteBatch batch;
     private final KeyIndex index;
     private final PublishedState published;
+    private final RevisionTimes times;
     private final long baseRevision;
+    private final long millis;
     private final RecordFields fields = new RecordFields();
     private int nextSub;
     private byte[] previousKey = {};
@@ -44,11 +47,15 @@ public final class WriteTxn {
     private long previousAddress;
     private boolean ended;
 
-    WriteTxn(WriteBatch batch, KeyIndex index, PublishedState published) {
+    WriteTxn(WriteBatch batch, KeyIndex index, PublishedState published, RevisionTimes times, Stamp proposed) {
         this.batch = batch;
         this.index = index;
         this.published = published;
+        this.times = times;
         this.baseRevision = batch.beginTransaction();
+        Stamp stamp = times.next(proposed);
+        this.millis = stamp.millis();
+        fields.stamp = stamp.encode();
     }
 
     /** Returns the revision before this transaction. */
@@ -191,8 +198,8 @@ public final class WriteTxn {
     }
 
     /** Returns the bytes that deleting one key writes. */
-    public static long tombstoneBytes(byte[] key) {
-        return (long) Frame.TOMBSTONE_BYTES + key.length;
+    public long tombstoneBytes(byte[] key) {
+        return (long) Frame.TOMBSTONE_BYTES + fields.stamp.length + key.length;
     }
 
     /** Deletes all keys in a range; {@code end} is as in {@link RangeQuery}. */
@@ -264,6 +271,9 @@ public final class WriteTxn {
     public void end() {
         if (!ended) {
             ended = true;
+            if (hasChanges()) {
+                times.onRevision(batch, revision(), millis);
+            }
             batch.endTransaction(revision());
         }
     }

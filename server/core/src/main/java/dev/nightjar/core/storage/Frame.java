@@ -28,7 +28,7 @@ public final class Frame {
     private static final byte TAG_VALUE = 0x2a;
     private static final byte TAG_LEASE = 0x30;
 
-    /** Maximum size of a tombstone without its key: the record header, two tags and two varints. */
+    /** Maximum size of a tombstone without its key and stamp: the record header, two tags and two varints. */
     public static final int TOMBSTONE_BYTES = StoredRecord.HEADER_BYTES + 1 + 5 + 1 + 10;
 
     /** Twice the size of a typical full batch. */
@@ -55,6 +55,7 @@ public final class Frame {
     private long rowBytes;
     private long rewriteStartAddress;
     private boolean endsRewrite;
+    private boolean hasStamps;
 
     /** Allocates the buffers that exceed the retained size. */
     @FunctionalInterface
@@ -88,6 +89,7 @@ public final class Frame {
         rowBytes = 0;
         rewriteStartAddress = 0;
         endsRewrite = false;
+        hasStamps = false;
     }
 
     /** Frees an oversized buffer, which discards its records. */
@@ -113,6 +115,16 @@ public final class Frame {
     /** Returns whether this frame has a {@link RecordType#ROWS_REWRITE_END} record. */
     public boolean endsRewrite() {
         return endsRewrite;
+    }
+
+    /** Makes {@link #hasStamps} true, for a row that belongs to the stamps. */
+    public void markStamps() {
+        hasStamps = true;
+    }
+
+    /** Returns whether a put or tombstone with a {@link Stamp} was added. */
+    public boolean hasStamps() {
+        return hasStamps;
     }
 
     /** Returns the address of the frame. */
@@ -146,7 +158,7 @@ public final class Frame {
     /** Returns a copy of a record in this frame. */
     public StoredRecord read(long address) {
         int pos = Math.toIntExact(address - base);
-        byte[] copy = new byte[StoredRecord.HEADER_BYTES + buffer.getInt(pos + StoredRecord.BODY_LENGTH)];
+        byte[] copy = new byte[bodyPosition(pos) - pos + buffer.getInt(pos + StoredRecord.BODY_LENGTH)];
         buffer.get(pos, copy);
         return new StoredRecord(MemorySegment.ofArray(copy), 0);
     }
@@ -155,8 +167,12 @@ public final class Frame {
     public byte[] body(long address) {
         int pos = Math.toIntExact(address - base);
         byte[] copy = new byte[buffer.getInt(pos + StoredRecord.BODY_LENGTH)];
-        buffer.get(pos + StoredRecord.HEADER_BYTES, copy);
+        buffer.get(bodyPosition(pos), copy);
         return copy;
+    }
+
+    private int bodyPosition(int record) {
+        return record + StoredRecord.HEADER_BYTES + Byte.toUnsignedInt(buffer.get(record + StoredRecord.STAMP_LENGTH));
     }
 
     /** Returns the body length that {@link #put} would write. */
@@ -190,8 +206,7 @@ public final class Frame {
         int valueLength = value.remaining();
         int prefix = prefixLength(fields, key);
         int body = bodyLength(prefix, valueLength);
-        int pos = writeHeader(RecordType.PUT, key.length, prefix, body);
-        writeChangeFields(fields);
+        int pos = writeChangeHeader(RecordType.PUT, fields, key.length, prefix, body);
         pos = writeKeyField(pos, key);
         pos = writeVarintField(pos, TAG_CREATE, fields.createRevision);
         pos = writeVarintField(pos, TAG_MOD, fields.revision);
@@ -209,8 +224,7 @@ public final class Frame {
 
     public void tombstone(RecordFields fields, byte[] key) {
         int body = tombstoneLength(key, fields.revision);
-        int pos = writeHeader(RecordType.TOMBSTONE, key.length, body, body);
-        writeChangeFields(fields);
+        int pos = writeChangeHeader(RecordType.TOMBSTONE, fields, key.length, body, body);
         pos = writeKeyField(pos, key);
         writeVarintField(pos, TAG_MOD, fields.revision);
         writeChecksum();
@@ -254,13 +268,9 @@ public final class Frame {
     public void copy(StoredRecord record) {
         int bytes = record.totalBytes();
         ensureCapacity(bytes);
-        MemorySegment.copy(
-                record.memory(),
-                record.bodyOffset() - StoredRecord.HEADER_BYTES,
-                MemorySegment.ofBuffer(buffer),
-                length,
-                bytes);
+        MemorySegment.copy(record.memory(), record.offset(), MemorySegment.ofBuffer(buffer), length, bytes);
         if (record.type().isChange()) {
+
             writeChecksum();
         } else {
             rowBytes += bytes;
@@ -292,11 +302,20 @@ public final class Frame {
         return pos + StoredRecord.HEADER_BYTES;
     }
 
-    private void writeChangeFields(RecordFields fields) {
+    /** Writes the header and the stamp of a change, and returns the offset of the body. */
+    private int writeChangeHeader(
+            RecordType type, RecordFields fields, int keyLength, int prefixLength, int bodyLength) {
+        byte[] stamp = fields.stamp;
+        ensureCapacity(StoredRecord.HEADER_BYTES + (long) stamp.length + bodyLength);
+        int pos = writeHeader(type, keyLength, prefixLength, bodyLength);
         buffer.putInt(length + StoredRecord.SUB, fields.sub);
         buffer.putLong(length + StoredRecord.REVISION, fields.revision);
         buffer.putLong(length + StoredRecord.PREVIOUS_REVISION, fields.previousRevision);
+        buffer.put(length + StoredRecord.STAMP_LENGTH, (byte) stamp.length);
         buffer.putLong(length + StoredRecord.PREVIOUS_ADDRESS, fields.previousAddress);
+        buffer.put(pos, stamp);
+        hasStamps |= stamp.length > 0;
+        return pos + stamp.length;
     }
 
     private int writeKeyField(int position, byte[] key) {
@@ -315,7 +334,7 @@ public final class Frame {
     }
 
     private void advance(int bodyLength) {
-        length += StoredRecord.HEADER_BYTES + bodyLength;
+        length = bodyPosition(length) + bodyLength;
         count++;
     }
 
@@ -345,7 +364,7 @@ public final class Frame {
         return ByteBuffer.allocateDirect(bytes).order(ByteOrder.LITTLE_ENDIAN);
     }
 
-    /** The numeric fields of a change. Mutable, so that the apply thread can reuse one instance. */
+    /** The fields of a change other than key and value. Mutable, so that the apply thread can reuse one instance. */
     public static final class RecordFields {
         public long revision;
         public int sub;
@@ -357,5 +376,8 @@ public final class Frame {
         public long createRevision;
         public long version;
         public long lease;
+
+        /** The encoded {@link Stamp}. */
+        public byte[] stamp = Stamp.NONE.encode();
     }
 }

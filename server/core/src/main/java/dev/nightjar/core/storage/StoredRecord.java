@@ -16,9 +16,10 @@ import org.jspecify.annotations.Nullable;
  *
  * <pre>
  *   0  type (1)   1  checksum (3); in a row: zero (1), row type (2)      4  sub revision (4)
- *   8  main revision (8)       16  previous revision (8)      24  previous address (8)
+ *   8  main revision (8)       16  previous revision (7)      23  stamp length (1)
+ *  24  previous address (8)
  *  32  key length (4)          36  length of the body without the value (4)
- *  40  body length (4)         44  body
+ *  40  body length (4)         44  {@link Stamp}, then the body
  * </pre>
  *
  * <p>Numbers are little-endian. The key is part of the body: it follows the field tag and length in a KeyValue, and
@@ -34,6 +35,7 @@ public final class StoredRecord {
     static final int SUB = 4;
     static final int REVISION = 8;
     static final int PREVIOUS_REVISION = 16;
+    static final int STAMP_LENGTH = 23;
     static final int PREVIOUS_ADDRESS = 24;
     static final int KEY_LENGTH = 32;
     static final int PREFIX_LENGTH = 36;
@@ -46,6 +48,7 @@ public final class StoredRecord {
 
     private final MemorySegment memory;
     private final long offset;
+    private final int stampLength;
     private final int bodyLength;
     private final @Nullable Source source;
 
@@ -60,8 +63,13 @@ public final class StoredRecord {
     public StoredRecord(MemorySegment memory, long offset, @Nullable Source source) {
         this.memory = memory;
         this.offset = offset;
+        this.stampLength = stampLength(memory, offset);
         this.bodyLength = memory.get(INT, offset + BODY_LENGTH);
         this.source = source;
+    }
+
+    private static int stampLength(MemorySegment memory, long offset) {
+        return Byte.toUnsignedInt(memory.get(ValueLayout.JAVA_BYTE, offset + STAMP_LENGTH));
     }
 
     /**
@@ -108,7 +116,10 @@ public final class StoredRecord {
         int key = payload.getInt(offset + KEY_LENGTH);
         int prefix = payload.getInt(offset + PREFIX_LENGTH);
         int body = payload.getInt(offset + BODY_LENGTH);
-        return key >= 0 && key <= prefix && prefix <= body && body <= available ? HEADER_BYTES + body : -1;
+        int stamp = Byte.toUnsignedInt(payload.get(offset + STAMP_LENGTH));
+        return key >= 0 && key <= prefix && prefix <= body && body <= available - stamp
+                ? HEADER_BYTES + stamp + body
+                : -1;
     }
 
     public RecordType type() {
@@ -130,7 +141,22 @@ public final class StoredRecord {
 
     /** Returns the revision of the key's previous record, or 0 if the key did not exist. */
     public long previousRevision() {
-        return memory.get(LONG, offset + PREVIOUS_REVISION);
+        return memory.get(LONG, offset + PREVIOUS_REVISION) & (-1L >>> Byte.SIZE);
+    }
+
+    /** Returns the verified stamp as it was written, without later corrections of its time. */
+    public Stamp stamp() {
+        if (stampLength == 0) {
+            return Stamp.NONE;
+        }
+        byte[] stamp = encodedStamp();
+        verifyBody(0, 0);
+        return Stamp.decode(stamp);
+    }
+
+    /** Returns a copy of the stamp without verifying it again, for a record that has just been read. */
+    public byte[] encodedStamp() {
+        return copy(offset + HEADER_BYTES, stampLength);
     }
 
     /** Returns the address of the key's previous record, or 0 if the key did not exist. */
@@ -153,7 +179,7 @@ public final class StoredRecord {
     }
 
     public int totalBytes() {
-        return HEADER_BYTES + bodyLength();
+        return HEADER_BYTES + stampLength + bodyLength;
     }
 
     /** Returns the memory that holds the body at {@link #bodyOffset}. */
@@ -161,8 +187,12 @@ public final class StoredRecord {
         return memory;
     }
 
+    long offset() {
+        return offset;
+    }
+
     public long bodyOffset() {
-        return offset + HEADER_BYTES;
+        return offset + HEADER_BYTES + stampLength;
     }
 
     /** Returns the offset of the key, or of a row's ID, in {@link #memory}. */
@@ -262,7 +292,8 @@ public final class StoredRecord {
                             (long) memory.get(StoredRecord.INT, offset + StoredRecord.PREFIX_LENGTH)
                                     + MAX_VALUE_HEADER_BYTES)
                     : body;
-            return Math.min(limit, offset + StoredRecord.HEADER_BYTES + Math.max(0, covered));
+            return Math.min(
+                    limit, offset + StoredRecord.HEADER_BYTES + stampLength(memory, offset) + Math.max(0, covered));
         }
 
         /** Stores the checksum of a complete change. */

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.core.apply;
 
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.params.provider.Arguments.arguments;
@@ -18,10 +19,13 @@ import dev.nightjar.core.apply.AuthChange.Login;
 import dev.nightjar.core.apply.CommandCodec.EntryOrigin;
 import dev.nightjar.core.apply.LeaseCommand.LeaseRenewals;
 import dev.nightjar.core.auth.Caller;
+import dev.nightjar.core.storage.Author;
+import dev.nightjar.core.storage.Stamp;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -70,6 +74,42 @@ class CommandCodecTest {
     @EnumSource
     void body_that_cannot_be_decoded_is_rejected(CommandType type) {
         invalid_command_is_rejected(type, new byte[] {(byte) 0xff});
+    }
+
+    private static ByteBuffer entryWithAuthor(boolean timed) {
+        Caller caller = new Caller("root", 3, Author.lease(7));
+        ByteBuffer entry = ByteBuffer.allocate(
+                CommandCodec.ENTRY_HEADER_BYTES + CommandCodec.encodedSize(caller, PUT.toByteArray()));
+        if (timed) {
+            CommandCodec.writeTimedEntryHeader(entry, EntryOrigin.NONE, 1);
+        } else {
+            CommandCodec.writeEntryHeader(entry, EntryOrigin.NONE, 1);
+        }
+        CommandCodec.writeCommand(entry, CommandType.PUT, caller, PUT.toByteArray());
+        return entry.flip();
+    }
+
+    @Test
+    void author_must_be_well_formed_and_in_an_entry_that_the_previous_release_does_not_get() {
+        ByteBuffer entry = entryWithAuthor(true);
+        CommandCodec.check(entry);
+
+        entry.put(entry.limit() - PUT.getSerializedSize() - Integer.BYTES - Long.BYTES - 1, (byte) 3);
+        assertThatThrownBy(() -> CommandCodec.check(entry))
+                .isInstanceOf(IllegalStateException.class)
+                .hasMessageContaining("malformed author");
+        assertThatThrownBy(() -> CommandCodec.check(entryWithAuthor(false))).hasMessageContaining("without a time");
+    }
+
+    @Test
+    void leader_gives_an_entry_of_either_format_a_time_that_can_be_stored() {
+        ByteBuffer converted = CommandCodec.withTime(entry(CommandType.PUT, PUT.toByteArray()), -5);
+        CommandCodec.check(converted);
+
+        assertThat(CommandCodec.timeOf(converted)).isEqualTo(1);
+        assertThat(CommandCodec.originOf(converted)).isEqualTo(new EntryOrigin(2, 1));
+        assertThat(CommandCodec.timeOf(CommandCodec.withTime(converted, Long.MAX_VALUE)))
+                .isEqualTo(Stamp.MAX_MILLIS);
     }
 
     static Stream<Arguments> invalidCommands() {

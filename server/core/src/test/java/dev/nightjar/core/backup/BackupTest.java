@@ -32,8 +32,12 @@ import dev.nightjar.core.mvcc.Change;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.RangeQuery;
 import dev.nightjar.core.mvcc.Retention;
+import dev.nightjar.core.mvcc.RevisionTimes;
+import dev.nightjar.core.mvcc.StoreTestUtil;
 import dev.nightjar.core.mvcc.WriteTxn;
+import dev.nightjar.core.storage.Author;
 import dev.nightjar.core.storage.FaultyFileSystem;
+import dev.nightjar.core.storage.Stamp;
 import dev.nightjar.core.storage.log.SegmentLog;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
@@ -45,6 +49,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
 import java.util.Random;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -56,12 +61,15 @@ class BackupTest {
 
     private static final String VERSION = "3.7";
     private static final int KEYS = 30;
+    private static final int FIRST_TIMED_REVISION = 20;
+    private static final long START_MILLIS = 1_800_000_000_000L;
     private static final byte[] NO_RANGE_END = {};
 
     private final FaultyFileSystem disk = new FaultyFileSystem();
     private LeaseTable leases = new LeaseTable();
     private MvccStore store;
     private Registries registries;
+    private long clockErrorMillis;
 
     @BeforeEach
     void open() throws IOException {
@@ -89,7 +97,12 @@ class BackupTest {
 
     /** Writes one revision of random puts and deletes. */
     private void write(Random random) {
-        WriteTxn txn = store.begin();
+        long revision = store.currentRevision();
+        if (revision >= FIRST_TIMED_REVISION) {
+            store.startTimes(START_MILLIS);
+        }
+        WriteTxn txn =
+                store.begin(new Stamp(START_MILLIS + revision + clockErrorMillis, Author.user("user" + revision % 7)));
         for (int key = random.nextInt(KEYS); key < KEYS; key += 1 + random.nextInt(KEYS)) {
             if (random.nextInt(3) == 0) {
                 var _ = txn.delete(key(key), NO_RANGE_END);
@@ -168,6 +181,11 @@ class BackupTest {
     private static List<String> history(MvccStore store) {
         List<String> history = new ArrayList<>();
         history.add(store.hash(0, () -> false).toString());
+        history.add(StoreTestUtil.logOf(store).toString());
+
+        history.add("revision "
+                + store.findRevision(START_MILLIS + store.publishedRevision() - 3)
+                        .revision());
         for (long pos = Math.max(1, store.compactedRevision() + 1); pos <= store.publishedRevision(); pos++) {
             history.add(store.hash(pos, () -> false).toString());
             history.add("count "
@@ -217,6 +235,47 @@ class BackupTest {
             replace(backup, "restored" + seed, 0);
             assertThat(history(store)).as("seed " + seed).isEqualTo(before);
         }
+    }
+
+    @Test
+void compacted_time_is_still_reported_as_compacted_if_no_older_record_remains() throws IOException {
+store.startTimes(START_MILLIS);
+StoreTestUtil.put(store, "k", "old");
+StoreTestUtil.put(store, "k", "new");
+StoreTestUtil.compactAndMerge(store);
+
+replace(backUp(), "restored", 0);
+
+assertThat(store.findRevision(0).compacted()).isTrue();
+}
+
+@Test
+    void raised_revision_has_the_time_of_the_last_change() throws IOException {
+        Random random = new Random(1);
+        writeAndCompact(random, 100);
+        long lastMillis = store.findRevision(Long.MAX_VALUE).millis();
+
+        replace(backUp(), "raised", 1000);
+        long raised = store.publishedRevision();
+        writeAndCompact(random, 3);
+        replace(backUp(), "again", 0);
+
+        assertThat(store.findRevision(lastMillis))
+                .isEqualTo(new RevisionTimes.Lookup(raised, lastMillis, raised, lastMillis, true));
+    }
+
+    @Test
+    void times_from_a_clock_that_was_ahead_are_corrected_after_a_restore() throws IOException {
+        Random random = new Random(1);
+        writeAndCompact(random, 50);
+        clockErrorMillis = TimeUnit.DAYS.toMillis(365);
+        writeAndCompact(random, 10);
+        replace(backUp(), "restored", 0);
+
+        clockErrorMillis = 0;
+        writeAndCompact(random, 10);
+
+        assertThat(StoreTestUtil.logOf(store)).isNotEmpty().allMatch(entry -> entry.getTimeMs() < START_MILLIS + 100);
     }
 
     @Test

@@ -6,6 +6,8 @@ package dev.nightjar.core.mvcc;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.nightjar.core.storage.Author;
+import dev.nightjar.core.storage.Stamp;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
@@ -31,6 +33,7 @@ final class Batches {
     }
 
     private static final byte[] ONE = {};
+    private static final int FIRST_STAMPED_BATCH = 5;
 
     private final Random random;
     private final List<Batch> batches = new ArrayList<>();
@@ -130,8 +133,11 @@ final class Batches {
     /** Applies the batch with the given one-based index, which becomes the store's applied index. */
     void apply(MvccStore store, int index) {
         Batch batch = batches.get(index - 1);
+        if (index == FIRST_STAMPED_BATCH) {
+            store.startTimes(index);
+        }
         for (List<Op> transaction : batch.transactions) {
-            WriteTxn txn = store.begin();
+            WriteTxn txn = store.begin(new Stamp(index, Author.user("user" + index)));
             for (Op op : transaction) {
                 if (op.value == null) {
                     txn.delete(op.key, op.end);

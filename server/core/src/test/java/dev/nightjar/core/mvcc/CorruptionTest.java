@@ -55,6 +55,7 @@ class CorruptionTest {
         reads.put("transaction", CorruptionTest::readInTransaction);
         reads.put("history", CorruptionTest::history);
         reads.put("hash", store -> store.computeHash(0, NEVER));
+        reads.put("log", StoreTestUtil::logOf);
         reads.put("backup", CorruptionTest::backup);
         reads.put("rows", store -> StoreTestUtil.rows(store, SampleStore.ROW_TYPE));
         return reads;

@@ -51,10 +51,10 @@ final class ExpectedStore {
         assertThat(store.keyCount())
                 .isEqualTo(model.range(ALL, ALL, model.revision).size());
         assertThat(events(store)).isEqualTo(expectedEvents(model));
-        assertSameHash(store, model);
+        assertSameAsReplay(store, model);
     }
 
-    private void assertSameHash(MvccStore store, Model model) throws IOException {
+    private void assertSameAsReplay(MvccStore store, Model model) throws IOException {
         try (MvccStore fresh = MvccStore.open(new MemoryRecordStore())) {
             for (int i = 1; i <= size; i++) {
                 batches.apply(fresh, i);
@@ -65,6 +65,8 @@ final class ExpectedStore {
                 assertThat(store.hash(at, () -> false)).isEqualTo(fresh.hash(at, () -> false));
             }
             assertThat(store.hash(0, () -> false)).isEqualTo(fresh.hash(0, () -> false));
+            assertThat(StoreTestUtil.logOf(store)).as("times and authors").isEqualTo(StoreTestUtil.logOf(fresh));
+            assertThat(store.findRevision(size / 2)).isEqualTo(fresh.findRevision(size / 2));
         }
     }
 

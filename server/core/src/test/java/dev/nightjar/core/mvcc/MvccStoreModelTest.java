@@ -8,6 +8,9 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.google.protobuf.ByteString;
+import dev.nightjar.api.v1.Event;
+import dev.nightjar.api.v1.LogEntry;
 import dev.nightjar.common.fs.testing.AlsoWithWindowsRules;
 import dev.nightjar.common.fs.testing.TestFileSystems;
 import dev.nightjar.core.mvcc.RangeQuery.RevisionFilter;
@@ -16,18 +19,26 @@ import dev.nightjar.core.mvcc.RangeQuery.SortTarget;
 import dev.nightjar.core.mvcc.WriteTxn.DeleteResult;
 import dev.nightjar.core.mvcc.index.IndexScan;
 import dev.nightjar.core.mvcc.index.KeyBytes;
+import dev.nightjar.core.range.KeyRange;
+import dev.nightjar.core.storage.Author;
 import dev.nightjar.core.storage.FaultyFileSystem;
 import dev.nightjar.core.storage.MemoryRecordStore;
 import dev.nightjar.core.storage.RecordStore;
+import dev.nightjar.core.storage.Stamp;
 import dev.nightjar.core.storage.log.SegmentLog;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.Random;
+import java.util.TreeMap;
 import java.util.concurrent.Callable;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -37,11 +48,21 @@ import org.junit.jupiter.api.Test;
 class MvccStoreModelTest {
 
     private static final byte[] ALL = {0};
+    private static final long YEAR_MILLIS = TimeUnit.DAYS.toMillis(365);
 
     private final long seed = Long.getLong("nightjar.seed", 1);
     private final Random random = new Random(seed);
     private final Model model = new Model();
     private final List<byte[]> keys = new ArrayList<>();
+    /** The stamp that each revision must have; none before times have started. */
+    private final TreeMap<Long, Stamp> stamps = new TreeMap<>();
+
+    /** The clock of the leader, which also falls back by a few milliseconds. */
+    private long clock = 1_800_000_000_000L;
+
+    private long startRevision;
+
+    private long clockError;
     private long appliedIndex;
     private boolean snapshots;
     private int snapshotsWritten;
@@ -91,6 +112,11 @@ class MvccStoreModelTest {
         MvccStore store = MvccStore.open(records.call());
         try {
             for (int round = 0; round < rounds; round++) {
+                if (round == 20) {
+                    store.startTimes(clock);
+                    stamps.put(model.revision, new Stamp(clock, Author.UNKNOWN));
+                    startRevision = model.revision;
+                }
                 batch(store);
                 check(store);
                 if (random.nextInt(20) == 0 && model.compacted < model.revision) {
@@ -191,7 +217,8 @@ class MvccStoreModelTest {
     }
 
     private void transaction(MvccStore store) {
-        WriteTxn txn = store.begin();
+        Stamp proposed = nextStamp();
+        WriteTxn txn = store.begin(proposed);
         assertThat(txn.baseRevision()).isEqualTo(model.revision);
         List<byte[]> used = new ArrayList<>();
         int ops = random.nextInt(4);
@@ -217,6 +244,38 @@ class MvccStoreModelTest {
         model.revision += changed ? 1 : 0;
         assertThat(txn.revision()).isEqualTo(model.revision);
         txn.end();
+        if (changed && !stamps.isEmpty()) {
+            expect(proposed);
+        }
+    }
+
+    /** The clock is sometimes a year ahead or a year behind. */
+    private Stamp nextStamp() {
+        clock += random.nextInt(-3, 10);
+        if (!stamps.isEmpty() && random.nextInt(30) == 0) {
+            clockError = clockError != 0 ? 0 : random.nextBoolean() ? YEAR_MILLIS : -2 * YEAR_MILLIS;
+            clock += 1000;
+        }
+        Author author = switch (random.nextInt(3)) {
+            case 0 -> Author.user("u".repeat(random.nextInt(1, 300)));
+            case 1 -> Author.lease(random.nextLong());
+            default -> Author.UNKNOWN;
+        };
+        return new Stamp(clock + clockError, author);
+    }
+
+    private void expect(Stamp proposed) {
+        long millis = proposed.millis();
+        if (clockError == 0 && stamps.lastEntry().getValue().millis() > clock + YEAR_MILLIS / 2) {
+            stamps.replaceAll((_, stamp) -> new Stamp(Math.min(stamp.millis(), millis), stamp.author()));
+        }
+        stamps.put(
+                model.revision,
+                new Stamp(Math.max(millis, stamps.lastEntry().getValue().millis()), proposed.author()));
+    }
+
+    private Stamp stampOf(long revision) {
+        return revision <= startRevision ? Stamp.NONE : stamps.getOrDefault(revision, Stamp.NONE);
     }
 
     private void put(WriteTxn txn, byte[] key) {
@@ -265,8 +324,68 @@ class MvccStoreModelTest {
             checkQuery(store);
         }
         checkChangesOfKeys(store);
+        checkFindRevision(store);
+        if (random.nextInt(10) == 0) {
+            checkLog(store);
+        }
         assertThat(store.keyCount())
                 .isEqualTo(model.range(new byte[] {0}, ALL, model.revision).size());
+    }
+
+    private void checkFindRevision(MvccStore store) {
+        if (stamps.isEmpty()) {
+            assertThat(store.findRevision(clock).oldestRevision()).isZero();
+            return;
+        }
+        long oldest = Math.max(startRevision, model.compacted);
+        long millis = Objects.requireNonNull(stamps.get(random.nextLong(startRevision, model.revision + 1)))
+                        .millis()
+                + random.nextInt(-1, 2);
+        long expected = stamps.tailMap(oldest).entrySet().stream()
+                .filter(entry -> entry.getValue().millis() <= millis)
+                .mapToLong(Map.Entry::getKey)
+                .max()
+                .orElse(0);
+        assertThat(store.findRevision(millis))
+                .isEqualTo(new RevisionTimes.Lookup(
+                        expected,
+                        stamps.getOrDefault(expected, Stamp.NONE).millis(),
+                        oldest,
+                        Objects.requireNonNull(stamps.get(oldest)).millis(),
+                        model.compacted >= startRevision));
+    }
+
+    private void checkLog(MvccStore store) {
+        KeyRange range = KeyRange.of(key(), end());
+        if (range == null) {
+            return;
+        }
+        var bounds = new ChangeSource.Bounds(range.key(), range.upperBound());
+        List<LogEntry> expected = model.events.stream()
+                .map(Model.Event::now)
+                .filter(entry -> contains(bounds, entry.key()) && isRetained(entry))
+                .sorted(Comparator.comparingLong(Model.Entry::mod)
+                        .reversed()
+                        .thenComparing(Model.Entry::key, Arrays::compareUnsigned))
+                .map(this::logEntry)
+                .toList();
+        assertThat(StoreTestUtil.logOf(store, range, random.nextInt(40))).isEqualTo(expected);
+    }
+
+    private boolean isRetained(Model.Entry entry) {
+        Model.Entry atCompaction = model.get(entry.key(), model.compacted);
+        return entry.mod() >= model.compacted || (atCompaction != null && atCompaction.mod() == entry.mod());
+    }
+
+    private LogEntry logEntry(Model.Entry entry) {
+        Stamp stamp = stampOf(entry.mod());
+        LogEntry.Builder expected = LogEntry.newBuilder()
+                .setRevision(entry.mod())
+                .setKey(ByteString.copyFrom(entry.key()))
+                .setVersion(entry.version())
+                .setType(entry.exists() ? Event.Type.PUT : Event.Type.DELETE)
+                .setTimeMs(stamp.millis());
+        return (stamp.author().isKnown() ? expected.setAuthor(stamp.author().toMessage()) : expected).build();
     }
 
     private void checkQuery(MvccStore store) {
@@ -371,6 +490,7 @@ class MvccStoreModelTest {
         assertThat(change.key()).isEqualTo(now.key());
         assertThat(change.revision()).isEqualTo(now.mod());
         assertThat(change.isDelete()).isEqualTo(!now.exists());
+        assertThat(change.stamp()).isEqualTo(stampOf(now.mod()));
         assertThat(change.keyValue()).isEqualTo(KeyValues.encode(now));
         byte[] previous = store.changes().previous(change);
         Model.Entry before = event.before();

@@ -9,7 +9,9 @@ import static dev.nightjar.core.mvcc.StoreTestUtil.commit;
 import static dev.nightjar.core.mvcc.StoreTestUtil.delete;
 import static dev.nightjar.core.mvcc.StoreTestUtil.put;
 
+import dev.nightjar.core.storage.Author;
 import dev.nightjar.core.storage.FaultyFileSystem;
+import dev.nightjar.core.storage.Stamp;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -35,9 +37,10 @@ final class SampleStore {
         StoreTestUtil.overwrite(store, 30);
         StoreTestUtil.compactAndMerge(store);
         StoreTestUtil.putMany(store, 20, "batch");
+        store.startTimes(1_800_000_000_000L);
         put(store, "large", "0123456789".repeat(900));
         put(store, "large", "9876543210".repeat(500));
-        WriteTxn txn = store.begin();
+        WriteTxn txn = store.begin(new Stamp(1_800_000_000_001L, Author.user("alice")));
         txn.put(bytes("leased"), ByteBuffer.wrap(bytes("value")), 77);
         txn.end();
         store.putRow(ROW_TYPE, bytes("user"), bytes("password"));

@@ -12,7 +12,11 @@ import static dev.nightjar.core.mvcc.StoreTestUtil.put;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.api.v1.LogEntry;
+import dev.nightjar.api.v1.LogRequest;
+import dev.nightjar.api.v1.LogResponse;
 import dev.nightjar.common.fs.testing.TestFileSystems;
+import dev.nightjar.core.range.KeyRange;
 import dev.nightjar.core.storage.FaultyFileSystem;
 import dev.nightjar.core.storage.log.SegmentLog;
 import java.io.IOException;
@@ -20,6 +24,7 @@ import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.function.BooleanSupplier;
 
 /** Test helpers for a store. Keys and values are strings, and each write is its own batch. */
@@ -138,6 +143,33 @@ public final class StoreTestUtil {
             return changes.add(change);
         });
         return changes;
+    }
+
+    /** Returns the changes of a range, reading pages of the given size. */
+    public static List<LogEntry> logOf(MvccStore store, KeyRange range, int pageSize) {
+        List<LogEntry> entries = new ArrayList<>();
+        LogRequest.Builder request = LogRequest.newBuilder().setLimit(pageSize);
+        while (true) {
+            LogResponse page = finish(new LogScan(store, range, request.build(), true));
+            entries.addAll(page.getEntriesList());
+            if (!page.getMore()) {
+                return entries;
+            }
+            request.setMaxRevision(entries.getLast().getRevision())
+                    .setAfterKey(entries.getLast().getKey());
+        }
+    }
+
+    public static List<LogEntry> logOf(MvccStore store) {
+        return logOf(store, Objects.requireNonNull(KeyRange.of(ALL, ALL)), 0);
+    }
+
+    static LogResponse finish(LogScan scan) {
+        boolean more = true;
+        while (more) {
+            more = scan.step();
+        }
+        return scan.finish();
     }
 
     public static KvView get(MvccStore store, String key) {

@@ -74,7 +74,7 @@ class UsageScanTest {
 
     @Test
     void long_history_is_counted_in_bounded_steps() {
-        int revisions = 5 * UsageScan.STEP_LIMIT;
+        int revisions = 5 * ChangeScan.STEP_LIMIT;
         for (int i = 0; i < revisions; i++) {
             write("hot", new byte[i % 3]);
         }
@@ -127,7 +127,7 @@ class UsageScanTest {
 
     @Test
     void scan_continues_in_an_installed_snapshot() throws IOException {
-        int count = 2 * UsageScan.STEP_LIMIT;
+        int count = 2 * ChangeScan.STEP_LIMIT;
         Path snapshot = Path.of("/snapshot");
         disk.createDirectories(snapshot);
         StoreTestUtil.putMany(store, count, "old");

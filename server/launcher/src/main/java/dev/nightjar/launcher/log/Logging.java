@@ -11,6 +11,7 @@ import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.classic.util.LogbackMDCAdapter;
 import ch.qos.logback.core.OutputStreamAppender;
 import ch.qos.logback.core.filter.Filter;
+import dev.nightjar.server.audit.AuditFile;
 import dev.nightjar.server.config.LogLevel;
 import dev.nightjar.server.config.ServerConfig;
 import java.io.ByteArrayOutputStream;
@@ -163,6 +164,16 @@ public final class Logging {
         } catch (IOException e) {
             throw new IOException("open sink \"" + path + "\": " + e.getMessage(), e);
         }
+    }
+
+    /** Returns the opener of the audit log, which is rotated like a log file. */
+    public static AuditFile.Opener auditOpener(ServerConfig.@Nullable Rotation rotation) {
+        if (rotation == null) {
+            return AuditFile::append;
+        }
+        ExecutorService background = newSerialExecutor("nightjar-audit-files");
+        return path ->
+                path.startsWith("/dev") ? AuditFile.append(path) : new RollingLogFile(path, rotation, background);
     }
 
     /** Returns an executor that runs tasks in order on one daemon thread, which exits when idle. */

@@ -48,6 +48,16 @@ final class RollingLogFileTest {
     }
 
     @Test
+    void audit_log_is_rotated_too() throws Exception {
+        try (var out = Logging.auditOpener(new Rotation(1, 0, 0, false, false)).open(file("etcd.log"))) {
+            out.write(MEBIBYTE_LINE);
+            out.write(MEBIBYTE_LINE);
+        }
+
+        assertThat(names()).containsExactly(archive(0), "etcd.log");
+    }
+
+    @Test
     void full_file_is_archived_without_losing_or_splitting_lines() throws Exception {
         writeLines(new Rotation(1, 0, 0, false, false), 3);
 

@@ -16,6 +16,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Validates flag values and builds a {@link ServerConfig} from them. Where etcd has the same check, the error text is
@@ -396,7 +397,24 @@ final class ConfigReader {
         List<String> outputs = logOutputs(flags.get(Flags.LOG_OUTPUTS));
         ServerConfig.Rotation rotation = flags.get(Flags.ENABLE_LOG_ROTATION) ? logRotation(outputs) : null;
         return new ServerConfig.Log(
-                LogLevel.parse(flags.get(Flags.LOG_LEVEL)), logFormat(flags.get(Flags.LOG_FORMAT)), outputs, rotation);
+                LogLevel.parse(flags.get(Flags.LOG_LEVEL)),
+                logFormat(flags.get(Flags.LOG_FORMAT)),
+                outputs,
+                rotation,
+                auditFile(outputs));
+    }
+
+    private @Nullable Path auditFile(List<String> outputs) throws ConfigException {
+        String name = flags.get(Flags.AUDIT_LOG);
+        if (name.isEmpty()) {
+            return null;
+        }
+        Path file = Path.of(name).toAbsolutePath().normalize();
+        if (outputs.stream()
+                .anyMatch(output -> Path.of(output).toAbsolutePath().normalize().equals(file))) {
+            throw new ConfigException("--audit-log must be a file that is not in --log-outputs");
+        }
+        return Path.of(name);
     }
 
     private static ServerConfig.LogFormat logFormat(String text) throws ConfigException {
@@ -433,7 +451,7 @@ final class ConfigReader {
         long files = outputs.stream()
                 .filter(output -> !output.equals("stderr") && !output.equals("stdout"))
                 .count();
-        if (files != 1) {
+        if (files > 1 || (files == 0 && flags.get(Flags.AUDIT_LOG).isEmpty())) {
             throw new ConfigException(
                     "--log-outputs requires a single file path when --log-rotate-config-json is defined");
         }

@@ -376,8 +376,13 @@ final class Flags {
     static final Flag<List<String>> LOG_OUTPUTS = define(LOGGING, "log-outputs", SORTED_SET, "default")
             .help("Comma-separated log targets: stderr, stdout or file paths; or systemd/journal alone. 'default'"
                     + " means stderr.");
+    static final Flag<String> AUDIT_LOG = define(LOGGING, "audit-log", STRING, "")
+            .help("File that gets one JSON line for each login, denial, change of users, roles, members or alarms,"
+                    + " compaction, snapshot and defragmentation. Not an etcd flag.");
     static final Flag<Boolean> ENABLE_LOG_ROTATION = define(LOGGING, "enable-log-rotation", BOOL, "false")
-            .help("Rotate the log file. Requires exactly one file in --log-outputs.");
+            .help(
+                    "Rotate the log file and the audit log. Requires exactly one file in --log-outputs, or none if only the file of"
+                            + " --audit-log is to be rotated.");
     static final Flag<String> LOG_ROTATION_CONFIG_JSON = define(
                     LOGGING,
                     "log-rotation-config-json",

@@ -202,13 +202,20 @@ public record ServerConfig(
      *
      * @param outputs distinct targets: {@code stderr}, {@code stdout}, {@link #JOURNAL} or file paths
      * @param rotation null if rotation is disabled
+     * @param auditFile null if there is no audit log
      */
     public record Log(
             LogLevel level,
             LogFormat format,
             List<String> outputs,
-            @Nullable Rotation rotation) {
+            @Nullable Rotation rotation,
+            @Nullable Path auditFile) {
         public static final String JOURNAL = "systemd/journal";
+
+        /** Creates settings without an audit log. */
+        public Log(LogLevel level, LogFormat format, List<String> outputs, @Nullable Rotation rotation) {
+            this(level, format, outputs, rotation, null);
+        }
     }
 
     /**

@@ -57,6 +57,7 @@ final class JsonCall implements RawCall, HttpCall.Listener, JsonRequestReader.Si
     private final HttpCall http;
     private final Route route;
     private final Http2Headers headers;
+    private final boolean eventStream;
     private final JsonRequestReader reader;
     private final JsonResponseWriter writer;
 
@@ -74,6 +75,7 @@ final class JsonCall implements RawCall, HttpCall.Listener, JsonRequestReader.Si
         this.http = http;
         this.route = route;
         this.headers = headers;
+        eventStream = format instanceof EventStreamFormat;
         reader = new JsonRequestReader(http, route, this::offload, this);
         writer = new JsonResponseWriter(http, route, format, this::offload, this::onDrained);
         delivered = http.memory().request();
@@ -341,6 +343,11 @@ final class JsonCall implements RawCall, HttpCall.Listener, JsonRequestReader.Si
     @Override
     public EventLoop eventLoop() {
         return http.eventLoop();
+    }
+
+    @Override
+    public String transportName() {
+        return eventStream ? "sse" : http.transportName();
     }
 
     @Override

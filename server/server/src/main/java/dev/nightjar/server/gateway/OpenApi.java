@@ -82,6 +82,8 @@ final class OpenApi {
                 parameter("range_end", type("string")),
                 parameter("keys_only", type("boolean")),
                 parameter("prev_kv", type("boolean")),
+                parameter("times", type("boolean")),
+                parameter("authors", type("boolean")),
                 parameter("resume_token", type("string")),
                 parameter("bookmark_interval_ms", type("integer")),
                 parameter("changes_after", type("integer")),

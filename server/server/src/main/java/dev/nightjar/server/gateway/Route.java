@@ -12,6 +12,7 @@ import dev.nightjar.api.etcdserverpb.LeaseGrpc;
 import dev.nightjar.api.etcdserverpb.MaintenanceGrpc;
 import dev.nightjar.api.etcdserverpb.WatchGrpc;
 import dev.nightjar.api.v1.AdminGrpc;
+import dev.nightjar.api.v1.HistoryGrpc;
 import dev.nightjar.api.v1.SubscriptionGrpc;
 import dev.nightjar.api.v3electionpb.ElectionGrpc;
 import dev.nightjar.api.v3lockpb.LockGrpc;
@@ -53,7 +54,8 @@ record Route(
             LockGrpc.getLockMethod(),
             ElectionGrpc.getCampaignMethod(),
             ElectionGrpc.getObserveMethod(),
-            AdminGrpc.getDescribeUsageMethod());
+            AdminGrpc.getDescribeUsageMethod(),
+            HistoryGrpc.getLogMethod());
 
     String name() {
         return method.getFullMethodName();
@@ -147,6 +149,8 @@ record Route(
         methods.put("/nightjar/v1/admin/cluster", AdminGrpc.getDescribeClusterMethod());
         methods.put("/nightjar/v1/admin/replica/add", AdminGrpc.getAddReplicaMethod());
         methods.put("/nightjar/v1/admin/usage", AdminGrpc.getDescribeUsageMethod());
+        methods.put("/nightjar/v1/history/revision", HistoryGrpc.getFindRevisionMethod());
+        methods.put("/nightjar/v1/history/log", HistoryGrpc.getLogMethod());
         return methods;
     }
 }

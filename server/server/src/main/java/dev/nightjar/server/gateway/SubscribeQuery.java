@@ -170,6 +170,8 @@ record SubscribeQuery(SubscribeRequest request, BytesEncoding encoding, String t
             switch (name) {
                 case "keys_only" -> request.setKeysOnly(parseBoolean(name, value));
                 case "prev_kv" -> request.setPrevKv(parseBoolean(name, value));
+                case "times" -> request.setTimes(parseBoolean(name, value));
+                case "authors" -> request.setAuthors(parseBoolean(name, value));
                 case "resume_token" -> request.setResumeToken(value.equals(NO_POSITION) ? "" : value);
                 case "bookmark_interval_ms" -> request.setBookmarkIntervalMs(parseNumber(name, value));
                 case "changes_after" -> request.setChangesAfter(parseNumber(name, value));
@@ -178,7 +180,7 @@ record SubscribeQuery(SubscribeRequest request, BytesEncoding encoding, String t
                 default ->
                     throw invalid(
                             name,
-                            "unknown parameter; expected prefix, key, range_end, keys_only, prev_kv,"
+                            "unknown parameter; expected prefix, key, range_end, keys_only, prev_kv, times, authors,"
                                     + " resume_token, bookmark_interval_ms, changes_after, encoding or token");
             }
             if (!options.add(name)) {

@@ -12,11 +12,13 @@ import dev.nightjar.api.etcdserverpb.MaintenanceGrpc;
 import dev.nightjar.api.etcdserverpb.WatchGrpc;
 import dev.nightjar.api.health.HealthGrpc;
 import dev.nightjar.api.v1.AdminGrpc;
+import dev.nightjar.api.v1.HistoryGrpc;
 import dev.nightjar.api.v1.SubscriptionGrpc;
 import dev.nightjar.api.v3electionpb.ElectionGrpc;
 import dev.nightjar.api.v3lockpb.LockGrpc;
 import dev.nightjar.core.apply.Registries;
 import dev.nightjar.core.auth.AuthView;
+import dev.nightjar.server.audit.AuditLog;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.gateway.Gateway;
 import dev.nightjar.server.metrics.Metrics;
@@ -34,6 +36,7 @@ import dev.nightjar.server.rpc.ServiceRegistry;
 import dev.nightjar.server.rpc.admin.AuthServer;
 import dev.nightjar.server.rpc.admin.ClusterServer;
 import dev.nightjar.server.rpc.admin.HealthService;
+import dev.nightjar.server.rpc.admin.HistoryServer;
 import dev.nightjar.server.rpc.admin.MaintenanceServer;
 import dev.nightjar.server.rpc.admin.ReflectionService;
 import dev.nightjar.server.rpc.admin.UsageServer;
@@ -85,6 +88,16 @@ public final class ClientServices {
             ReflectionService.METHODS.getFirst(),
             ReflectionService.METHODS.getLast());
 
+    /**
+     * What observes the calls of all methods.
+     *
+     * @param decorator wraps the handler of each method, given the method's full name
+     * @param auditLog null if there is none
+     */
+    public record Hooks(
+            BiFunction<String, RawHandler, RawHandler> decorator,
+            @Nullable AuditLog auditLog) {}
+
     private final ServerConfig config;
     private final InFlightCalls calls;
     private final Map<String, RawHandler> handlers;
@@ -93,7 +106,6 @@ public final class ClientServices {
 
     /**
      * @param timer runs the periodic leader and health checks until it shuts down
-     * @param decorator wraps the handler of each method, given the method's full name
      * @param rootToken see {@link Authenticator}
      */
     public ClientServices(
@@ -103,7 +115,7 @@ public final class ClientServices {
             Metrics metrics,
             InFlightCalls calls,
             ScheduledExecutorService timer,
-            BiFunction<String, RawHandler, RawHandler> decorator,
+            Hooks hooks,
             @Nullable String rootToken) {
         this.config = config;
         this.calls = calls;
@@ -138,6 +150,7 @@ public final class ClientServices {
 
         handlers = new ServiceRegistry(
                         interceptor, authenticator, config.monitoring().slowRequestThreshold())
+                .auditTo(hooks.auditLog())
                 .add(new KvServer(reads, node, node, authView, headers, observer, sizeLimit, requests.maxTxnOps()))
                 .add(new WatchServer(shards, headers, observer))
                 .add(new SubscriptionServer(
@@ -159,8 +172,9 @@ public final class ClientServices {
                 .add(new WatcherListServer(memberId, node::watchStats, node.metricsExecutor()))
                 .add(new UsageServer(
                         memberId, node.store(), node.pool(), node.reportedQuotaBytes(), reads.executor(), maxDelay))
+                .add(new HistoryServer(reads, maxDelay))
                 .handlers();
-        handlers.replaceAll(decorator);
+        handlers.replaceAll(hooks.decorator());
         health = new HealthService(node::isOrdinaryLearner, () -> node.storageFault() == null);
         gateway = config.http().gateway()
                 ? new Gateway(
@@ -192,6 +206,7 @@ public final class ClientServices {
                 LockGrpc.getServiceDescriptor(),
                 AdminGrpc.getServiceDescriptor(),
                 SubscriptionGrpc.getServiceDescriptor(),
+                HistoryGrpc.getServiceDescriptor(),
                 HealthGrpc.getServiceDescriptor());
     }
 

@@ -11,7 +11,6 @@ import dev.nightjar.server.config.ServerUrl;
 import dev.nightjar.server.config.TlsConfig;
 import dev.nightjar.server.metrics.Metrics;
 import dev.nightjar.server.metrics.PeerMetrics;
-import dev.nightjar.server.node.datadir.Identity;
 import dev.nightjar.server.peer.AddressBook;
 import dev.nightjar.server.peer.PeerConnections;
 import dev.nightjar.server.security.tls.TlsEndpoint;
@@ -44,10 +43,13 @@ public final class PeerListener implements AutoCloseable {
 
     /** Creates the peer network. It receives requests once it has been passed to {@link #open}. */
     public static PeerConnections newConnections(
-            ServerConfig config, Identity identity, AddressBook addresses, EventLoops loops, Metrics metrics) {
+            ServerConfig config,
+            PeerConnections.Local local,
+            AddressBook addresses,
+            EventLoops loops,
+            Metrics metrics) {
         return new PeerConnections(
-                identity.clusterId(),
-                identity.memberId(),
+                local,
                 addresses,
                 loops,
                 new PeerConnections.Limits(
@@ -56,7 +58,7 @@ public final class PeerListener implements AutoCloseable {
                         config.budget().peerMessageBytes()),
                 loops::runBlocking,
                 new LazyClientTls(config.peer().outbound()),
-                new PeerMetrics(metrics, identity.memberId(), addresses));
+                new PeerMetrics(metrics, local.member(), addresses));
     }
 
     /** Binds the peer URLs. On failure no socket is left open. */

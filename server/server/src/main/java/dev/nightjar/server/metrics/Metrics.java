@@ -124,6 +124,8 @@ public final class Metrics {
             "nightjar_store_scrub_failures_total", "Scrub passes that found a corrupt or unreadable file.");
     public final CallbackMetric lastScrub = registry.callbackGauge(
             "nightjar_store_last_scrub_timestamp_seconds", "Unix time of the last completed scrub pass, or 0.");
+    final CallbackMetric clockSkew = registry.callbackGauge(
+            "nightjar_clock_skew_seconds", "How far this member's clock is ahead of the median of the voters' clocks.");
     final CallbackMetric ranges = registry.callbackCounter("etcd_mvcc_range_total", "Range operations.");
     final CallbackMetric puts = registry.callbackCounter("etcd_mvcc_put_total", "Put operations.");
     final CallbackMetric deletes = registry.callbackCounter("etcd_mvcc_delete_total", "Delete operations.");
@@ -238,6 +240,9 @@ public final class Metrics {
             "nightjar_resource_rejections_total", "Calls and watchers rejected for lack of a resource.", "use");
     final CallbackMetric resourceEvictions = registry.callbackCounter(
             "nightjar_resource_evictions_total", "Calls and connections ended because they stalled or hogged.", "use");
+    public final CallbackMetric auditDropped = registry.callbackCounter(
+            "nightjar_audit_dropped_total",
+            "Audit log lines dropped because of a slow or full disk, or a flood of denials.");
     private final Counter clientRequests = registry.counter(
             "etcd_server_client_requests_total", "Accepted calls by client version.", "client_api_version", "type");
     private final Map<String, ClientRequests> requestsByVersion = new ConcurrentHashMap<>();

@@ -32,6 +32,7 @@ public final class NodeMetrics {
             return fault != null && fault.stalled() ? 1 : 0;
         });
         metrics.diskFull.bind(() -> node.isDiskFull() ? 1 : 0);
+        metrics.clockSkew.bind(node.clock()::skewSeconds);
         metrics.leaderChangesSeen.bind(node::leaderChanges);
         metrics.proposalsCommitted.bind(() -> node.status().committedIndex());
         metrics.proposalsApplied.bind(() -> node.status().appliedIndex());

@@ -61,6 +61,7 @@ import dev.nightjar.server.node.membership.MemberStatusCollector;
 import dev.nightjar.server.node.membership.MembershipReconciler;
 import dev.nightjar.server.node.membership.MembershipRequests;
 import dev.nightjar.server.node.membership.ReplicaRole;
+import dev.nightjar.server.node.proposal.ClusterClock;
 import dev.nightjar.server.node.proposal.LeaseExpirer;
 import dev.nightjar.server.node.proposal.PendingProposals;
 import dev.nightjar.server.node.proposal.PendingWrite;
@@ -136,7 +137,9 @@ public final class Node implements WritePath, RaftStatus, ClusterAdmin, MemberAd
     private final StateLimit stateLimit;
     private final StoreQuota quota;
     private final RetentionLimiter retentionLimiter;
+    private final ClusterClock clock;
     private final Proposer proposer;
+    private final AutomaticActionObserver automaticActions;
     private final LeaseExpirer leaseExpirer;
     private final RenewalRouter renewals;
     private final Defragmenter defragmenter;
@@ -153,7 +156,8 @@ public final class Node implements WritePath, RaftStatus, ClusterAdmin, MemberAd
             WatchObserver watch,
             MaintenanceObserver maintenance,
             ApplyObserver apply,
-            LoginListener logins) {}
+            LoginListener logins,
+            AutomaticActionObserver automaticActions) {}
 
     /**
      * Opens the data directory and joins the Raft group.
@@ -221,6 +225,7 @@ public final class Node implements WritePath, RaftStatus, ClusterAdmin, MemberAd
         this.threads = threads;
         this.network = network;
         this.observer = observers.maintenance();
+        this.automaticActions = observers.automaticActions();
         MemberId self = files.identity().memberId();
         MvccStore store = files.store();
         TaskRunner tasks = threads.tasks;
@@ -265,7 +270,9 @@ public final class Node implements WritePath, RaftStatus, ClusterAdmin, MemberAd
         stateLimit = new StateLimit(self, store, registries, pool(), budget().limitsIndex(), queries);
         quota = newQuota();
         var limits = new Proposer.Limits(timeouts, budget().backlogBytes());
-        proposer = new Proposer(pending, consensus, lessor::timestamp, network, tasks, ticker, limits, quota);
+        clock = new ClusterClock(self, settings.clock(), members::all, network, store::times);
+        var clocks = new Proposer.Clocks(lessor::timestamp, clock);
+        proposer = new Proposer(pending, consensus, clocks, network, tasks, ticker, limits, quota);
         leaseExpirer = new LeaseExpirer(lessor, System::nanoTime, proposer::submitAsLeader, ticker);
         renewals = new RenewalRouter(lessor, consensus, proposer, queries, tasks, election);
         commits = new CommitMonitor(consensus, queries, this::isWaitingForCommits, election.plus(election));
@@ -300,7 +307,7 @@ public final class Node implements WritePath, RaftStatus, ClusterAdmin, MemberAd
                 maintenance::isMerging,
                 registries,
                 readBarrier,
-                this::submit,
+                write -> submit(observed(write)),
                 watchdog::isClusterOutOfSpace,
                 threads.tasks,
                 new StoreQuota.Limits(quotaBytes(), stateLimit));
@@ -337,7 +344,11 @@ public final class Node implements WritePath, RaftStatus, ClusterAdmin, MemberAd
                         System::nanoTime,
                         store::publishedRevision,
                         events::isLeader,
-                        proposer::submit)
+                        this::submitAutomatically,
+                        new AutoCompaction.StoredTimes(
+                                clock::millis,
+                                millis -> CompletableFuture.supplyAsync(
+                                        () -> store.findRevision(millis), threads.maintenance)))
                 .start();
 
         long watchdogMillis = watchdog.interval().toMillis();
@@ -355,6 +366,7 @@ public final class Node implements WritePath, RaftStatus, ClusterAdmin, MemberAd
         repeat(ticker, TICK_MILLIS, leaseExpirer::tick);
         repeat(ticker, TICK_MILLIS, reconciler::tick);
         repeat(ticker, TICK_MILLIS, lifecycle::tick);
+        repeat(ticker, TIMEOUT_CHECK_MILLIS, clock::checkSkew);
 
         AutoDisarm.serveHeadroom(queries, quota);
         if (settings.autoDisarm()) {
@@ -362,10 +374,10 @@ public final class Node implements WritePath, RaftStatus, ClusterAdmin, MemberAd
                     identity().memberId(),
                     registries,
                     quota,
-                    this::defragment,
+                    this::defragmentAutomatically,
                     readBarrier,
                     queries,
-                    proposer::submit,
+                    this::submitAutomatically,
                     ticker);
             repeat(ticker, AutoDisarm.TICK_MILLIS, () -> autoDisarm.tick(store.compactedRevision()));
         }
@@ -467,7 +479,7 @@ public final class Node implements WritePath, RaftStatus, ClusterAdmin, MemberAd
 
     /** Proposes a command of this member; calls back on the ticker. */
     public void submit(CommandType type, byte[] body, Consumer<Result> callback) {
-        submit(PendingWrite.of(type, body, threads.ticker, callback));
+        submit(observed(PendingWrite.of(type, body, threads.ticker, callback)));
     }
 
     /** Proposes a command that is appended in the given term or not at all; calls back on the ticker. */
@@ -497,6 +509,23 @@ public final class Node implements WritePath, RaftStatus, ClusterAdmin, MemberAd
     @Override
     public void defragment(Consumer<@Nullable Exception> callback) {
         defragmenter.defragment(events.leader() != null, callback);
+    }
+
+    /** Like {@link #defragment}, for a defragmentation that no client has requested. */
+    public void defragmentAutomatically(Consumer<@Nullable Exception> callback) {
+        defragment(failure -> {
+            automaticActions.onDefragmented(failure);
+            callback.accept(failure);
+        });
+    }
+
+    /** Submits a command that no client has requested. */
+    private void submitAutomatically(PendingWrite write) {
+        proposer.submit(observed(write));
+    }
+
+    private PendingWrite observed(PendingWrite write) {
+        return write.observedBy((body, result) -> automaticActions.onCommand(write.type(), body, result));
     }
 
     // ---- Replicated state
@@ -602,6 +631,10 @@ public final class Node implements WritePath, RaftStatus, ClusterAdmin, MemberAd
                 .setDbSize(store().sizeBytes())
                 .setDbSizeQuota(reportedQuotaBytes())
                 .build();
+    }
+
+    public ClusterClock clock() {
+        return clock;
     }
 
     public PeerQueries queries() {

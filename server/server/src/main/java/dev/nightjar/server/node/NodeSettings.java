@@ -14,6 +14,7 @@ import dev.nightjar.server.node.maintenance.CompactionSettings;
 import dev.nightjar.wire.memory.ResourcePool;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.InstantSource;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -28,6 +29,7 @@ import org.jspecify.annotations.Nullable;
  * @param autoDisarm whether the member disarms {@code NOSPACE} once space has been freed
  * @param snapshotCount the log entries between Raft snapshots
  * @param pool the memory that the replicated state and the caches share with clients
+ * @param clock the wall clock, for the times of revisions
  * @param fsync whether log entries are synced before they are acknowledged
  */
 public record NodeSettings(
@@ -45,7 +47,8 @@ public record NodeSettings(
         CompactionSettings compaction,
         ReadReplicas replicas,
         ResourceBudget budget,
-        ResourcePool pool) {
+        ResourcePool pool,
+        InstantSource clock) {
 
     /**
      * The settings for read replicas.

@@ -14,9 +14,11 @@ import io.netty.channel.EventLoop;
 import io.netty.handler.ssl.SslContext;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.time.InstantSource;
 import java.util.EnumMap;
 import java.util.Map;
 import java.util.Objects;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -74,6 +76,14 @@ public final class PeerConnections implements PeerNetwork {
     };
 
     /**
+     * This member.
+     *
+     * @param clusterId the cluster that peers must belong to
+     * @param clock the wall clock that keepalives report
+     */
+    public record Local(long clusterId, MemberId member, InstantSource clock) {}
+
+    /**
      * The limits of each stream.
      *
      * @param deadPeerTimeout how long a peer may be silent before its connection is considered dead
@@ -85,14 +95,12 @@ public final class PeerConnections implements PeerNetwork {
     /**
      * Creates the network and starts connecting to the members in {@code addressBook}.
      *
-     * @param clusterId the cluster that peers must belong to
      * @param eventLoops the peer event loop, on which the peer port must run too
      * @param lookupExecutor runs blocking DNS lookups
      * @param tls supplies the TLS context for each new connection to a secure URL
      */
     public PeerConnections(
-            long clusterId,
-            MemberId self,
+            Local local,
             AddressBook addressBook,
             EventLoops eventLoops,
             Limits limits,
@@ -102,7 +110,7 @@ public final class PeerConnections implements PeerNetwork {
         if (eventLoops.all().size() != 1) {
             throw new IllegalArgumentException("the peer network needs exactly one event loop");
         }
-        this.self = self;
+        this.self = local.member();
         this.addressBook = addressBook;
         this.eventLoop = eventLoops.all().getFirst();
         this.observer = observer;
@@ -121,7 +129,7 @@ public final class PeerConnections implements PeerNetwork {
             services.put(
                     channel,
                     new ChannelService(
-                            clusterId,
+                            local.clusterId(),
                             self,
                             channel,
                             addressBook,
@@ -131,12 +139,13 @@ public final class PeerConnections implements PeerNetwork {
                             freeChunkBytes));
         }
         dialer = new PeerDialer(
-                new PeerProtocol.Sender(clusterId, self),
+                new PeerProtocol.Sender(local.clusterId(), self),
                 addressBook,
                 client,
                 tls,
                 service(PeerChannel.CONTROL)::addressOf,
-                limits.maxPendingBytes());
+                limits.maxPendingBytes(),
+                local.clock());
         tickTask = eventLoop.scheduleWithFixedDelay(this::tick, 0, RemotePeer.TICK_MILLIS, TimeUnit.MILLISECONDS);
     }
 
@@ -207,6 +216,14 @@ public final class PeerConnections implements PeerNetwork {
         return peer == null
                 ? PeerProtocol.MINOR_VERSION
                 : peer.link(PeerChannel.CONTROL).minorVersion();
+    }
+
+    @Override
+    public OptionalLong clockMillis(MemberId member) {
+        RemotePeer peer = peers.get(member);
+        return peer == null
+                ? OptionalLong.empty()
+                : peer.link(PeerChannel.CONTROL).peerClockMillis();
     }
 
     @Override

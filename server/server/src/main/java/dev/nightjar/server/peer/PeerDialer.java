@@ -15,6 +15,7 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.NoRouteToHostException;
 import java.net.SocketAddress;
+import java.time.InstantSource;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Function;
@@ -26,6 +27,7 @@ import java.util.function.Supplier;
  * @param self the identity that is presented to peers
  * @param inboundAddresses returns the source address of a member's connection to this one, if it has one
  * @param maxPendingBytes see {@link PeerConnections.Limits}
+ * @param clock this member's wall clock, which is also presented to peers
  */
 record PeerDialer(
         PeerProtocol.Sender self,
@@ -33,7 +35,8 @@ record PeerDialer(
         StreamClient client,
         Supplier<SslContext> tls,
         Function<MemberId, Optional<InetAddress>> inboundAddresses,
-        long maxPendingBytes) {
+        long maxPendingBytes,
+        InstantSource clock) {
 
     /**
      * Opens a stream.

@@ -23,6 +23,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -32,7 +33,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * This member's requests to one peer on one channel, and the connections that can carry them. {@link #send}, {@link
- * #sendOneWay}, {@link #minorVersion} and {@link #openSinceNanos} are thread-safe; everything else is confined to the peer event loop.
+ * #sendOneWay}, {@link #minorVersion}, {@link #peerClockMillis} and {@link #openSinceNanos} are thread-safe; everything else is confined to the peer event loop.
  *
  * <p>Requests normally use a connection that this member dials. Reconnects use exponential backoff, during which requests
  * fail immediately. If dialing does not succeed although the peer is connected, the link <em>falls back</em>: it asks the
@@ -113,6 +114,9 @@ final class PeerLink implements PeerStream.Listener {
     private boolean closedPermanently;
     private volatile int minorVersion = PeerProtocol.MINOR_VERSION;
 
+    /** The peer's wall clock minus the local monotonic one, which a step of the local wall clock does not change. */
+    private volatile OptionalLong clockOffsetMillis = OptionalLong.empty();
+
     /** For how many ticks dialing has had no response from a connected peer, or -1 if the link is not trying. */
     private int dialingTicks = -1;
 
@@ -145,6 +149,15 @@ final class PeerLink implements PeerStream.Listener {
 
     int minorVersion() {
         return minorVersion;
+    }
+
+    OptionalLong peerClockMillis() {
+        OptionalLong offset = clockOffsetMillis;
+        return offset.isEmpty() ? offset : OptionalLong.of(monotonicMillis() + offset.getAsLong());
+    }
+
+    private static long monotonicMillis() {
+        return TimeUnit.NANOSECONDS.toMillis(System.nanoTime());
     }
 
     // ---- Requests
@@ -364,7 +377,18 @@ final class PeerLink implements PeerStream.Listener {
     @Override
     public void onReady(int peerMinorVersion) {
         minorVersion = peerMinorVersion;
+
         selectStream();
+    }
+
+    @Override
+    public long clockMillis() {
+        return dialer.clock().millis();
+    }
+
+    @Override
+    public void onClock(long millis) {
+        clockOffsetMillis = OptionalLong.of(millis - monotonicMillis());
     }
 
     @Override

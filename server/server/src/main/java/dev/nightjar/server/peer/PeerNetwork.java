@@ -9,6 +9,7 @@ import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.Transport;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
@@ -34,6 +35,14 @@ public interface PeerNetwork extends AutoCloseable {
     /** Returns the minor protocol version that a member has last announced, or this member's if it has not connected. */
     default int minorVersion(MemberId member) {
         return PeerProtocol.MINOR_VERSION;
+    }
+
+    /**
+     * Estimates a member's wall clock in milliseconds from its last keepalive, however old. Empty if it has not connected
+     * with version 2 since this member started.
+     */
+    default OptionalLong clockMillis(MemberId member) {
+        return OptionalLong.empty();
     }
 
     /** Returns an executor that runs short tasks one at a time, preferably on the thread that calls the handlers. */

@@ -40,15 +40,18 @@ final class PeerProtocol {
     static final byte REJECTED = 1;
 
     /**
-     * Incremented when requests are added that only some peers understand. 0 is version 0.2.0, and 1 adds those of the
-     * read barrier.
+     * Incremented when requests are added that only some peers understand. 0 is version 0.2.0, 1 adds those of the
+     * read barrier, and 2 the clock in keepalives and log entries with times.
      */
-    static final int MINOR_VERSION = 1;
+    static final int MINOR_VERSION = 2;
 
     /** The ID of a request that needs no response. Version 0.2.0 sends one anyway, which is ignored. */
     static final long ONE_WAY_ID = Long.MAX_VALUE;
 
-    /** The signal that shows that the connection works. It carries the {@link #MINOR_VERSION}, unless that is 0. */
+    /**
+     * The signal that shows that the connection works. It carries the {@link #MINOR_VERSION}, unless that is 0, and since
+     * version 2 the sender's wall clock in milliseconds (8 bytes).
+     */
     static final int KEEPALIVE = 0;
 
     /** The signal that asks for an {@link #ACK}. */
@@ -189,8 +192,17 @@ final class PeerProtocol {
     }
 
     static ByteBuf signal(int signal) {
+        return response(0, (byte) signal, ByteBuffer.allocate(0));
+    }
+
+    static ByteBuf keepalive(long clockMillis) {
         return response(
-                0, (byte) signal, ByteBuffer.wrap(signal == KEEPALIVE ? new byte[] {MINOR_VERSION} : new byte[0]));
+                0,
+                (byte) KEEPALIVE,
+                ByteBuffer.allocate(1 + Long.BYTES)
+                        .put((byte) MINOR_VERSION)
+                        .putLong(clockMillis)
+                        .flip());
     }
 
     static boolean isKeepalive(ByteBuf message) {

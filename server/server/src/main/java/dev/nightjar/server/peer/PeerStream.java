@@ -39,6 +39,12 @@ abstract class PeerStream {
         /** Called on the peer's first signal, after which it accepts requests. */
         void onReady(int minorVersion);
 
+        /** Returns this member's wall clock, for a keepalive. */
+        long clockMillis();
+
+        /** Called with the wall clock in a keepalive of the peer. */
+        void onClock(long millis);
+
         /** Called when a chunk of a large message has arrived at either end. */
         void onProgress();
 
@@ -146,7 +152,10 @@ abstract class PeerStream {
     /** Sends a signal ahead of the queued messages. */
     final void signal(int signal) {
         if (queuedBytes() < MAX_SIGNAL_BACKLOG_BYTES) {
-            write(PeerProtocol.signal(signal));
+            write(
+                    signal == PeerProtocol.KEEPALIVE
+                            ? PeerProtocol.keepalive(listener.clockMillis())
+                            : PeerProtocol.signal(signal));
         }
     }
 
@@ -188,11 +197,17 @@ abstract class PeerStream {
     }
 
     private void onSignal(int signal, ByteBuf body) {
+        int minorVersion = signal == PeerProtocol.KEEPALIVE && body.isReadable() ? body.readUnsignedByte() : 0;
         if (!signalReceived) {
             signalReceived = true;
-            listener.onReady(signal == PeerProtocol.KEEPALIVE && body.isReadable() ? body.readUnsignedByte() : 0);
+            listener.onReady(minorVersion);
         }
         switch (signal) {
+            case PeerProtocol.KEEPALIVE -> {
+                if (body.isReadable(Long.BYTES)) {
+                    listener.onClock(body.readLong());
+                }
+            }
             case PeerProtocol.CHUNK, PeerProtocol.LAST_CHUNK -> onChunk(body, signal == PeerProtocol.LAST_CHUNK);
             case PeerProtocol.ACK_REQUEST -> signal(PeerProtocol.ACK);
             case PeerProtocol.ACK -> {

@@ -9,6 +9,7 @@ import dev.nightjar.core.apply.Registries;
 import dev.nightjar.core.auth.AuthView;
 import dev.nightjar.core.auth.Caller;
 import dev.nightjar.core.auth.RequestPermissions;
+import dev.nightjar.core.storage.Author;
 import dev.nightjar.server.node.RaftStatus;
 import dev.nightjar.server.node.maintenance.RetentionLimiter;
 import dev.nightjar.server.node.proposal.ReadBarrier;
@@ -91,6 +92,14 @@ public final class Authenticator {
         boolean useCertificate = token == null && certificateAuth && !headers.contains(GATEWAY_HEADER);
         String commonName = useCertificate ? CertificateNames.commonName(call.tlsSession()) : null;
         return new CallCredentials(token, commonName == null ? "" : commonName);
+    }
+
+    /** Returns the author of a call's writes if it has no user. Nothing that the client sends in the call affects it. */
+    Author origin(RawCall call) {
+        String commonName = certificateAuth ? CertificateNames.commonName(call.tlsSession()) : null;
+        return commonName == null || commonName.isEmpty()
+                ? Author.address(call.remoteAddress())
+                : Author.certificate(commonName);
     }
 
     private static @Nullable String header(Http2Headers headers, String name) {

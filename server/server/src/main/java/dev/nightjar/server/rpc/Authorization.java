@@ -41,6 +41,9 @@ public interface Authorization {
     /** Returns the caller as of the last {@link #check}. */
     Caller caller();
 
+    /** Returns the {@link #caller} for a proposal, which also names the author if there is no user. */
+    Caller writer();
+
     /** Holds the caller to account for what a read retains, until the result is closed; see {@code RetentionLimiter}. */
     Registration limitRetention(Supplier<Retention> retention, Runnable onEvicted);
 
@@ -52,6 +55,9 @@ public interface Authorization {
      * @return false if the denial is final
      */
     boolean retryAfterBarrier(boolean needsQuorum);
+
+    /** Reports a final denial to the audit log. Needed only if the denial does not become the status of the call. */
+    default void onDenied(ApiError error) {}
 
     /**
      * Asks for long-lived memory, which the handler then adds to the call's {@code StreamReservation}. After {@link

@@ -101,6 +101,7 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
     private final AccessPolicy policy;
     private final boolean bidirectional;
     private final Handler handler;
+    private final @Nullable AuditedCall audited;
     private @Nullable Listener listener;
     private Caller caller = Caller.ANONYMOUS;
     private Barrier barrier = Barrier.NOT_STARTED;
@@ -140,6 +141,7 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
         this.credentials = authenticator.credentials(call, headers, policy);
         this.bidirectional = method.bidirectional;
         this.handler = handler;
+        this.audited = call instanceof AuditedCall auditedCall ? auditedCall : null;
     }
 
     /**
@@ -179,6 +181,9 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
             return ApiError.INVALID_AUTH_TOKEN;
         }
         caller = current;
+        if (audited != null) {
+            audited.onAuthenticated(current);
+        }
         if (!connection.isAuthenticatedAs(current.user())) {
             markConnection(view, current);
         }
@@ -214,13 +219,28 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
     }
 
     @Override
+    public Caller writer() {
+        return caller.user().isEmpty() ? caller.withOrigin(authenticator.origin(transport)) : caller;
+    }
+
+    @Override
     public boolean retryAfterBarrier(boolean needsQuorum) {
         if (!delivering || barrier != Barrier.NOT_STARTED) {
             return false;
         }
         this.needsQuorum = needsQuorum;
         redeliver = true;
+        if (audited != null) {
+            audited.onRetry();
+        }
         return true;
+    }
+
+    @Override
+    public void onDenied(ApiError error) {
+        if (audited != null) {
+            audited.onDenied(error);
+        }
     }
 
     @Override
@@ -320,6 +340,9 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
         RequestReservation request = memory().request();
         if (bidirectional) {
             var _ = request.tryRetain(0); // stream handlers do not keep their messages; shrinking cannot fail
+        }
+        if (audited != null) {
+            audited.onRequest(message);
         }
         delivering = true;
         try {
@@ -447,6 +470,9 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
 
     @Override
     public void onCancel(Status status) {
+        if (audited != null) {
+            audited.onCancel(status);
+        }
         onClose(status);
         if (listener != null) {
             listener.onCancel(status);

@@ -70,6 +70,11 @@ public abstract class ForwardingCall implements RawCall {
     }
 
     @Override
+    public String transportName() {
+        return call.transportName();
+    }
+
+    @Override
     public SocketAddress remoteAddress() {
         return call.remoteAddress();
     }

@@ -6,6 +6,8 @@ package dev.nightjar.server.rpc;
 
 import com.google.protobuf.Message;
 import com.google.protobuf.Parser;
+import dev.nightjar.server.audit.AuditLog;
+import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.RawHandler;
 import io.grpc.MethodDescriptor;
 import io.grpc.MethodDescriptor.PrototypeMarshaller;
@@ -14,6 +16,8 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Objects;
 import java.util.function.BiConsumer;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /** Maps full gRPC method names to handlers, each wrapped in interception and authorization. Built once at startup. */
 public final class ServiceRegistry {
@@ -28,12 +32,19 @@ public final class ServiceRegistry {
     private final Authenticator authenticator;
     private final Duration slowThreshold;
     private final Map<String, RawHandler> handlers = new LinkedHashMap<>();
+    private @Nullable AuditLog auditLog;
 
     /** @param slowThreshold unary calls that take longer are logged as warnings */
     public ServiceRegistry(CallInterceptor interceptor, Authenticator authenticator, Duration slowThreshold) {
         this.interceptor = interceptor;
         this.authenticator = authenticator;
         this.slowThreshold = slowThreshold;
+    }
+
+    /** Sets the audit log of the services that are added afterwards; null for none. */
+    public ServiceRegistry auditTo(@Nullable AuditLog log) {
+        auditLog = log;
+        return this;
     }
 
     public ServiceRegistry add(Service service) {
@@ -79,6 +90,11 @@ public final class ServiceRegistry {
 
     private void put(MethodDescriptor<?, ?> method, boolean stream, AccessPolicy policy, Authorization.Handler start) {
         RawHandler handler = AuthorizedCall.wrap(AuthorizedCall.Method.of(method, policy), authenticator, start);
+        if (auditLog != null) {
+            RawHandler authorized = handler;
+            Function<RawCall, AuditedCall> audit = AuditedCall.factory(auditLog, method);
+            handler = (call, headers) -> authorized.start(audit.apply(call), headers);
+        }
         handlers.put(method.getFullMethodName(), interceptor.intercept(method.getFullMethodName(), stream, handler));
     }
 }

@@ -139,6 +139,11 @@ public final class UnaryCall implements RawCall.Listener {
         return authorization.caller();
     }
 
+    /** See {@link Authorization#writer}. */
+    public Caller writer() {
+        return authorization.writer();
+    }
+
     /**
      * Authorizes a write before the handler has acted on it. If this returns false the handler must return: either the
      * call has failed, or the request will be handled again after a read barrier.
@@ -174,6 +179,11 @@ public final class UnaryCall implements RawCall.Listener {
     /** Like {@link #reauthorize(Authorization.Check)}, with only the method's access policy. */
     public boolean reauthorize() {
         return reauthorize(Authorization.Check.NONE);
+    }
+
+    /** Returns whether the caller has a permission that the call can do without. */
+    public boolean isPermitted(Authorization.Check check) {
+        return authorization.check(check) == null;
     }
 
     /** Sets a check to repeat just before the response is sent, for reads that may wait in a queue. */
@@ -282,7 +292,7 @@ public final class UnaryCall implements RawCall.Listener {
 
     public void propose(
             WritePath writes, CommandType type, byte[] body, StateGrowth growth, Consumer<Result> callback) {
-        writes.submit(PendingWrite.of(type, body, call.eventLoop(), callback).withCaller(caller()), growth);
+        writes.submit(PendingWrite.of(type, body, call.eventLoop(), callback).withCaller(writer()), growth);
     }
 
     /** Replaces the action that runs if the call is canceled or fails. It runs at once if the call is closed. */

@@ -137,6 +137,7 @@ class EtcdFlagsTest {
             "enable-grpc-reflection",
             "scrub-interval",
             "max-throttle-delay",
+            "audit-log",
             "auto-disarm-nospace",
             "read-replica",
             "max-read-replicas",

@@ -26,6 +26,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.time.Duration;
+import java.time.InstantSource;
 import java.util.AbstractList;
 import java.util.ArrayList;
 import java.util.List;
@@ -90,7 +91,8 @@ final class NodeTest {
                         TestNodes.DEFAULT_COMPACTION,
                         new NodeSettings.ReadReplicas(false, 0),
                         ResourceBudget.of(0),
-                        ResourcePool.unlimited()),
+                        ResourcePool.unlimited(),
+                        InstantSource.system()),
                 eventLoops,
                 TestNodes.noNetwork(),
                 MemberDisk.REAL,

@@ -23,7 +23,12 @@ import java.util.concurrent.CompletableFuture;
 /** Default collaborators for tests that start a {@link Node} or one of its components. */
 public final class TestNodes {
     public static final Node.Observers NO_OBSERVERS = new Node.Observers(
-            LogObserver.NONE, WatchObserver.NONE, MaintenanceObserver.NONE, ApplyObserver.NONE, LoginListener.NONE);
+            LogObserver.NONE,
+            WatchObserver.NONE,
+            MaintenanceObserver.NONE,
+            ApplyObserver.NONE,
+            LoginListener.NONE,
+            AutomaticActionObserver.NONE);
 
     public static final CompactionSettings DEFAULT_COMPACTION =
             new CompactionSettings(CompactionSettings.Mode.PERIODIC, 0, 0, Duration.ZERO, Throttle.DEFAULT_MAX_DELAY);

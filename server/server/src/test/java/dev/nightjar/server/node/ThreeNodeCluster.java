@@ -25,6 +25,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.InstantSource;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -97,7 +98,8 @@ public final class ThreeNodeCluster implements AutoCloseable {
                         TestNodes.DEFAULT_COMPACTION,
                         new NodeSettings.ReadReplicas(false, 0),
                         ResourceBudget.of(0),
-                        ResourcePool.unlimited()),
+                        ResourcePool.unlimited(),
+                        InstantSource.system()),
                 List.of(loop(member)),
                 network.connect(member),
                 disk,

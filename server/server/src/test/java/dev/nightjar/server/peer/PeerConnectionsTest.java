@@ -26,6 +26,7 @@ import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -209,7 +210,8 @@ class PeerConnectionsTest {
                         throw new IllegalStateException("no TLS");
                     },
                     _ -> Optional.empty(),
-                    64 << 20);
+                    64 << 20,
+                    InstantSource.system());
             loop.execute(() -> {
                 try {
                     stream.complete(dialer.dial(TWO, PeerChannel.LOG, 0, loop, this));

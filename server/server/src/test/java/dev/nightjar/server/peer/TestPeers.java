@@ -16,6 +16,7 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -77,8 +78,7 @@ public final class TestPeers implements AddressBook, AutoCloseable {
             return links.clientContext();
         };
         var network = new PeerConnections(
-                cluster,
-                id,
+                new PeerConnections.Local(cluster, id, InstantSource.system()),
                 this,
                 loops,
                 new PeerConnections.Limits(deadPeerTimeout, 64 << 20, 256 << 20),

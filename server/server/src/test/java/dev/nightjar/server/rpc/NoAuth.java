@@ -24,6 +24,11 @@ public enum NoAuth implements Authorization {
     }
 
     @Override
+    public Caller writer() {
+        return caller();
+    }
+
+    @Override
     public Caller caller() {
         return Caller.ANONYMOUS;
     }

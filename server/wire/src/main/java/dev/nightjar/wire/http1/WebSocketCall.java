@@ -101,6 +101,11 @@ final class WebSocketCall extends AbstractHttp1Call {
     }
 
     @Override
+    public String transportName() {
+        return "websocket";
+    }
+
+    @Override
     public void sendHeaders(int status, String contentType, Map<String, String> headers) {
         // The handshake has already sent the response headers.
     }

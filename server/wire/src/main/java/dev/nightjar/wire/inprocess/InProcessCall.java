@@ -276,6 +276,11 @@ final class InProcessCall implements RawCall, CallAccount.Owner, RequestReservat
     }
 
     @Override
+    public String transportName() {
+        return "in-process";
+    }
+
+    @Override
     public SocketAddress remoteAddress() {
         return InProcessConnection.ADDRESS;
     }

@@ -35,6 +35,7 @@ import dev.nightjar.api.etcdserverpb.RequestOp;
 import dev.nightjar.api.etcdserverpb.StatusRequest;
 import dev.nightjar.api.etcdserverpb.TxnRequest;
 import dev.nightjar.api.v1.AdminGrpc;
+import dev.nightjar.api.v1.HistoryGrpc;
 import dev.nightjar.api.v3electionpb.CampaignRequest;
 import dev.nightjar.api.v3electionpb.ElectionGrpc;
 import dev.nightjar.api.v3electionpb.LeaderKey;
@@ -101,6 +102,7 @@ class AuthorizationTest {
                     MaintenanceGrpc.getServiceDescriptor(),
                     AuthGrpc.getServiceDescriptor(),
                     AdminGrpc.getServiceDescriptor(),
+                    HistoryGrpc.getServiceDescriptor(),
                     LockGrpc.getServiceDescriptor(),
                     ElectionGrpc.getServiceDescriptor())
             .flatMap(service -> service.getMethods().stream())

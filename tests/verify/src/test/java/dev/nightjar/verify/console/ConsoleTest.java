@@ -43,6 +43,7 @@ class ConsoleTest {
                 "kubernetes.mjs",
                 "leases.mjs",
                 "shell.mjs",
+                "times.mjs",
                 "usage.mjs",
                 "watchers.mjs"
             })

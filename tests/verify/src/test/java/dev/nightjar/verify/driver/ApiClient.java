@@ -27,6 +27,12 @@ import dev.nightjar.api.etcdserverpb.RequestOp;
 import dev.nightjar.api.etcdserverpb.TxnRequest;
 import dev.nightjar.api.etcdserverpb.TxnResponse;
 import dev.nightjar.api.etcdserverpb.WatchGrpc;
+import dev.nightjar.api.v1.FindRevisionRequest;
+import dev.nightjar.api.v1.FindRevisionResponse;
+import dev.nightjar.api.v1.HistoryGrpc;
+import dev.nightjar.api.v1.LogEntry;
+import dev.nightjar.api.v1.LogRequest;
+import dev.nightjar.api.v1.LogResponse;
 import dev.nightjar.api.v3electionpb.ElectionGrpc;
 import dev.nightjar.api.v3lockpb.LockGrpc;
 import dev.nightjar.verify.check.TrafficRecorder;
@@ -195,6 +201,31 @@ public final class ApiClient implements AutoCloseable {
 
     public MaintenanceGrpc.MaintenanceBlockingStub maintenance() {
         return MaintenanceGrpc.newBlockingStub(channel).withDeadlineAfter(TIMEOUT_SECONDS, TimeUnit.SECONDS);
+    }
+
+    public HistoryGrpc.HistoryBlockingStub history() {
+        return HistoryGrpc.newBlockingStub(channel()).withDeadlineAfter(TIMEOUT_SECONDS, TimeUnit.SECONDS);
+    }
+
+    /** Returns the changes of all keys from a revision on, oldest first. Nightjar only. */
+    public List<LogEntry> log(long minRevision) {
+        List<LogEntry> entries = new ArrayList<>();
+        LogRequest.Builder request = LogRequest.newBuilder().setMinRevision(minRevision);
+        request.getRangeBuilder().setKey(ZERO).setRangeEnd(ZERO);
+        while (true) {
+            LogResponse page = history().log(request.build());
+            entries.addAll(page.getEntriesList());
+            if (!page.getMore()) {
+                return entries.reversed();
+            }
+            request.setMaxRevision(entries.getLast().getRevision())
+                    .setAfterKey(entries.getLast().getKey());
+        }
+    }
+
+    public FindRevisionResponse findRevision(long millis) {
+        return history()
+                .findRevision(FindRevisionRequest.newBuilder().setTimeMs(millis).build());
     }
 
     public ClusterGrpc.ClusterBlockingStub cluster() {

@@ -20,6 +20,7 @@ import dev.nightjar.api.etcdserverpb.LeaseProto;
 import dev.nightjar.api.etcdserverpb.MaintenanceProto;
 import dev.nightjar.api.etcdserverpb.WatchProto;
 import dev.nightjar.api.v1.AdminProto;
+import dev.nightjar.api.v1.HistoryProto;
 import dev.nightjar.api.v1.SubscriptionProto;
 import dev.nightjar.api.v3electionpb.ElectionProto;
 import dev.nightjar.api.v3lockpb.LockProto;
@@ -53,6 +54,7 @@ final class Samples {
                     ElectionProto.getDescriptor(),
                     SubscriptionProto.getDescriptor(),
                     AdminProto.getDescriptor(),
+                    HistoryProto.getDescriptor(),
                     HealthProto.getDescriptor(),
                     ServerReflectionProto.getDescriptor())
             .flatMap(file -> file.getServices().stream())

@@ -170,7 +170,7 @@ class LayeringTest {
         "server, server.metrics, server.config server.logging server.node server.peer server.rpc",
         "server, server.http, server.budget server.config server.logging server.metrics server.node",
         "server, server.listener, server.config server.gateway server.metrics server.node server.peer server.rpc"
-                + " server.security server.budget",
+                + " server.security server.budget server.audit",
         "server, server.gateway, ''",
         "server, server.dns, ''",
         "server, server.security, server.config server.dns server.logging",
@@ -178,7 +178,8 @@ class LayeringTest {
         "server, server.node, server.budget server.logging server.peer",
         "server, server.integrity, server.node server.peer",
         "server, server.bootstrap, server.config server.dns server.http server.node server.security",
-        "server, server.rpc, server.budget server.node server.config server.security",
+        "server, server.audit, server.logging server.node",
+        "server, server.rpc, server.audit server.budget server.node server.config server.security",
         "server, server.trace, server.config server.dns server.rpc",
         "ctl, ctl.client, ''",
         "ctl, ctl.print, ctl.client",

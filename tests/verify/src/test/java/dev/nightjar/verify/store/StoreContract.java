@@ -33,6 +33,7 @@ import dev.nightjar.Watch;
 import dev.nightjar.verify.driver.Await;
 import java.io.IOException;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Phaser;
@@ -67,6 +68,47 @@ abstract class StoreContract {
         assertThat(store.range(Op.get("a").withRevision(2))).isEqualTo(new Result.Range(3, List.of(first), 1, false));
         assertThat(store.delete(Op.delete("a").withPrevious())).isEqualTo(new Result.Delete(4, 1, List.of(second)));
         assertThat(store.delete("a")).isEqualTo(new Result.Delete(4, 0, List.of()));
+    }
+
+    @Test
+    void finds_the_revision_at_a_time_or_says_why_not() {
+        if (server.lacksSubscribe()) {
+            assertThatThrownBy(() -> store.revisionAt(Instant.now()))
+                    .isInstanceOf(InvalidRequestException.class)
+                    .hasMessageContaining("etcd keeps no times");
+            assertThatThrownBy(store.async().revisionAt(Instant.now())::join)
+                    .hasCauseInstanceOf(InvalidRequestException.class)
+                    .hasMessageContaining("etcd keeps no times");
+            return;
+        }
+        Instant atTwo = putInOwnMillisecond();
+        Instant atThree = putInOwnMillisecond();
+        assertThat(store.revisionAt(atTwo)).isEqualTo(2);
+        assertThat(store.withNamespace("other/").async().revisionAt(atTwo).join())
+                .isEqualTo(2);
+        assertThat(store.revisionAt(Instant.MAX)).isEqualTo(3);
+        assertThatThrownBy(() -> store.revisionAt(Instant.MIN))
+                .isInstanceOf(InvalidRequestException.class)
+                .hasMessageContaining("before the first recorded time");
+
+        store.compact(3);
+        assertThatThrownBy(() -> store.revisionAt(atTwo)).isInstanceOfSatisfying(CompactedException.class, e -> {
+            assertThat(e.compactRevision()).isEqualTo(3);
+            Instant oldest = Instant.parse(e.toString().replaceAll(".*oldest available time is (\\S+).*", "$1"));
+            assertThat(oldest).isAfter(atTwo).isBeforeOrEqualTo(atThree);
+            assertThat(store.revisionAt(oldest)).isEqualTo(3);
+        });
+    }
+
+    /** Returns a time at which the put was the newest revision. */
+    private Instant putInOwnMillisecond() {
+        store.put("a", "1");
+        Instant time = Instant.now();
+        Await.until(
+                "the next millisecond",
+                Duration.ofMinutes(1),
+                () -> Instant.now().isAfter(time.plusMillis(1)));
+        return time;
     }
 
     @Test

@@ -7,6 +7,7 @@ package dev.nightjar.verify.store;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.nightjar.Author;
 import dev.nightjar.Bytes;
 import dev.nightjar.Event;
 import dev.nightjar.InvalidRequestException;
@@ -23,6 +24,8 @@ import dev.nightjar.SubscriptionMessage.SnapshotChunk;
 import dev.nightjar.SubscriptionMessage.Synced;
 import dev.nightjar.UnavailableException;
 import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
@@ -67,6 +70,36 @@ abstract class SubscriptionContract {
                 new Event(Event.Type.PUT, store.get("z").orElseThrow(), Optional.empty()));
         SubscriptionMessage changes = reader.next();
         assertThat(changes).isEqualTo(new Changes(events, OptionalLong.of(3), changes.resumeToken()));
+    }
+
+    @Test
+    void events_have_the_time_and_the_author_if_requested_and_recorded() throws Exception {
+        Subscription plain = fromNow(Subscription.key("a"));
+        Instant before = Instant.now().truncatedTo(ChronoUnit.MILLIS);
+        store.put("a", "1");
+        Instant after = Instant.now();
+        Event timed = firstEvent(plain.withTimes().withResumeToken(plain.resumeToken()));
+        Event authored = firstEvent(plain.withAuthors().withResumeToken(plain.resumeToken()));
+
+        assertThat(timed.author()).isEmpty();
+        assertThat(authored.time()).isEmpty();
+        if (server.lacksSubscribe()) {
+            assertThat(timed.time()).isEmpty();
+            assertThat(authored.author()).isEmpty();
+            return;
+        }
+        assertThat(timed.time().orElseThrow()).isBetween(before, after);
+        Author author = authored.author().orElseThrow();
+        assertThat(author.kind()).isEqualTo(Author.Kind.ADDRESS);
+        assertThat(author.name()).matches(server.isRemote() ? "127\\.0\\.0\\.1:\\d+" : "local");
+    }
+
+    @Test
+    void modified_copies_keep_times_and_authors() {
+        Subscription all =
+                Subscription.key("a").withTimes().withAuthors().withKeysOnly().withPrevious();
+        assertThat(all.withTimes()).isEqualTo(all);
+        assertThat(all).isEqualTo(new Subscription(all.ranges(), true, true, "", all.bookmarkInterval(), true, true));
     }
 
     /** Without progress responses, the client receives those too. */
@@ -157,6 +190,12 @@ abstract class SubscriptionContract {
                 subscribe(Subscription.key("a").withResumeToken(server.lacksSubscribe() ? "AQID" : "etcd.AQID"));
         assertThat(reader.next()).isEqualTo(new Reset(Reset.Reason.DIVERGED));
         assertThat(reader.next()).isInstanceOf(Synced.class);
+    }
+
+    private Event firstEvent(Subscription resumed) throws InterruptedException {
+        Reader reader = subscribe(resumed);
+        assertThat(reader.next()).isInstanceOf(Bookmark.class);
+        return ((Changes) reader.next()).events().getFirst();
     }
 
     /** Adds the token of the current revision. */

@@ -60,7 +60,7 @@ final class UpgradeTest {
 
     @ParameterizedTest(name = "killed: {0}, --wal-dir: {1}")
     @CsvSource({"false, false", "true, false", "true, true"})
-    void data_directory_opens_and_can_go_back_to_the_old_release(boolean killed, boolean walDir) {
+    void data_directory_opens_and_is_then_refused_by_the_old_release(boolean killed, boolean walDir) {
         List<String> flags = new ArrayList<>(List.of("--snapshot-count=50", "--bcrypt-cost=4"));
         if (walDir) {
             flags.add("--wal-dir=" + directory.resolve("log"));
@@ -78,17 +78,31 @@ final class UpgradeTest {
             server.setUpgraded(true);
             server.start();
             assertThat(readState(server, lease)).isEqualTo(before);
+            assertOldReleaseIsRefused(server);
             try (ApiClient api = new ApiClient(server.endpoint())) {
-                Accounts.logIn(api, Accounts.ROOT).put("upgraded", "yes");
+                ApiClient root = Accounts.logIn(api, Accounts.ROOT);
+                long revision = root.put("upgraded", "yes");
+                assertThat(root.log(0))
+                        .allMatch(entry ->
+                                (entry.getTimeMs() > 0 && entry.hasAuthor()) == (entry.getRevision() == revision));
+                assertThat(root.findRevision(1).getOldestRevision()).isEqualTo(revision - 1);
             }
             List<Object> after = readState(server, lease);
-            var _ = server.terminate();
-
-            server.setUpgraded(false);
-            server.start();
+            assertOldReleaseIsRefused(server);
             assertThat(readState(server, lease)).isEqualTo(after);
         }
         FreshServer.deleteTree(directory);
+    }
+
+    private static void assertOldReleaseIsRefused(UpgradableServer server) {
+        var _ = server.terminate();
+        server.setUpgraded(false);
+        server.launch();
+        assertThat(server.awaitExit(TIMEOUT)).isEqualTo(1);
+        assertThat(server.output().lines())
+                .anyMatch(line -> line.contains("has format 2; this version reads format 1"));
+        server.setUpgraded(true);
+        server.start();
     }
 
     /** Writes a history that is compacted at revision {@link #WRITES}, users, and a lease, whose ID it returns. */
@@ -148,8 +162,21 @@ final class UpgradeTest {
             assertServes(cluster, traffic, 0);
             assertServes(cluster, traffic, 1);
 
+            var _ = cluster.server(2).terminate();
             upgrade(cluster, 0);
+            Await.untilSuccess("a write", TIMEOUT, () -> cluster.api(0).put("unstamped", ""));
+            assertThat(cluster.api(0).findRevision(1).getOldestRevision())
+                    .as("no times while a member is down")
+                    .isZero();
+            rollBack(cluster, 2);
+            traffic.awaitProgress();
+
+            upgrade(cluster, 2);
             assertServes(cluster, traffic, 1);
+            long stamped = cluster.api(0).put("stamped", "");
+            assertThat(cluster.api(2).log(stamped))
+                    .isNotEmpty()
+                    .allMatch(entry -> entry.getTimeMs() > 0 && entry.hasAuthor());
             traffic.assertNothingLost();
             cluster.awaitConvergence();
         }
@@ -161,9 +188,19 @@ final class UpgradeTest {
     }
 
     private static void upgrade(Cluster cluster, int member) {
+        restart(cluster, member, true);
+    }
+
+    private static void rollBack(Cluster cluster, int member) {
+        restart(cluster, member, false);
+    }
+
+    private static void restart(Cluster cluster, int member, boolean upgraded) {
         UpgradableServer server = server(cluster, member);
-        var _ = server.terminate();
-        server.setUpgraded(true);
+        if (server.isAlive()) {
+            var _ = server.terminate();
+        }
+        server.setUpgraded(upgraded);
         server.start();
         cluster.api(member).resetBackoff();
     }

@@ -11,6 +11,9 @@ import dev.nightjar.api.etcdserverpb.LeaseGrpc;
 import dev.nightjar.api.etcdserverpb.MaintenanceGrpc;
 import dev.nightjar.api.etcdserverpb.WatchGrpc;
 import dev.nightjar.api.v1.AdminGrpc;
+import dev.nightjar.api.v1.FindRevisionRequest;
+import dev.nightjar.api.v1.FindRevisionResponse;
+import dev.nightjar.api.v1.HistoryGrpc;
 import dev.nightjar.rpc.CallbackThreads;
 import dev.nightjar.rpc.Credentials;
 import dev.nightjar.rpc.Errors;
@@ -93,6 +96,32 @@ public final class Connection implements AutoCloseable {
     /** Returns an Admin stub without a deadline, which fails fast if no server is reachable. */
     public AdminGrpc.AdminBlockingStub adminWithoutDeadline() {
         return AdminGrpc.newBlockingStub(channel);
+    }
+
+    /**
+     * Calls {@code History.FindRevision}.
+     *
+     * @throws CtlException if the server has no History service
+     */
+    public FindRevisionResponse findRevision(long millis) {
+        try {
+            return withDeadline(HistoryGrpc.newBlockingStub(channel))
+                    .findRevision(
+                            FindRevisionRequest.newBuilder().setTimeMs(millis).build());
+        } catch (StatusRuntimeException e) {
+            if (e.getStatus().getCode() != Status.Code.UNIMPLEMENTED) {
+                throw e;
+            }
+            throw new CtlException(
+                    ExitCode.ERROR,
+                    "the server knows only revisions: etcd keeps no times or authors, nor does Nightjar 0.2.0",
+                    e);
+        }
+    }
+
+    /** Returns a History stub without a deadline, which fails fast if no server is reachable. */
+    public HistoryGrpc.HistoryBlockingStub historyWithoutDeadline() {
+        return HistoryGrpc.newBlockingStub(channel);
     }
 
     public MaintenanceGrpc.MaintenanceBlockingStub maintenance() {

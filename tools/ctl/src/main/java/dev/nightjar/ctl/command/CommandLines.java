@@ -22,6 +22,7 @@ public final class CommandLines {
     /** Applies ctl's parsing rules and help layout to {@code line} and returns it. */
     public static CommandLine configure(CommandLine line) {
         line.registerConverter(Duration.class, CommandLines::parseDuration)
+                .registerConverter(Moment.class, Moment::parse)
                 .setOverwrittenOptionsAllowed(true)
                 .setExpandAtFiles(false);
         HelpLayout.install(line);

@@ -31,4 +31,10 @@ public record Console(
         LongSupplier nanoTime,
         Consumer<Duration> pause,
         Supplier<@Nullable String> hiddenLine,
-        Consumer<Runnable> onInterrupt) {}
+        Consumer<Runnable> onInterrupt) {
+    /** Prints a line on standard error at once. */
+    public void notice(String line) {
+        err.print(line + "\n");
+        err.flush();
+    }
+}

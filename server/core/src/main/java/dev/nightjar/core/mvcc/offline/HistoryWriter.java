@@ -11,6 +11,7 @@ import dev.nightjar.core.storage.Frame;
 import dev.nightjar.core.storage.Frame.RecordFields;
 import dev.nightjar.core.storage.FrameInfo;
 import dev.nightjar.core.storage.RecordStore;
+import dev.nightjar.core.storage.Stamp;
 import java.io.IOException;
 
 /**
@@ -43,6 +44,11 @@ public final class HistoryWriter implements AutoCloseable {
     /** Returns the newest revision written. */
     public long revision() {
         return last.revision();
+    }
+
+    /** Sets the stamp of the changes that follow. */
+    public void setStamp(Stamp stamp) {
+        fields.stamp = stamp.encode();
     }
 
     public void put(long revision, int sub, KeyValue change) {

@@ -19,6 +19,7 @@ public final class RowTypes {
     public static final int ROLE = 12;
     public static final int MIN_TOKEN_REVISION = 13;
     public static final int EPOCH = 14;
+    public static final int TIME_JUMP = 15;
 
     private RowTypes() {}
 }

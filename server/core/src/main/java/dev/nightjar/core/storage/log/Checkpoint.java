@@ -29,8 +29,9 @@ import java.util.Map;
  *
  * @param endPosition log position of the end of the last segment
  * @param last the state after the last frame
+ * @param format the format that is needed to read the segments
  */
-public record Checkpoint(long endPosition, FrameInfo last) {
+public record Checkpoint(long endPosition, FrameInfo last, int format) {
 
     private static final String FILE = "checkpoint";
     private static final String END = "end";
@@ -49,7 +50,7 @@ public record Checkpoint(long endPosition, FrameInfo last) {
         values.put(APPLIED_TERM, Long.toString(last.appliedTerm()));
         values.put(REVISION, Long.toString(last.revision()));
         values.put(COMPACTED, Long.toString(last.compactedRevision()));
-        TextFile.write(files, directory.resolve(FILE), FILE, values);
+        TextFile.write(files, directory.resolve(FILE), FILE, format, values);
     }
 
     static Checkpoint read(FileSystem files, Path directory) throws IOException {
@@ -65,7 +66,8 @@ public record Checkpoint(long endPosition, FrameInfo last) {
                             Long.parseLong(required(values, APPLIED_INDEX)),
                             Long.parseLong(required(values, APPLIED_TERM)),
                             Long.parseLong(required(values, REVISION)),
-                            Long.parseLong(required(values, COMPACTED))));
+                            Long.parseLong(required(values, COMPACTED))),
+                    TextFile.formatOf(values));
         } catch (IllegalArgumentException e) {
             throw new CorruptStoreException(path, 0, "a field is missing or malformed");
         }
@@ -110,6 +112,7 @@ public record Checkpoint(long endPosition, FrameInfo last) {
     static Path linkInto(FileSystem files, Path checkpoint, StoreDirectory store) throws IOException {
         Recovery.Result source = verify(files, checkpoint);
         Segment last = source.segments().getLast();
+        store.raiseFormat(read(files, checkpoint).format);
         Path data = store.createNext();
         for (Segment segment : source.segments()) {
             linkOrCopy(files, SegmentName.of(segment.header()).in(data), segment.path());

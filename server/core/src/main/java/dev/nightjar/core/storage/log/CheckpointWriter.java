@@ -51,14 +51,19 @@ final class CheckpointWriter implements RecordStore.PendingCheckpoint {
      * @param target an empty directory
      */
     CheckpointWriter(
-            FileSystem files, SegmentTable table, IndexSnapshotManager indexSnapshots, LogSyncer syncer, Path target) {
+            FileSystem files,
+            SegmentTable table,
+            IndexSnapshotManager indexSnapshots,
+            LogSyncer syncer,
+            Path target,
+            int format) {
         this.files = files;
         this.table = table;
         this.syncer = syncer;
         this.target = target;
         int active = table.count() - 1;
         this.checkpoint = new Checkpoint(
-                table.get(active - 1).endPosition(), table.get(active).header().before());
+                table.get(active - 1).endPosition(), table.get(active).header().before(), format);
         for (int i = 0; i < active; i++) {
             uncopied.add(table.get(i));
         }

@@ -52,6 +52,7 @@ final class StoreDirectory implements AutoCloseable {
     private final Path root;
     private final Closeable lock;
     private volatile @Nullable Path data;
+    private volatile int format = TextFile.FIRST_FORMAT;
 
     private StoreDirectory(FileSystem files, Path root, Closeable lock) {
         this.files = files;
@@ -74,6 +75,9 @@ final class StoreDirectory implements AutoCloseable {
 
     private void load() throws IOException {
         data = currentData(files, root);
+        if (data != null) {
+            format = TextFile.formatOf(TextFile.read(files, root.resolve(FORMAT), KIND));
+        }
         deleteStale();
     }
 
@@ -89,13 +93,13 @@ final class StoreDirectory implements AutoCloseable {
 
     /** Returns the current data directory, or null if there is no format file. */
     private static @Nullable Path currentData(FileSystem files, Path root) throws IOException {
-        Path format = root.resolve(FORMAT);
-        if (!files.exists(format)) {
+        Path formatFile = root.resolve(FORMAT);
+        if (!files.exists(formatFile)) {
             return null;
         }
-        String name = TextFile.read(files, format, KIND).get(DATA);
+        String name = TextFile.read(files, formatFile, KIND).get(DATA);
         if (name == null || !files.exists(root.resolve(name))) {
-            throw new CorruptStoreException(format, 0, "the data directory " + name + " is missing");
+            throw new CorruptStoreException(formatFile, 0, "the data directory " + name + " is missing");
         }
         return root.resolve(name);
     }
@@ -232,8 +236,28 @@ final class StoreDirectory implements AutoCloseable {
     void switchTo(Path next) throws IOException {
         files.syncDirectory(next);
         files.syncDirectory(root);
-        TextFile.write(files, root.resolve(FORMAT), KIND, Map.of(DATA, String.valueOf(next.getFileName())));
+        writeFormatFile(format, next);
         data = next;
+    }
+
+    /** Returns the format that is needed to read the store. Thread-safe. */
+    int format() {
+        return format;
+    }
+
+    /** Durably locks out the versions that cannot read a format. Call before anything in that format is written. */
+    void raiseFormat(int needed) throws IOException {
+        if (needed > format) {
+            Path current = data;
+            if (current != null) {
+                writeFormatFile(needed, current);
+            }
+            format = needed;
+        }
+    }
+
+    private void writeFormatFile(int version, Path current) throws IOException {
+        TextFile.write(files, root.resolve(FORMAT), KIND, version, Map.of(DATA, String.valueOf(current.getFileName())));
     }
 
     @Override

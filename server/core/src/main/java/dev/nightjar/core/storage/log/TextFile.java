@@ -29,7 +29,12 @@ import java.util.zip.CRC32C;
  */
 final class TextFile {
 
-    private static final int FORMAT_VERSION = 1;
+    static final int FIRST_FORMAT = 1;
+
+    /** The format of a store or checkpoint whose records may have stamps, which version 0.2.0 would take for damage. */
+    static final int FORMAT_WITH_STAMPS = 2;
+
+    private static final String FORMAT = "format";
     /** Far larger than any valid file. */
     private static final int MAX_BYTES = 4096;
 
@@ -37,10 +42,11 @@ final class TextFile {
 
     private TextFile() {}
 
-    static void write(FileSystem files, Path path, String kind, Map<String, String> values) throws IOException {
+    static void write(FileSystem files, Path path, String kind, int format, Map<String, String> values)
+            throws IOException {
         StringBuilder text = new StringBuilder();
         text.append("nightjar ").append(kind).append('\n');
-        text.append("format ").append(FORMAT_VERSION).append('\n');
+        text.append("format ").append(format).append('\n');
         values.forEach(
                 (name, value) -> text.append(name).append(' ').append(value).append('\n'));
         String crc = crc(text.toString());
@@ -69,11 +75,17 @@ final class TextFile {
             int space = line.indexOf(' ');
             values.put(line.substring(0, Math.max(space, 0)), line.substring(space + 1));
         });
-        if (!Integer.toString(FORMAT_VERSION).equals(values.get("format"))) {
-            throw new IOException(path + " has format " + values.get("format") + "; this version reads format "
-                    + FORMAT_VERSION + " only");
+        String format = values.getOrDefault(FORMAT, "");
+        if (!format.equals(Integer.toString(FIRST_FORMAT)) && !format.equals(Integer.toString(FORMAT_WITH_STAMPS))) {
+            throw new IOException(
+                    path + " has format " + format + "; this version reads formats up to " + FORMAT_WITH_STAMPS);
         }
         return values;
+    }
+
+    /** Returns the format among the values of {@link #read}. */
+    static int formatOf(Map<String, String> values) {
+        return Integer.parseInt(values.get(FORMAT));
     }
 
     private static String text(FileSystem files, Path path) throws IOException {

@@ -254,7 +254,7 @@ class SegmentLogTest {
         open().close();
         FaultyFileSystem newerStore = files.copy();
         newerStore.lose(STORE.resolve("format"));
-        String text = "nightjar store\nformat 2\ndata data-00000001\n";
+        String text = "nightjar store\nformat 3\ndata data-00000001\n";
         try (FileHandle file = newerStore.open(STORE.resolve("format"), OpenMode.CREATE_NEW)) {
             CRC32C crc = new CRC32C();
             crc.update(text.getBytes(UTF_8));
@@ -263,7 +263,7 @@ class SegmentLogTest {
         }
         assertThatThrownBy(() -> SegmentLog.open(new SegmentLog.Options(newerStore, STORE, 2048, 7, Runnable::run)))
                 .isInstanceOf(IOException.class)
-                .hasMessageContaining("has format 2; this version reads format 1 only");
+                .hasMessageContaining("has format 3; this version reads formats up to 2");
     }
 
     @Test

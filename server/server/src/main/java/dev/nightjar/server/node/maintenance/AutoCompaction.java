@@ -5,17 +5,22 @@
 package dev.nightjar.server.node.maintenance;
 
 import dev.nightjar.api.etcdserverpb.CompactionRequest;
+import dev.nightjar.common.Supervisor;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.Result;
+import dev.nightjar.core.mvcc.RevisionTimes;
 import dev.nightjar.server.node.proposal.PendingWrite;
 import java.time.Duration;
 import java.util.ArrayDeque;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.function.LongConsumer;
+import java.util.function.LongFunction;
 import java.util.function.LongSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -34,9 +39,18 @@ public final class AutoCompaction {
     private final LongSupplier currentRevision;
     private final BooleanSupplier isLeader;
     private final Consumer<PendingWrite> proposer;
+    private final StoredTimes storedTimes;
     private final Policy policy;
     private long lastCompactedRevision;
     private long lastCompactedNanos;
+
+    /**
+     * The times of revisions.
+     *
+     * @param clock the time that a new revision would get
+     * @param find looks up the revision at a time, on a thread that may wait for the disk
+     */
+    public record StoredTimes(LongSupplier clock, LongFunction<CompletableFuture<RevisionTimes.Lookup>> find) {}
 
     public AutoCompaction(
             CompactionSettings settings,
@@ -44,7 +58,9 @@ public final class AutoCompaction {
             LongSupplier nanoTime,
             LongSupplier currentRevision,
             BooleanSupplier isLeader,
-            Consumer<PendingWrite> proposer) {
+            Consumer<PendingWrite> proposer,
+            StoredTimes storedTimes) {
+        this.storedTimes = storedTimes;
         this.settings = settings;
         this.ticker = ticker;
         this.nanoTime = nanoTime;
@@ -75,7 +91,14 @@ public final class AutoCompaction {
     }
 
     private void check() {
-        long revision = isLeader.getAsBoolean() ? policy.dueRevision() : 0;
+        if (!isLeader.getAsBoolean()) {
+            scheduleCheck();
+            return;
+        }
+        policy.findDueRevision(this::compact);
+    }
+
+    private void compact(long revision) {
         if (revision == 0) {
             scheduleCheck();
             return;
@@ -120,13 +143,16 @@ public final class AutoCompaction {
         /** Called at the start of each check interval, on followers too, so that a new leader can continue at once. */
         default void sample() {}
 
-        /** Returns the revision to compact to now, or 0 for none. */
-        long dueRevision();
+        /** Calls back on the ticker with the revision to compact to now, or 0 for none. */
+        void findDueRevision(LongConsumer callback);
     }
 
     /**
      * Compacts to the revision that was current one retention period ago: first after a full period, then once per
      * period or hour, whichever is shorter. The revision is sampled ten times per compaction interval.
+     *
+     * <p>The stored times stand in for the samples from before this member started. They are not used later, because a
+     * step of the wall clock would then compact history early.
      */
     private final class PeriodicPolicy implements Policy {
         private static final long MAX_INTERVAL_NANOS = TimeUnit.HOURS.toNanos(1);
@@ -138,6 +164,8 @@ public final class AutoCompaction {
         private final long retentionNanos;
         private final long intervalNanos;
         private final ArrayDeque<Long> samples = new ArrayDeque<>();
+        private final long startNanos = nanoTime.getAsLong();
+        private final long startMillis = storedTimes.clock().getAsLong();
         private boolean first = true;
 
         PeriodicPolicy(long retentionNanos) {
@@ -159,10 +187,32 @@ public final class AutoCompaction {
         }
 
         @Override
-        public long dueRevision() {
-            long revision = samples.getFirst();
-            long waitNanos = first ? retentionNanos : intervalNanos;
-            if (nanoTime.getAsLong() - lastCompactedNanos < waitNanos || revision == lastCompactedRevision) {
+        public void findDueRevision(LongConsumer callback) {
+            long nowNanos = nanoTime.getAsLong();
+            long uptimeNanos = nowNanos - startNanos;
+            if (!first && nowNanos - lastCompactedNanos < intervalNanos) {
+                callback.accept(0);
+            } else if (uptimeNanos >= retentionNanos) {
+                callback.accept(select(samples.getFirst()));
+            } else {
+                // Uses the earlier of the clock at the start and the clock now, in case one of them is ahead.
+                long nowMillis = Math.min(
+                        startMillis + TimeUnit.NANOSECONDS.toMillis(uptimeNanos),
+                        storedTimes.clock().getAsLong());
+                Supervisor.observe(storedTimes
+                        .find()
+                        .apply(nowMillis - TimeUnit.NANOSECONDS.toMillis(retentionNanos))
+                        .whenCompleteAsync(
+                                (found, _) -> callback.accept(
+                                        found != null && found.revision() > found.oldestRevision()
+                                                ? select(found.revision())
+                                                : 0),
+                                ticker));
+            }
+        }
+
+        private long select(long revision) {
+            if (revision == lastCompactedRevision) {
                 return 0;
             }
             first = false;
@@ -178,9 +228,9 @@ public final class AutoCompaction {
         }
 
         @Override
-        public long dueRevision() {
+        public void findDueRevision(LongConsumer callback) {
             long revision = currentRevision.getAsLong() - settings.retention();
-            return revision <= 0 || revision == lastCompactedRevision ? 0 : revision;
+            callback.accept(revision <= 0 || revision == lastCompactedRevision ? 0 : revision);
         }
     }
 }

@@ -8,21 +8,23 @@ import dev.nightjar.consensus.Consensus;
 import dev.nightjar.consensus.Proposal;
 import dev.nightjar.consensus.Proposal.ProposalFailure;
 import dev.nightjar.core.ApiError;
+import dev.nightjar.core.apply.CommandCodec;
+import dev.nightjar.core.apply.CommandCodec.EntryOrigin;
 import dev.nightjar.core.apply.LeaseTimestamps;
 import dev.nightjar.core.lease.Lessor;
+import dev.nightjar.server.node.proposal.Proposer.Clocks;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.function.LongUnaryOperator;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Appends entries to this member's log while it is the leader, after stamping their lease commands with the lease
- * clock. Every entry passes through here, whichever member proposed it; {@link Lessor} explains why. Thread-safe.
+ * Appends entries to this member's log while it is the leader, after setting their time and stamping their lease
+ * commands with the lease clock. Every entry passes through here, whichever member proposed it; {@link Lessor} explains why. Thread-safe.
  *
  * <p>Entries with lease commands are stamped and appended one at a time, so the timestamps of a term are in log order.
  * The thread that finds the queue empty drains it, because a lock could deadlock with JRaft's.
@@ -31,7 +33,7 @@ final class LeaderAppender {
     private static final Logger LOG = LoggerFactory.getLogger(LeaderAppender.class);
 
     private final Consensus consensus;
-    private final LongUnaryOperator leaseClock;
+    private final Clocks clocks;
     private final Executor callbackExecutor;
     private final Queue<Runnable> queue = new ConcurrentLinkedQueue<>();
     private final AtomicInteger queued = new AtomicInteger();
@@ -55,14 +57,22 @@ final class LeaderAppender {
         }
     }
 
-    LeaderAppender(Consensus consensus, LongUnaryOperator leaseClock, Executor callbackExecutor) {
+    LeaderAppender(Consensus consensus, Clocks clocks, Executor callbackExecutor) {
         this.consensus = consensus;
-        this.leaseClock = leaseClock;
+        this.clocks = clocks;
         this.callbackExecutor = callbackExecutor;
     }
 
-    /** Appends an entry with the contract of {@link Consensus#propose}. */
-    void append(ByteBuffer entry, long term, Proposal proposal) {
+    /** Encodes an entry of this member in the newest format that every leader accepts. */
+    ByteBuffer encode(EntryOrigin origin, List<PendingWrite> writes) {
+        return PendingWrite.encodeEntry(origin, writes, clocks.wall().isStarted());
+    }
+
+    /** Appends an entry, which it may modify, with the contract of {@link Consensus#propose}. */
+    void append(ByteBuffer proposed, long term, Proposal proposal) {
+        ByteBuffer entry = CommandCodec.hasTime(proposed) || clocks.wall().canStart()
+                ? CommandCodec.withTime(proposed, clocks.wall().millis())
+                : proposed;
         LeaseTimestamps timestamps = new LeaseTimestamps(entry);
         if (timestamps.isEmpty()) {
             consensus.propose(entry, term, proposal);
@@ -77,7 +87,7 @@ final class LeaderAppender {
     }
 
     private void stampAndAppend(LeaseTimestamps timestamps, long term, Proposal proposal) {
-        long millis = leaseClock.applyAsLong(term);
+        long millis = clocks.lease().applyAsLong(term);
         if (millis == Lessor.NO_TIME) {
             reject(proposal);
             return;

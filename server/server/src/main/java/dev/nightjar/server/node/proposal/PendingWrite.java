@@ -10,12 +10,14 @@ import dev.nightjar.core.apply.CommandCodec.EntryOrigin;
 import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.auth.Caller;
+import dev.nightjar.core.storage.Author;
 import dev.nightjar.server.node.proposal.Proposer.SpaceGuard;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.concurrent.Executor;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -63,10 +65,19 @@ public abstract class PendingWrite {
         };
     }
 
+    /** Returns a write to submit instead of this one, which also passes the body and the result to an observer. */
+    public final PendingWrite observedBy(BiConsumer<byte[], Result> observer) {
+        return of(type, body, eventLoop, result -> {
+                    observer.accept(body, result);
+                    finish(result);
+                })
+                .withCaller(caller);
+    }
+
     /** Receives the result, exactly once, on the event loop. */
     protected abstract void complete(Result result);
 
-    /** Sets the user whose permissions are checked at apply time. Must be called before the write is submitted. */
+    /** Sets the author, and the user whose permissions are checked at apply time. Must be called before the write is submitted. */
     public final PendingWrite withCaller(Caller caller) {
         this.caller = caller;
         return this;
@@ -165,15 +176,21 @@ public abstract class PendingWrite {
         groups.forEach((eventLoop, group) -> eventLoop.execute(() -> group.forEach(write -> write.fail(error))));
     }
 
-    static ByteBuffer encodeEntry(EntryOrigin origin, List<PendingWrite> writes) {
+    /** @param timed whether to use the format with a time and authors */
+    static ByteBuffer encodeEntry(EntryOrigin origin, List<PendingWrite> writes, boolean timed) {
         int bytes = CommandCodec.ENTRY_HEADER_BYTES;
         for (PendingWrite write : writes) {
             bytes += write.encodedBytes();
         }
         ByteBuffer entry = ByteBuffer.allocate(bytes);
-        CommandCodec.writeEntryHeader(entry, origin, writes.size());
+        if (timed) {
+            CommandCodec.writeTimedEntryHeader(entry, origin, writes.size());
+        } else {
+            CommandCodec.writeEntryHeader(entry, origin, writes.size());
+        }
         for (PendingWrite write : writes) {
-            CommandCodec.writeCommand(entry, write.type, write.caller, write.body);
+            CommandCodec.writeCommand(
+                    entry, write.type, timed ? write.caller : write.caller.withOrigin(Author.UNKNOWN), write.body);
         }
         return entry.flip();
     }

@@ -7,7 +7,6 @@ package dev.nightjar.server.node.proposal;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.CommandCodec.EntryOrigin;
 import dev.nightjar.core.apply.CommandType;
-import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
@@ -121,10 +120,6 @@ final class ProposalBatch {
     /** Returns whether the entry bypasses data writes, both when it is forwarded and at the leader. */
     boolean isUrgent() {
         return ProposalClass.of(writes.getFirst().type()) != ProposalClass.DATA;
-    }
-
-    ByteBuffer encode() {
-        return PendingWrite.encodeEntry(origin, writes);
     }
 
     State state() {

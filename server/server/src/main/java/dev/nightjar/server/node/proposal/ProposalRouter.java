@@ -143,7 +143,8 @@ final class ProposalRouter {
             return;
         }
         if (status.isLeader()) {
-            appender.append(batch.encode(), sent.term(), new LocalProposal(batch, sent));
+            appender.append(
+                    appender.encode(batch.origin(), batch.writes()), sent.term(), new LocalProposal(batch, sent));
         } else {
             forward(batch, sent, leader);
         }
@@ -151,7 +152,11 @@ final class ProposalRouter {
 
     private void forward(ProposalBatch batch, State sent, MemberId leader) {
         PeerChannel channel = batch.isUrgent() ? PeerChannel.URGENT : PeerChannel.WRITES;
-        Supervisor.observe(network.send(leader, channel, encodeRequest(sent.term(), batch.encode()), timeout)
+        Supervisor.observe(network.send(
+                        leader,
+                        channel,
+                        encodeRequest(sent.term(), appender.encode(batch.origin(), batch.writes())),
+                        timeout)
                 .whenComplete((response, failure) -> {
                     boolean neverSent = PeerException.reasonOf(failure) == PeerException.Reason.UNREACHABLE;
                     if (neverSent || (response != null && response.get(response.position()) == NOT_APPENDED)) {

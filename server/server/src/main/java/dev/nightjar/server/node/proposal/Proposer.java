@@ -26,7 +26,7 @@ import java.util.function.LongUnaryOperator;
  * <ol>
  *   <li>A {@link ProposalBatcher} queues the write and combines it with others into one log entry.
  *   <li>The {@link ProposalRouter} sends the entry to the leader, and again to the next leader if necessary.
- *   <li>On the leader, the {@link LeaderAppender} adds lease timestamps and hands the entry to JRaft.
+ *   <li>On the leader, the {@link LeaderAppender} adds the times and hands the entry to JRaft.
  *   <li>When this member applies the entry, {@link PendingProposals} completes its writes.
  * </ol>
  */
@@ -40,6 +40,9 @@ public final class Proposer {
 
     /** The election timeout, and how long a request may wait for Raft. */
     public record Timeouts(Duration election, Duration request) {}
+
+    /** @param lease returns the timestamp for an entry of a term, see {@link dev.nightjar.core.lease.Lessor#timestamp} */
+    public record Clocks(LongUnaryOperator lease, ClusterClock wall) {}
 
     /** @param bytesInFlight the limit on data writes that are in flight */
     public record Limits(Timeouts timeouts, long bytesInFlight) {}
@@ -59,14 +62,13 @@ public final class Proposer {
     /**
      * Creates the proposer and starts to accept entries that other members forward.
      *
-     * @param leaseClock returns the timestamp for an entry of a term, see
-     *     {@link dev.nightjar.core.lease.Lessor#timestamp}
+     *
      * @param callbackExecutor runs failure callbacks
      */
     public Proposer(
             PendingProposals pending,
             Consensus consensus,
-            LongUnaryOperator leaseClock,
+            Clocks clocks,
             PeerNetwork network,
             Executor callbackExecutor,
             ScheduledExecutorService ticker,
@@ -74,7 +76,7 @@ public final class Proposer {
             SpaceGuard spaceGuard) {
         this.timeouts = limits.timeouts();
         this.spaceGuard = spaceGuard;
-        this.appender = new LeaderAppender(consensus, leaseClock, callbackExecutor);
+        this.appender = new LeaderAppender(consensus, clocks, callbackExecutor);
         this.pending = pending;
         this.router = new ProposalRouter(pending, consensus, appender, network, System::nanoTime, timeouts.request());
 
@@ -117,7 +119,7 @@ public final class Proposer {
         if (writes.stream().anyMatch(spaceGuard::shouldReject)) {
             PendingWrite.failAll(writes, ApiError.NO_SPACE);
         } else {
-            appender.append(PendingWrite.encodeEntry(pending.nextOrigin(), writes), term, new LeaderProposal(writes));
+            appender.append(appender.encode(pending.nextOrigin(), writes), term, new LeaderProposal(writes));
         }
     }
 

@@ -346,7 +346,7 @@ public final class KvServer implements ServiceRegistry.Service {
         if (call.isTraced()) {
             pending.setTracer(call::recordStep);
         }
-        writes.submit(pending.withCaller(call.caller()), growth);
+        writes.submit(pending.withCaller(call.writer()), growth);
     }
 
     private void respond(UnaryCall call, Result result) {

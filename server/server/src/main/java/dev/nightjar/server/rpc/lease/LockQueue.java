@@ -215,11 +215,11 @@ public final class LockQueue {
     }
 
     /**
-     * Removes the entry of an aborted call, whose client cannot know that it exists. The server proposes this in its
-     * own name, because the caller's credentials may have expired.
+     * Removes the entry of an aborted call, whose client cannot know that it exists. The server proposes this with its
+     * own permissions, because the caller's credentials may have expired.
      */
     private void dequeue(UnaryCall call, Entry entry) {
-        Caller server = authView.get().rootCaller();
+        Caller server = authView.get().rootCaller().withOrigin(call.writer().author());
         writes.submit(PendingWrite.of(CommandType.TXN, entry.delete().toByteArray(), call.eventLoop(), _ -> {})
                 .withCaller(server));
     }

@@ -61,8 +61,7 @@ final class ChangeFeed implements WatchSink {
         this.options = options;
         this.control = control;
         this.store = store;
-        assembler = new ChangeAssembler(
-                call, responses, options.keysOnly() ? EventFormat.KEYS_ONLY : EventFormat.WITH_VALUES);
+        assembler = new ChangeAssembler(call, responses, options.format());
         shard = shards.get(call.eventLoop());
         stream = shard.openStream(this, WatcherMemory.UNMETERED);
     }

@@ -8,35 +8,39 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import dev.nightjar.api.v1.Event;
 import dev.nightjar.api.v1.KeyValue;
 import dev.nightjar.core.ProtoParser;
+import dev.nightjar.core.storage.Stamp;
 import dev.nightjar.core.watch.model.EventBatch;
 import dev.nightjar.server.rpc.ProtoEncoding;
 import java.io.ByteArrayOutputStream;
 
 /** Encodes events as elements of {@code Changes.events}. Stored key-values are already in wire format. */
-enum EventFormat implements EventBatch.Format {
-    WITH_VALUES,
-    KEYS_ONLY;
+record EventFormat(boolean keysOnly, boolean times, boolean authors) implements EventBatch.Format {
 
     private static final int TAG_EVENT = 0x0a;
     private static final int TAG_TYPE = 0x08;
     private static final int TAG_KV = 0x12;
     private static final int TAG_PREV_KV = 0x1a;
     private static final int TYPE_FIELD_BYTES = 2;
+    private static final byte[] NO_STAMP = {};
 
     /** An upper bound for the tags, lengths and numbers around one key. */
     private static final int MAX_METADATA_BYTES = 64;
 
+    /** An upper bound for the time and the author of an event. */
+    private static final int MAX_STAMP_BYTES = 270;
+
     /** Returns an upper bound for the length of {@link #encode(EventBatch)}, without reading any value. */
     long maxEncodedBytes(EventBatch batch) {
-        if (this == WITH_VALUES) {
-            return batch.encodedBytes();
+        long stampBytes = times || authors ? (long) batch.size() * MAX_STAMP_BYTES : 0;
+        if (!keysOnly) {
+            return batch.encodedBytes() + stampBytes;
         }
         long bytes = 0;
         for (int i = 0; i < batch.size(); i++) {
             long keyValues = batch.prevKv(i) == null ? 1 : 2;
             bytes += keyValues * (batch.change(i).key().length + MAX_METADATA_BYTES);
         }
-        return Math.min(bytes, batch.encodedBytes());
+        return Math.min(bytes, batch.encodedBytes()) + stampBytes;
     }
 
     @Override
@@ -54,7 +58,9 @@ enum EventFormat implements EventBatch.Format {
         byte[] kv = project(batch.change(index).keyValue());
         byte[] storedPrevious = batch.prevKv(index);
         byte[] previous = storedPrevious == null ? null : project(storedPrevious);
-        int length = (delete ? TYPE_FIELD_BYTES : 0)
+        byte[] stamp = times || authors ? encodeStamp(batch.change(index).stamp()) : NO_STAMP;
+        int length = stamp.length
+                + (delete ? TYPE_FIELD_BYTES : 0)
                 + ProtoEncoding.bytesFieldSize(kv.length)
                 + (previous == null ? 0 : ProtoEncoding.bytesFieldSize(previous.length));
         byte[] event = new byte[ProtoEncoding.bytesFieldSize(length)];
@@ -65,13 +71,20 @@ enum EventFormat implements EventBatch.Format {
         if (previous != null) {
             ProtoEncoding.putBytesField(event, end, TAG_PREV_KV, previous);
         }
+        System.arraycopy(stamp, 0, event, event.length - stamp.length, stamp.length);
         return event;
     }
 
+    private byte[] encodeStamp(Stamp stamp) {
+        Event.Builder fields = Event.newBuilder().setTimeMs(times ? stamp.millis() : 0);
+        if (authors && stamp.author().isKnown()) {
+            fields.setAuthor(stamp.author().toMessage());
+        }
+        return fields.build().toByteArray();
+    }
+
     private byte[] project(byte[] keyValue) {
-        return this == KEYS_ONLY
-                ? parse(keyValue).toBuilder().clearValue().build().toByteArray()
-                : keyValue;
+        return keysOnly ? parse(keyValue).toBuilder().clearValue().build().toByteArray() : keyValue;
     }
 
     /** Parses a stored key-value. */

@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
 /** A valid request. */
 record SubscribeOptions(
         KeyRangeSet ranges,
-        boolean keysOnly,
+        EventFormat format,
         boolean prevKv,
         long bookmarkIntervalNanos,
         long changesAfter,
@@ -59,7 +59,7 @@ record SubscribeOptions(
         }
         return new SubscribeOptions(
                 ranges,
-                request.getKeysOnly(),
+                new EventFormat(request.getKeysOnly(), request.getTimes(), request.getAuthors()),
                 request.getPrevKv(),
                 TimeUnit.MILLISECONDS.toNanos(millis),
                 request.getChangesAfter(),
@@ -100,6 +100,10 @@ record SubscribeOptions(
         return Status.INVALID_ARGUMENT.withDescription(field + ": " + problem).asException();
     }
 
+    boolean keysOnly() {
+        return format.keysOnly();
+    }
+
     boolean changesOnly() {
         return changesAfter != 0;
     }
@@ -112,7 +116,7 @@ record SubscribeOptions(
         } catch (NoSuchAlgorithmException e) {
             throw new IllegalStateException("every JDK has SHA-256", e);
         }
-        digest.update((byte) ((keysOnly ? 1 : 0) | (prevKv ? 2 : 0) | (changesOnly() ? 4 : 0)));
+        digest.update((byte) ((keysOnly() ? 1 : 0) | (prevKv ? 2 : 0) | (changesOnly() ? 4 : 0)));
         for (KeyRange range : ranges.ranges()) {
             byte[] end = range.upperBound();
             updateDelimited(digest, range.key());
@@ -126,11 +130,14 @@ record SubscribeOptions(
         digest.update(bytes);
     }
 
-    /** Returns null if the caller may read every range. */
+    /** Returns null if the caller may read every range, and may write it if authors are requested. */
     @Nullable
     ApiError checkRead(AuthView view, Caller caller) {
         for (KeyRange range : ranges.ranges()) {
             ApiError denied = view.checkKeys(caller, Access.READ, range.key(), range.rangeEnd());
+            if (denied == null && format.authors()) {
+                denied = view.checkKeys(caller, Access.WRITE, range.key(), range.rangeEnd());
+            }
             if (denied != null) {
                 return denied;
             }

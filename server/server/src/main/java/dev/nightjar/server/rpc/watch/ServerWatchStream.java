@@ -145,6 +145,7 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink, WatcherMem
             create(new WatchCreate(
                     key, rangeEnd, request.getStartRevision(), request.getWatchId(), toOptions(request)));
         } else if (!authorization.retryAfterBarrier(false)) {
+            authorization.onDenied(denied);
             stream.reject(Errors.text(denied));
         }
     }

@@ -20,6 +20,7 @@ import dev.nightjar.wire.memory.ResourcePool;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.InstantSource;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
@@ -61,7 +62,8 @@ final class MemberInitializerTest {
                                 TestNodes.DEFAULT_COMPACTION,
                                 new NodeSettings.ReadReplicas(false, 0),
                                 ResourceBudget.of(0),
-                                ResourcePool.unlimited()),
+                                ResourcePool.unlimited(),
+                                InstantSource.system()),
                         loops.all(),
                         TestNodes.noNetwork(),
                         MemberDisk.REAL,

@@ -10,12 +10,14 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import dev.nightjar.api.etcdserverpb.CompactionRequest;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.Result;
+import dev.nightjar.core.mvcc.RevisionTimes;
 import dev.nightjar.server.node.proposal.ManualProposer;
 import dev.nightjar.server.node.proposal.ManualScheduler;
 import dev.nightjar.server.node.proposal.PendingWrite;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
@@ -27,6 +29,10 @@ class AutoCompactionTest {
     private long revision = 1;
     private boolean isLeader = true;
     private @Nullable ApiError outcome;
+    private Duration clockOffset = Duration.ZERO;
+
+    /** The oldest time that the store knows. */
+    private long oldestMillis = Long.MAX_VALUE;
 
     private void start(CompactionSettings.Mode mode, long retention) {
         new AutoCompaction(
@@ -35,9 +41,15 @@ class AutoCompactionTest {
                         () -> TimeUnit.MILLISECONDS.toNanos(nowMillis),
                         () -> revision,
                         () -> isLeader,
-                        this::apply)
+                        this::apply,
+                        new AutoCompaction.StoredTimes(() -> nowMillis + clockOffset.toMillis(), this::find))
                 .start();
         scheduler.advance(0);
+    }
+
+    private CompletableFuture<RevisionTimes.Lookup> find(long millis) {
+        long found = millis < oldestMillis ? 0 : Math.min(revision, 1 + millis / 6000);
+        return CompletableFuture.completedFuture(new RevisionTimes.Lookup(found, millis, 1, oldestMillis, false));
     }
 
     private void apply(PendingWrite write) {
@@ -88,6 +100,29 @@ class AutoCompactionTest {
         assertThat(compactions).isEmpty();
         advance(Duration.ofMinutes(121));
         assertThat(compactions).containsExactly("300m: 1", "360m: 541", "420m: 1141");
+    }
+
+    @Test
+    void restarted_member_continues_from_the_stored_times() {
+        oldestMillis = 0;
+        advance(Duration.ofHours(4));
+        startPeriodic(Duration.ofHours(5));
+
+        advance(Duration.ofMinutes(200));
+
+        assertThat(compactions).containsExactly("306m: 61", "366m: 661", "426m: 1261");
+    }
+
+    @Test
+    void clock_that_jumps_ahead_does_not_shorten_the_retention() {
+        oldestMillis = 0;
+        advance(Duration.ofHours(4));
+        startPeriodic(Duration.ofHours(5));
+        clockOffset = Duration.ofDays(365);
+
+        advance(Duration.ofMinutes(70));
+
+        assertThat(compactions).containsExactly("306m: 61");
     }
 
     @Test

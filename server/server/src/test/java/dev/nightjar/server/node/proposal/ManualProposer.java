@@ -6,13 +6,17 @@ package dev.nightjar.server.node.proposal;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.Proposal;
 import dev.nightjar.core.apply.CommandCodec.EntryOrigin;
 import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.Result;
+import dev.nightjar.core.mvcc.RevisionTimes;
+import dev.nightjar.server.node.TestNodes;
 import dev.nightjar.server.node.proposal.ProposalBatch.State;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -44,13 +48,24 @@ public final class ManualProposer {
         batchers.add(batcher);
         batcher.submit(PendingWrite.of(CommandType.PUT, put, eventLoop, callback));
         eventLoop.run();
-        return batches.getLast().encode();
+        return encode(batches.getLast());
+    }
+
+    static ByteBuffer encode(ProposalBatch batch) {
+        return PendingWrite.encodeEntry(batch.origin(), batch.writes(), true);
+    }
+
+    static Proposer.Clocks clocks() {
+        return new Proposer.Clocks(
+                _ -> 0,
+                new ClusterClock(
+                        new MemberId(1), InstantSource.system(), List::of, TestNodes.noNetwork(), RevisionTimes::new));
     }
 
     /** Returns an entry with one put that no write waits for. */
     public static ByteBuffer entry(byte[] put) {
         return PendingWrite.encodeEntry(
-                EntryOrigin.NONE, List.of(PendingWrite.of(CommandType.PUT, put, Runnable::run, _ -> {})));
+                EntryOrigin.NONE, List.of(PendingWrite.of(CommandType.PUT, put, Runnable::run, _ -> {})), true);
     }
 
     /** Marks the most recent entry as sent to a leader. */
@@ -64,7 +79,7 @@ public final class ManualProposer {
     }
 
     public List<ByteBuffer> pendingEntries() {
-        return proposals.batches().stream().map(ProposalBatch::encode).toList();
+        return proposals.batches().stream().map(ManualProposer::encode).toList();
     }
 
     /** Returns the proposal of an entry that another member has forwarded. */

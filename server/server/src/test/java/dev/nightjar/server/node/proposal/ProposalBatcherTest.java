@@ -97,7 +97,7 @@ final class ProposalBatcherTest {
         assertThat(small.writes()).hasSize(1);
         ProposalBatch large = sent.removeFirst();
         assertThat(large.writes()).hasSize(1);
-        assertThat(large.encode().remaining())
+        assertThat(ManualProposer.encode(large).remaining())
                 .isEqualTo(CommandCodec.ENTRY_HEADER_BYTES
                         + CommandCodec.COMMAND_HEADER_BYTES
                         + ProposalBatcher.MAX_BATCH_BYTES * 2);
@@ -171,7 +171,7 @@ final class ProposalBatcherTest {
         Proposer proposer = new Proposer(
                 proposals,
                 new LogModel(Runnable::run).member(0),
-                _ -> 0,
+                ManualProposer.clocks(),
                 TestNodes.noNetwork(),
                 Runnable::run,
                 timer,

@@ -38,6 +38,8 @@ final class ProposalRouterTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(7);
     private static final Result DONE = new Result.Put(2, null);
 
+    private static final int COUNT_OFFSET = 1 + 2 * Long.BYTES;
+
     private final List<Runnable> deferred = new ArrayList<>();
     private final List<Member> members = new ArrayList<>();
     private Random random = new Random(0);
@@ -62,7 +64,12 @@ final class ProposalRouterTest {
             this.log = log;
             proposals = new PendingProposals(log.id(), 0, new ResponseBudget(0));
             router = new ProposalRouter(
-                    proposals, log, new LeaderAppender(log, _ -> 0, deferred::add), this, () -> nowNanos, TIMEOUT);
+                    proposals,
+                    log,
+                    new LeaderAppender(log, ManualProposer.clocks(), deferred::add),
+                    this,
+                    () -> nowNanos,
+                    TIMEOUT);
             batcher = new ProposalBatcher(
                     proposals,
                     router::propose,
@@ -87,7 +94,7 @@ final class ProposalRouterTest {
                 applied.add(CommandCodec.originOf(command));
                 Consumer<Result> results = proposals.claim(command, proposal);
                 if (results != null) {
-                    int commands = command.getInt(command.position() + CommandCodec.ENTRY_HEADER_BYTES - Integer.BYTES);
+                    int commands = command.getInt(command.position() + COUNT_OFFSET);
                     Collections.nCopies(commands, DONE).forEach(results);
                     proposals.dispatchResults();
                     proposals.releaseClaimed();
@@ -329,7 +336,7 @@ final class ProposalRouterTest {
     @Test
     void malformed_forwarded_entry_is_rejected() {
         reset(1);
-        int type = CommandCodec.ENTRY_HEADER_BYTES;
+        int type = COUNT_OFFSET + Integer.BYTES; // the entry has no time
         assertThat(forward(2, entry().put(type, (byte) 127)))
                 .as("unknown command type")
                 .isCompletedExceptionally();

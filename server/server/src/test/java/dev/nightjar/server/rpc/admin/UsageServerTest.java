@@ -194,7 +194,7 @@ final class UsageServerTest {
     void further_scans_wait_and_a_canceled_one_stops_after_its_slice() {
         TestStore.fill(store, MANY_KEYS, "");
         List<UnaryCall> calls = new ArrayList<>();
-        for (int i = 0; i < UsageServer.MAX_CONCURRENT_SCANS; i++) {
+        for (int i = 0; i < ThrottledScans.MAX_CONCURRENT_SCANS; i++) {
             calls.add(new FakeCall(loop).newUnaryCall());
             server.describeUsage(calls.getLast(), ALL);
             readers.remove().run();
@@ -216,7 +216,7 @@ final class UsageServerTest {
     @Test
     void failed_scans_release_their_permits() throws IOException {
         store.close();
-        for (int i = 0; i <= UsageServer.MAX_CONCURRENT_SCANS; i++) {
+        for (int i = 0; i <= ThrottledScans.MAX_CONCURRENT_SCANS; i++) {
             FakeCall call = start(ALL);
             readers.remove().run();
             assertThat(call.status().isOk()).isFalse();

@@ -28,9 +28,9 @@ class EventFormatTest {
         Change[] changes = {new Change(2, 0, false, key.toByteArray(), keyValue, 1)};
         EventBatch batch = new EventBatch(changes, new byte[][] {keyValue}, 0, 1);
 
-        assertThat(EventFormat.KEYS_ONLY.maxEncodedBytes(batch))
-                .isBetween((long) EventFormat.KEYS_ONLY.encode(batch).length, 200L);
-        assertThat(EventFormat.WITH_VALUES.maxEncodedBytes(batch))
-                .isEqualTo(EventFormat.WITH_VALUES.encode(batch).length);
+        assertThat(new EventFormat(true, false, false).maxEncodedBytes(batch))
+                .isBetween((long) new EventFormat(true, false, false).encode(batch).length, 200L);
+        assertThat(new EventFormat(false, false, false).maxEncodedBytes(batch))
+                .isEqualTo(new EventFormat(false, false, false).encode(batch).length);
     }
 }

@@ -27,6 +27,7 @@ import dev.nightjar.core.watch.WatchObserver;
 import dev.nightjar.core.watch.model.WatchLimits;
 import dev.nightjar.server.budget.ResourceBudget;
 import dev.nightjar.server.config.ServerConfig;
+import dev.nightjar.server.node.AutomaticActionObserver;
 import dev.nightjar.server.node.Node;
 import dev.nightjar.server.node.NodeSettings;
 import dev.nightjar.server.node.ReadPath;
@@ -103,7 +104,12 @@ final class TestMember implements AutoCloseable {
                 System::nanoTime,
                 InstantSource.system());
         Node.Observers observers = new Node.Observers(
-                LogObserver.NONE, WatchObserver.NONE, MaintenanceObserver.NONE, ApplyObserver.NONE, tokens);
+                LogObserver.NONE,
+                WatchObserver.NONE,
+                MaintenanceObserver.NONE,
+                ApplyObserver.NONE,
+                tokens,
+                AutomaticActionObserver.NONE);
         node = Node.start(
                 settings(directory, quotaBytes), loops.all(), TestNodes.noNetwork(), MemberDisk.REAL, observers);
         node.publish(List.of()).join();
@@ -153,7 +159,8 @@ final class TestMember implements AutoCloseable {
                 TestNodes.DEFAULT_COMPACTION,
                 new NodeSettings.ReadReplicas(false, 0),
                 ResourceBudget.of(0),
-                pool);
+                pool,
+                InstantSource.system());
     }
 
     /** Leaves no memory for further streams or watchers. */

@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import dev.nightjar.api.etcdserverpb.WatchCreateRequest;
 import dev.nightjar.api.mvccpb.Event;
+import dev.nightjar.api.v1.LogEntry;
 import dev.nightjar.verify.check.History;
 import dev.nightjar.verify.check.Linearizability;
 import dev.nightjar.verify.check.Operation;
@@ -24,6 +25,7 @@ import dev.nightjar.verify.driver.Seeds;
 import dev.nightjar.verify.driver.WatchCall;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -49,6 +51,7 @@ import org.slf4j.LoggerFactory;
  *
  * <ul>
  *   <li>the calls are linearizable and no acknowledged write is lost;
+ *   <li>all members have the same times and authors, and times never decrease, although clocks jump by years;
  *   <li>no watch has a gap, a duplicate or a reordering;
  *   <li>no lease expires early, no two clients hold the lock, and abandoned leases expire ({@link LeaseWorkload});
  *   <li>acknowledged auth, membership and alarm changes are visible immediately ({@link AuthChangeClient},
@@ -219,10 +222,12 @@ final class ClusterRound {
 
     private void inject(List<Fault> faults, IntSupplier victims) throws InterruptedException {
         Set<Integer> unhealthy = new HashSet<>();
+        RandomGenerator clocks = Seeds.generator(seed, -3);
         for (Fault fault : faults) {
             if (cluster.running().isEmpty()) {
                 break;
             }
+            members.forEach(member -> cluster.setClockOffset(member, Duration.ofDays(365L * clocks.nextInt(-1, 2))));
             unhealthy.addAll(fault.inject(cluster, victims.getAsInt(), random));
             completedCalls.drainPermits();
             awaitResponses(random.nextInt(2 << random.nextInt(MAX_RESPONSES_DURING_FAULT_LOG2)));
@@ -239,6 +244,7 @@ final class ClusterRound {
     }
 
     private void heal() throws InterruptedException {
+        members.forEach(member -> cluster.setClockOffset(member, Duration.ZERO));
         cluster.recover();
         new Recovery(cluster).awaitWrites();
         completedCalls.drainPermits();
@@ -349,6 +355,9 @@ final class ClusterRound {
     }
 
     private void check(long revision, List<WatchClient> watchers) {
+        if (cluster.recordsTimes()) {
+            checkStamps(history.revision() + 1, revision);
+        }
         try (ApiClient api = new ApiClient(cluster.endpoint(cluster.running().getFirst()))) {
             extendHistory(api, revision);
         }
@@ -360,6 +369,23 @@ final class ClusterRound {
                     .as("%d calls on %s: %s", keyCalls.size(), key, keyCalls)
                     .isTrue());
         }
+    }
+
+    private void checkStamps(long first, long last) {
+        List<LogEntry> expected = null;
+        for (int member : cluster.running()) {
+            try (ApiClient api = new ApiClient(cluster.endpoint(member))) {
+                List<LogEntry> log = api.log(first).stream()
+                        .filter(entry -> entry.getRevision() <= last)
+                        .toList();
+                expected = expected == null ? log : expected;
+                assertThat(log).as("the log of member %d", member).isEqualTo(expected);
+            }
+        }
+        assertThat(expected)
+                .isNotEmpty()
+                .allMatch(entry -> entry.getTimeMs() > 0 && entry.hasAuthor())
+                .isSortedAccordingTo(Comparator.comparingLong(LogEntry::getTimeMs));
     }
 
     /** Extends the history with the events that a member replays, and checks them against the clients' writes. */

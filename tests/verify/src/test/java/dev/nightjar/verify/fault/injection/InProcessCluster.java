@@ -205,6 +205,16 @@ final class InProcessCluster implements TestedCluster, AutoCloseable {
     }
 
     @Override
+    public void setClockOffset(int member, Duration offset) {
+        cluster.member(member).setClockOffset(offset);
+    }
+
+    @Override
+    public boolean recordsTimes() {
+        return true;
+    }
+
+    @Override
     public Set<Fault> supportedFaults() {
         return EnumSet.allOf(Fault.class);
     }

@@ -225,6 +225,11 @@ final class MultiProcessCluster implements TestedCluster {
     }
 
     @Override
+    public boolean recordsTimes() {
+        return kind.isNightjar();
+    }
+
+    @Override
     public boolean supportsProgressRequests() {
         return kind.isNightjar();
     }

@@ -98,6 +98,12 @@ interface TestedCluster {
         throw new UnsupportedOperationException();
     }
 
+    /** Sets the error of the clock that a member uses for the times of revisions, if that is possible. */
+    default void setClockOffset(int member, Duration offset) {}
+
+    /** Returns whether revisions have times and authors. */
+    boolean recordsTimes();
+
     /** Returns the faults that this cluster supports on this machine. */
     Set<Fault> supportedFaults();
 

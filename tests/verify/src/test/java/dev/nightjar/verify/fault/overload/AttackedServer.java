@@ -87,7 +87,8 @@ final class AttackedServer implements AutoCloseable {
             "file_containing_symbol",
             "etcdserverpb.KV");
 
-    private static final Set<String> NESTED_FIELDS = Set.of("ranges", "create_request", "success", "request_range");
+    private static final Set<String> NESTED_FIELDS =
+            Set.of("range", "ranges", "create_request", "success", "request_range");
 
     /** Methods that change nothing but need the root role. */
     private static final Set<String> ROOT_METHODS = Set.of(

@@ -34,8 +34,8 @@ import org.junit.jupiter.api.Timeout;
 class NewerFormatTest {
     private static final String KEY = "a key that is easily found";
 
-    /** Offset of the key in a log entry: the field's tag and length, the command header and the entry header. */
-    private static final int KEY_OFFSET = 2 + 5 + 21;
+    /** Offset of the key in a log entry: the field's tag and length, the command header, the author and the entry header. */
+    private static final int KEY_OFFSET = 2 + 5 + 8 + 29;
 
     /** Size of the log record header that precedes each entry. */
     private static final int RECORD_HEADER_BYTES = 29;
@@ -58,7 +58,7 @@ class NewerFormatTest {
     }
 
     private static byte[] bumpStoreVersion(byte[] file) {
-        String text = new String(file, StandardCharsets.UTF_8).replace("format 1\n", "format 2\n");
+        String text = new String(file, StandardCharsets.UTF_8).replace("format 2\n", "format 3\n");
         String checked = text.substring(0, text.indexOf("crc32c "));
         int crc = crc(ByteBuffer.wrap(checked.getBytes(StandardCharsets.UTF_8)));
         return (checked + "crc32c " + HexFormat.of().toHexDigits(crc) + "\n").getBytes(StandardCharsets.UTF_8);
@@ -87,8 +87,8 @@ class NewerFormatTest {
         ByteBuffer bytes = ByteBuffer.wrap(file);
         int entry = new String(file, StandardCharsets.ISO_8859_1).indexOf(KEY) - KEY_OFFSET;
         int record = entry - RECORD_HEADER_BYTES;
-        assertThat(file[entry]).as("entry format version").isEqualTo((byte) 2);
-        file[entry] = 3;
+        assertThat(file[entry]).as("entry format version").isEqualTo((byte) 3);
+        file[entry] = 4;
         bytes.putInt(record + 4, crc(bytes.slice(record, 4), bytes.slice(record + 8, bytes.getInt(record))));
         return file;
     }
@@ -136,7 +136,11 @@ class NewerFormatTest {
                     file -> new String(file, StandardCharsets.UTF_8)
                             .replace("nightjar 1\n", "nightjar 2\n")
                             .getBytes(StandardCharsets.UTF_8));
-            assertStartupFails(server, data.resolve("member/store/format"), NewerFormatTest::bumpStoreVersion);
+            assertStartupFails(
+                    server,
+                    data.resolve("member/store/format"),
+                    NewerFormatTest::bumpStoreVersion,
+                    "format has format 3; this version reads formats up to 2");
             assertStartupFails(
                     server,
                     firstMatch(data.resolve("member/store"), ".*[.]seg"),
@@ -148,7 +152,7 @@ class NewerFormatTest {
                     server,
                     firstMatch(data.resolve("member/wal"), "log-.*"),
                     NewerFormatTest::bumpEntryVersion,
-                    "the log holds an entry of format 3, which this version does not know");
+                    "the log holds an entry of format 4, which this version does not know");
 
             server.start();
             try (ApiClient api = new ApiClient(server.endpoint())) {

@@ -12,6 +12,7 @@ import dev.nightjar.ctl.client.Connection;
 import dev.nightjar.ctl.command.Arguments;
 import dev.nightjar.ctl.command.CommandContext;
 import dev.nightjar.ctl.command.CtlCommand;
+import dev.nightjar.ctl.command.Moment;
 import dev.nightjar.ctl.print.OutputFormat;
 import dev.nightjar.ctl.print.Printer;
 import dev.nightjar.ctl.print.Quoted;
@@ -28,7 +29,7 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "diff",
         description = {
-            "Prints how the keys with a prefix differ between two revisions.",
+            "Prints how the keys with a prefix differ between two revisions or times.",
             "Each line starts with + for a created, - for a deleted, or ~ for a modified key."
         })
 public final class DiffCommand extends CtlCommand {
@@ -36,21 +37,32 @@ public final class DiffCommand extends CtlCommand {
     @Parameters(paramLabel = "PREFIX", arity = "0..*")
     private List<String> arguments = List.of();
 
-    @Option(names = "--from", paramLabel = "REV", description = "The revision to start from. Required.")
-    private long from;
+    @Option(
+            names = "--from",
+            paramLabel = "REV|TIME",
+            description = "The revision, or a time such as 14:05 or 10m, to start from. Required.")
+    private Moment from = Moment.UNSET;
 
-    @Option(names = "--to", paramLabel = "REV", description = "The revision to compare with. Default: the current one.")
-    private @Nullable Long to;
+    @Option(
+            names = "--to",
+            paramLabel = "REV|TIME",
+            description = "The revision or time to compare with. Default: the current one.")
+    private @Nullable Moment to;
 
     @Override
     protected void run(CommandContext context) {
         String prefix = Arguments.single(arguments, "diff command needs one argument as prefix");
-        long fromRevision = PrefixHistory.requireRevision("--from", from);
-        long toRevision = to == null ? 0 : PrefixHistory.requireRevision("--to", to);
+        PrefixHistory.requireRevision("--from", from);
+        if (to != null) {
+            PrefixHistory.requireRevision("--to", to);
+        }
         Consumer<Difference> printer = printer(context);
         try (Connection connection = context.connect()) {
             PrefixHistory history = new PrefixHistory(connection, prefix);
-            history.diff(fromRevision, toRevision == 0 ? history.currentRevision() : toRevision, printer);
+            history.diff(
+                    from.resolve(connection, context.console()),
+                    to == null ? history.currentRevision() : to.resolve(connection, context.console()),
+                    printer);
         }
     }
 

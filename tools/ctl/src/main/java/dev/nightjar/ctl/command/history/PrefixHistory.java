@@ -13,6 +13,7 @@ import dev.nightjar.ctl.client.CtlException;
 import dev.nightjar.ctl.client.ExitCode;
 import dev.nightjar.ctl.client.KeyRange;
 import dev.nightjar.ctl.client.RangeScanner;
+import dev.nightjar.ctl.command.Moment;
 import dev.nightjar.rpc.Errors;
 import io.grpc.StatusRuntimeException;
 import java.util.Objects;
@@ -32,11 +33,10 @@ final class PrefixHistory {
     }
 
     /** Rejects 0, which the server would take for the current revision. */
-    static long requireRevision(String option, long revision) {
-        if (revision < 1) {
-            throw CtlException.badArguments(option + " needs a revision of at least 1");
+    static void requireRevision(String option, Moment moment) {
+        if (moment.time() == null && moment.revision() < 1) {
+            throw CtlException.badArguments(option + " needs a revision of at least 1, or a time");
         }
-        return revision;
     }
 
     long currentRevision() {

@@ -13,6 +13,7 @@ import dev.nightjar.ctl.command.CommandContext;
 import dev.nightjar.ctl.command.Console;
 import dev.nightjar.ctl.command.CtlCommand;
 import dev.nightjar.ctl.command.LineReader;
+import dev.nightjar.ctl.command.Moment;
 import dev.nightjar.ctl.print.OutputFormat;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -25,7 +26,7 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "revert",
         description = {
-            "Returns the keys with a prefix to their state at an earlier revision.",
+            "Returns the keys with a prefix to their state at an earlier revision or time.",
             "Prints a plan, asks for confirmation, and writes the old state as new revisions."
         })
 public final class RevertCommand extends CtlCommand {
@@ -33,8 +34,11 @@ public final class RevertCommand extends CtlCommand {
     @Parameters(paramLabel = "PREFIX", arity = "0..*")
     private List<String> arguments = List.of();
 
-    @Option(names = "--to", paramLabel = "REV", description = "The revision whose state to restore. Required.")
-    private long to;
+    @Option(
+            names = "--to",
+            paramLabel = "REV|TIME",
+            description = "The revision, or a time such as 14:05 or 10m, whose state to restore. Required.")
+    private Moment to = Moment.UNSET;
 
     @Option(
             names = {"-y", "--yes"},
@@ -69,7 +73,7 @@ public final class RevertCommand extends CtlCommand {
     @Override
     protected void run(CommandContext context) {
         String prefix = Arguments.single(arguments, "revert command needs one argument as prefix");
-        long target = PrefixHistory.requireRevision("--to", to);
+        PrefixHistory.requireRevision("--to", to);
         if (maxTxnOps < 1 || maxRequestBytes < 1) {
             throw CtlException.badArguments("--max-txn-ops and --max-request-bytes must be positive");
         }
@@ -89,7 +93,7 @@ public final class RevertCommand extends CtlCommand {
         Console console = context.console();
         try (Connection connection = context.connect();
                 Revert revert = new Revert(connection, prefix, options, console.out())) {
-            if (revert.plan(target)) {
+            if (revert.plan(to.resolve(connection, console))) {
                 context.output().flush();
                 confirm(console);
                 revert.apply();

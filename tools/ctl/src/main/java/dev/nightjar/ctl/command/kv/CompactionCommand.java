@@ -10,16 +10,17 @@ import dev.nightjar.ctl.client.CtlException;
 import dev.nightjar.ctl.client.ExitCode;
 import dev.nightjar.ctl.command.CommandContext;
 import dev.nightjar.ctl.command.CtlCommand;
+import dev.nightjar.ctl.command.Moment;
 import java.util.List;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /** The {@code compaction} command. */
-@Command(name = "compaction", description = "Compacts the key-value history up to a revision.")
+@Command(name = "compaction", description = "Compacts the key-value history up to a revision or a time.")
 public final class CompactionCommand extends CtlCommand {
 
-    @Parameters(paramLabel = "REVISION", arity = "0..*")
+    @Parameters(paramLabel = "REVISION|TIME", arity = "0..*")
     private List<String> arguments = List.of();
 
     @Option(names = "--physical", description = "Wait until the compaction has been applied to storage.")
@@ -30,8 +31,10 @@ public final class CompactionCommand extends CtlCommand {
         if (arguments.size() != 1) {
             throw CtlException.badArguments("compaction command needs 1 argument");
         }
-        long revision = revision(arguments.getFirst());
+        Moment moment = moment(arguments.getFirst());
+        long revision;
         try (Connection connection = context.connect()) {
+            revision = moment.resolve(connection, context.console());
             connection
                     .kv()
                     .compact(CompactionRequest.newBuilder()
@@ -42,11 +45,12 @@ public final class CompactionCommand extends CtlCommand {
         context.console().out().print("compacted revision " + revision + "\n");
     }
 
-    private static long revision(String text) {
+    private static Moment moment(String text) {
         try {
-            return Long.parseLong(text);
-        } catch (NumberFormatException e) {
-            throw new CtlException(ExitCode.ERROR, "bad revision \"" + text + "\", expecting a whole number", e);
+            return Moment.parse(text);
+        } catch (IllegalArgumentException e) {
+            throw new CtlException(
+                    ExitCode.ERROR, "bad revision \"" + text + "\", expecting a whole number or a time", e);
         }
     }
 }

@@ -15,6 +15,7 @@ import dev.nightjar.ctl.client.KeyRange;
 import dev.nightjar.ctl.command.Arguments;
 import dev.nightjar.ctl.command.CommandContext;
 import dev.nightjar.ctl.command.CtlCommand;
+import dev.nightjar.ctl.command.Moment;
 import dev.nightjar.ctl.print.OutputFormat;
 import dev.nightjar.ctl.print.Printer;
 import dev.nightjar.ctl.print.SimplePrinter;
@@ -44,8 +45,11 @@ public final class GetCommand extends CtlCommand {
     @Option(names = "--from-key", description = "Get keys greater than or equal to KEY.")
     private boolean fromKey;
 
-    @Option(names = "--rev", paramLabel = "REVISION", description = "Read at this revision.")
-    private long revision;
+    @Option(
+            names = "--rev",
+            paramLabel = "REVISION|TIME",
+            description = "Read at this revision, or at a time such as 14:05 or 10m.")
+    private Moment revision = Moment.UNSET;
 
     @Option(names = "--limit", paramLabel = "COUNT", description = "Maximum number of keys.")
     private long limit;
@@ -89,6 +93,11 @@ public final class GetCommand extends CtlCommand {
         RangeRequest request = request();
         Printer printer = printer(context);
         try (Connection connection = context.connect()) {
+            if (revision.time() != null) {
+                request = request.toBuilder()
+                        .setRevision(revision.resolve(connection, context.console()))
+                        .build();
+            }
             printer.range(
                     stream ? rangeStream(connection, request) : connection.kv().range(request));
         }
@@ -100,8 +109,15 @@ public final class GetCommand extends CtlCommand {
         return merged.build();
     }
 
-    /** Builds the request from the arguments. */
-    RangeRequest request() {
+    /** Builds the request for a transaction, which is parsed before there is a connection. */
+    RangeRequest txnRequest() {
+        if (revision.time() != null) {
+            throw new CtlException(ExitCode.INVALID_INPUT, "in a transaction, --rev needs a revision, not a time");
+        }
+        return request();
+    }
+
+    private RangeRequest request() {
         if (keysOnly && countOnly) {
             throw CtlException.badArguments(
                     "`--keys-only` and `--count-only` cannot be set at the same time, choose one");
@@ -111,7 +127,7 @@ public final class GetCommand extends CtlCommand {
                 .setKey(range.key())
                 .setRangeEnd(range.end())
                 .setSerializable(!Arguments.isLinearizable(consistency))
-                .setRevision(Math.max(revision, 0))
+                .setRevision(Math.max(revision.revision(), 0))
                 .setLimit(limit)
                 .setSortOrder(
                         sortTarget() == SortTarget.KEY && sortOrder() == SortOrder.ASCEND

@@ -94,7 +94,7 @@ public final class TxnCommand extends CtlCommand {
         switch (words.getFirst()) {
             case "get" ->
                 operation.setRequestRange(CommandLines.parse(new GetCommand(), arguments, ExitCode.INVALID_INPUT)
-                        .request());
+                        .txnRequest());
             case "put" ->
                 operation.setRequestPut(CommandLines.parse(new PutCommand(), arguments, ExitCode.INVALID_INPUT)
                         .request(InputStream.nullInputStream()));

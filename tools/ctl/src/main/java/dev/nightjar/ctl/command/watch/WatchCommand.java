@@ -9,8 +9,10 @@ import dev.nightjar.ctl.client.Connection;
 import dev.nightjar.ctl.client.CtlException;
 import dev.nightjar.ctl.client.KeyRange;
 import dev.nightjar.ctl.command.CommandContext;
+import dev.nightjar.ctl.command.Console;
 import dev.nightjar.ctl.command.CtlCommand;
 import dev.nightjar.ctl.command.LineReader;
+import dev.nightjar.ctl.command.Moment;
 import dev.nightjar.ctl.command.watch.WatchRunner.WatchTarget;
 import dev.nightjar.ctl.print.Printer;
 import java.util.List;
@@ -45,8 +47,11 @@ public final class WatchCommand extends CtlCommand {
     @Option(names = "--prefix", description = "Watch keys with the prefix KEY.")
     private boolean prefix;
 
-    @Option(names = "--rev", paramLabel = "REVISION", description = "Revision to start watching from.")
-    private long revision;
+    @Option(
+            names = "--rev",
+            paramLabel = "REVISION|TIME",
+            description = "Revision to start watching from, or a time such as 14:05 or 10m.")
+    private Moment revision = Moment.UNSET;
 
     @Option(names = "--prev-kv", description = "Print the previous key-value pair.")
     private boolean prevKv;
@@ -64,8 +69,20 @@ public final class WatchCommand extends CtlCommand {
             if (interactive) {
                 runner.readRequests(new LineReader(context.console().in()));
             }
-            runner.run(targets);
+            runner.run(targets.stream()
+                    .map(target -> resolve(target, connection, context.console()))
+                    .toList());
         }
+    }
+
+    /** If {@code --rev} is a time, starts the target with the first change after the state at that time. */
+    WatchTarget resolve(WatchTarget target, Connection connection, Console console) {
+        if (revision.time() == null) {
+            return target;
+        }
+        long start = revision.resolve(connection, console) + 1;
+        return new WatchTarget(
+                target.request().toBuilder().setStartRevision(start).build(), target.program());
     }
 
     /** Builds the watch target from the arguments and the environment. */
@@ -81,7 +98,7 @@ public final class WatchCommand extends CtlCommand {
                 WatchCreateRequest.newBuilder()
                         .setKey(range.key())
                         .setRangeEnd(range.end())
-                        .setStartRevision(revision)
+                        .setStartRevision(revision.revision())
                         .setPrevKv(prevKv)
                         .setProgressNotify(progressNotify)
                         .build(),

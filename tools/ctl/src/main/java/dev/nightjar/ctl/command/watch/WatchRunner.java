@@ -138,7 +138,7 @@ final class WatchRunner {
             }
             case WatchSignal.ResponseTimeout(int number) -> {
                 if (number == streamCount && !hasResponded) {
-                    printError("no response from the server yet; still waiting to start the watch");
+                    console.notice("no response from the server yet; still waiting to start the watch");
                 }
             }
             case WatchSignal.RetryDue(int number) -> {
@@ -158,7 +158,14 @@ final class WatchRunner {
             case "watch" -> {
                 WatchCommand command =
                         CommandLines.parse(new WatchCommand(), words.subList(1, words.size()), ExitCode.BAD_ARGUMENTS);
-                Watcher watcher = new Watcher(command.target(console.environment()));
+                WatchTarget target = command.target(console.environment());
+                Watcher watcher;
+                try {
+                    watcher = new Watcher(command.resolve(target, connection, console));
+                } catch (CtlException e) { // like a compacted revision, this leaves the other watchers running
+                    console.notice("watch was not started (" + e.text() + ")");
+                    return;
+                }
                 pending.add(watcher);
                 if (stream == null) {
                     openStream();
@@ -172,7 +179,7 @@ final class WatchRunner {
                     stream.requestProgress();
                 }
             }
-            default -> printError("Invalid command: " + text + " (watch and progress supported)");
+            default -> console.notice("Invalid command: " + text + " (watch and progress supported)");
         }
     }
 
@@ -232,7 +239,7 @@ final class WatchRunner {
             error = "interrupted";
         }
         String command = program.stream().map(Quoted::of).collect(Collectors.joining(" ", "[", "]"));
-        printError("command " + command + " error (" + error + ")");
+        console.notice("command " + command + " error (" + error + ")");
         throw new CtlException(ExitCode.ERROR, "");
     }
 
@@ -256,7 +263,7 @@ final class WatchRunner {
     }
 
     private void reportCancellation(String reason) {
-        printError("watch was canceled (" + reason + ")");
+        console.notice("watch was canceled (" + reason + ")");
         if (!interactive && active.isEmpty() && pending.isEmpty()) {
             throw new CtlException(ExitCode.INTERRUPTED, "watch is canceled by the server");
         }
@@ -296,11 +303,6 @@ final class WatchRunner {
 
     private static boolean canRetry(Status status) {
         return RpcErrors.isStreamFailure(status) && !NO_LEADER.equals(status.getDescription());
-    }
-
-    private void printError(String text) {
-        console.err().print(text + "\n");
-        console.err().flush();
     }
 
     private void signalLater(WatchSignal signal, long millis) {

@@ -1,0 +1,146 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.core.mvcc;
+
+import dev.nightjar.core.mvcc.index.ChangeWord;
+import dev.nightjar.core.mvcc.index.IndexScan;
+import dev.nightjar.core.storage.FrameInfo;
+import dev.nightjar.core.storage.RecordStore;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.function.BiConsumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Visits the changes of a key range that compaction has left, in the order of key and revision. Not thread-safe.
+ *
+ * <p>The scan holds nothing between steps and pins no revision, so it never delays a compaction. Each step resumes by
+ * key in whatever state is published then, so the scan survives compactions, merges and snapshot installs, and needs no
+ * closing. Compacted changes are skipped, even if the index still has them.
+ */
+final class ChangeScan {
+    /**
+     * The keys and changes that one step visits under the index lock. It is less than a chunk of the index, so that a
+     * step that does not reach the end always sees the key to resume at.
+     */
+    static final int STEP_LIMIT = IndexScan.CHUNK_ENTRIES - 1;
+
+    private final MvccStore store;
+    private final byte @Nullable [] end;
+
+    /** The key to resume at, which need not be in the index; null at the end. */
+    private byte @Nullable [] nextKey;
+
+    /** The first revision of that key that has not been visited. */
+    private long nextRevision;
+
+    /**
+     * A change in the index.
+     *
+     * @param word see {@link ChangeWord}
+     * @param newest whether it is the last published change of its key
+     */
+    record Found(byte[] key, long word, long address, boolean newest) {
+        long revision() {
+            return ChangeWord.revision(word);
+        }
+    }
+
+    /** Creates a scan of [from, end); a null {@code end} means no upper bound. */
+    ChangeScan(MvccStore store, byte[] from, byte @Nullable [] end) {
+        this.store = store;
+        this.nextKey = from;
+        this.end = end;
+    }
+
+    /**
+     * Visits the next changes with {@code fromRevision <= revision <= toRevision}, without holding a lock. The visitor
+     * also gets a reader for their records. Returns whether more remain.
+     */
+    boolean step(long fromRevision, long toRevision, BiConsumer<Found, RecordStore.RecordReader> visitor) {
+        byte[] from = nextKey;
+        if (from == null) {
+            return false;
+        }
+        try (ReadScope scope = store.openScope()) {
+            Chunk chunk;
+            RecordStore.Snapshot log;
+            long stamp = scope.index().lock().readLock();
+            try {
+                log = scope.log();
+                chunk = new Chunk(scope, from, fromRevision, toRevision);
+                chunk.readChunk();
+            } finally {
+                scope.index().lock().unlockRead(stamp);
+            }
+            if (!chunk.isFull) {
+                nextKey = null;
+            }
+            chunk.found.forEach(change -> visitor.accept(change, log));
+        }
+        return nextKey != null;
+    }
+
+    /** Returns whether the next step may visit further changes of a key that has been visited. */
+    boolean resumesAt(byte[] key) {
+        return Arrays.equals(key, nextKey);
+    }
+
+    /** The part of a step that needs the index lock. */
+    private final class Chunk extends IndexScan {
+        private final FrameInfo published;
+        private final long fromRevision;
+        private final long toRevision;
+        private final List<Found> found = new ArrayList<>();
+        private int remaining = STEP_LIMIT;
+        private boolean isFull;
+
+        Chunk(ReadScope scope, byte[] from, long fromRevision, long toRevision) {
+            super(scope.index(), from, end);
+            this.published = scope.published().frame();
+            this.fromRevision = fromRevision;
+            this.toRevision = Math.min(toRevision, published.revision());
+        }
+
+        @Override
+        protected void visit(Entry entry) {
+            if (isFull) {
+                return;
+            }
+            byte[] key = entry.key();
+            if (!Arrays.equals(key, nextKey)) {
+                nextKey = key;
+                nextRevision = 0;
+            }
+            if (tryAcquire()) {
+                long newest = entry.wordAt(published.revision());
+                long from = Math.max(Math.max(fromRevision, nextRevision), oldestRetained(entry));
+                entry.forEachChange(
+                        from, toRevision, (word, address) -> add(new Found(key, word, address, word == newest)));
+            }
+        }
+
+        /** Returns the revision from which compaction keeps the key's changes. */
+        private long oldestRetained(Entry entry) {
+            long word = entry.wordAt(published.compactedRevision());
+            return ChangeWord.isTombstone(word) ? published.compactedRevision() : ChangeWord.revision(word);
+        }
+
+        private boolean add(Found change) {
+            if (!tryAcquire()) {
+                return false;
+            }
+            found.add(change);
+            nextRevision = change.revision() + 1;
+            return true;
+        }
+
+        private boolean tryAcquire() {
+            isFull = remaining-- == 0;
+            return !isFull;
+        }
+    }
+}

@@ -1,0 +1,92 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.core.mvcc;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.nightjar.api.v1.LogEntry;
+import dev.nightjar.api.v1.LogRequest;
+import dev.nightjar.api.v1.LogResponse;
+import dev.nightjar.core.range.KeyRange;
+import dev.nightjar.core.storage.FaultyFileSystem;
+import java.io.IOException;
+import java.util.List;
+import java.util.Objects;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** Page limits and concurrent maintenance. {@link MvccStoreModelTest} checks the content of pages. */
+class LogScanTest {
+    private static final KeyRange ALL = Objects.requireNonNull(KeyRange.of(StoreTestUtil.ALL, StoreTestUtil.ALL));
+
+    private MvccStore store;
+
+    @BeforeEach
+    void open() throws IOException {
+        store = MvccStore.open(StoreTestUtil.log(new FaultyFileSystem(), "/store"));
+    }
+
+    @AfterEach
+    void close() throws IOException {
+        store.close();
+    }
+
+    private LogScan scan(LogRequest.Builder request) {
+        return new LogScan(store, ALL, request.build(), true);
+    }
+
+    @Test
+    void large_revision_continues_on_the_next_page() {
+        StoreTestUtil.putMany(store, 20_000, "");
+
+        LogResponse first = StoreTestUtil.finish(scan(LogRequest.newBuilder()));
+
+        assertThat(first.getMore()).isTrue();
+        assertThat(StoreTestUtil.logOf(store))
+                .extracting(entry -> entry.getKey().toStringUtf8())
+                .hasSize(20_000)
+                .doesNotHaveDuplicates()
+                .isSorted();
+    }
+
+    @Test
+    void large_keys_end_a_page_without_leaving_a_gap() {
+        for (String key : List.of("c", "a".repeat(3 << 20), "d", "b".repeat(3 << 19), "e".repeat(1 << 20), "f")) {
+            StoreTestUtil.put(store, key, "");
+        }
+
+        assertThat(StoreTestUtil.finish(scan(LogRequest.newBuilder())).getSerializedSize())
+                .isLessThan(LogScan.MAX_PAGE_BYTES);
+        assertThat(StoreTestUtil.logOf(store))
+                .extracting(LogEntry::getRevision)
+                .containsExactly(7L, 6L, 5L, 4L, 3L, 2L);
+    }
+
+    @Test
+    void revisions_are_bounded_on_both_sides() {
+        StoreTestUtil.overwrite(store, 30);
+
+        LogResponse page = StoreTestUtil.finish(
+                scan(LogRequest.newBuilder().setMinRevision(10).setMaxRevision(12)));
+
+        assertThat(page.getEntriesList()).extracting(LogEntry::getRevision).containsExactly(12L, 11L, 10L);
+        assertThat(page.getMore()).isFalse();
+    }
+
+    @Test
+    void scan_survives_a_compaction_and_does_not_delay_it() throws IOException {
+        StoreTestUtil.overwrite(store, 300);
+        LogScan scan = scan(LogRequest.newBuilder());
+        assertThat(scan.step()).isTrue();
+
+        StoreTestUtil.compactAndMerge(store);
+
+        assertThat(store.deletedBytes()).isZero();
+        LogResponse page = StoreTestUtil.finish(scan);
+        assertThat(page.getEntriesList()).hasSize(10).isEqualTo(StoreTestUtil.logOf(store));
+        assertThat(page.getCompactRevision()).isEqualTo(301);
+    }
+}

@@ -1,0 +1,56 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.audit;
+
+import com.google.protobuf.InvalidProtocolBufferException;
+import dev.nightjar.api.etcdserverpb.AlarmRequest;
+import dev.nightjar.api.etcdserverpb.CompactionRequest;
+import dev.nightjar.core.ApiError;
+import dev.nightjar.core.ProtoParser;
+import dev.nightjar.core.apply.CommandType;
+import dev.nightjar.core.apply.Result;
+import dev.nightjar.server.node.AutomaticActionObserver;
+import io.grpc.Status;
+import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/** Records the compactions, alarms and defragmentations that this member starts by itself. Thread-safe. */
+public final class AutomaticActionAuditor implements AutomaticActionObserver {
+    private final AuditLog log;
+
+    public AutomaticActionAuditor(AuditLog log) {
+        this.log = log;
+    }
+
+    @Override
+    public void onCommand(CommandType type, byte[] body, Result result) {
+        ApiError error = result.errorOrNull();
+        Status status =
+                error == null ? Status.OK : Status.fromCodeValue(error.code()).withDescription(error.text());
+        try {
+            switch (type) {
+                case COMPACTION ->
+                    add("Compact", AuditPolicy.target(ProtoParser.parse(CompactionRequest.parser(), body)), status);
+                case ALARM -> add("Alarm", AuditPolicy.target(ProtoParser.parse(AlarmRequest.parser(), body)), status);
+                default -> {}
+            }
+        } catch (InvalidProtocolBufferException e) {
+            throw new IllegalArgumentException("this member proposed a malformed " + type, e);
+        }
+    }
+
+    @Override
+    public void onDefragmented(@Nullable Exception failure) {
+        add("Defragment", Map.of(), failure == null ? Status.OK : Status.UNKNOWN.withDescription(failure.toString()));
+    }
+
+    private void add(String action, @Nullable Map<String, String> target, Status status) {
+        if (target != null) {
+            String error = Objects.requireNonNullElse(status.getDescription(), "");
+            log.add(new AuditEvent(action, AuditEvent.Origin.SERVER, target, AuditPolicy.outcome(status), error));
+        }
+    }
+}

@@ -1,0 +1,138 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.ctl.command.history;
+
+import com.google.protobuf.ByteString;
+import dev.nightjar.api.etcdserverpb.RangeRequest;
+import dev.nightjar.api.v1.Event;
+import dev.nightjar.api.v1.FindRevisionResponse;
+import dev.nightjar.api.v1.LogEntry;
+import dev.nightjar.api.v1.LogRequest;
+import dev.nightjar.api.v1.LogResponse;
+import dev.nightjar.ctl.client.Connection;
+import dev.nightjar.ctl.command.Console;
+import dev.nightjar.ctl.command.Moment;
+import dev.nightjar.ctl.print.ValueDiff;
+import dev.nightjar.rpc.Errors;
+import io.grpc.StatusRuntimeException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/** Reads the selected changes of a period with {@code History.Log}, newest first and a page at a time. Not thread-safe. */
+final class LogReader {
+    private final Connection connection;
+    private final LogFilter filter;
+    private final Console console;
+    private final LogRequest.Builder request = LogRequest.newBuilder();
+    private long sinceMillis;
+    private long untilMillis = Long.MAX_VALUE;
+    private long periodStart;
+    private long compactRevision;
+
+    /** What the first page has reported: the current revision, and whether the user may see authors. */
+    record Start(long revision, boolean authors) {}
+
+    LogReader(Connection connection, dev.nightjar.api.v1.KeyRange range, LogFilter filter, Console console) {
+        this.connection = connection;
+        this.filter = filter;
+        this.console = console;
+        request.setRange(range);
+        // A page takes time in proportion to the store, so only this wait for a member has a deadline.
+        var _ = connection.findRevision(0);
+    }
+
+    /** Limits the period. The server narrows it where it can; older changes are compared with the times here. */
+    void select(Moment since, Moment until) {
+        request.setMinRevision(since.revision()).setMaxRevision(until.revision());
+        if (since.time() != null) {
+            sinceMillis = since.time().toEpochMilli();
+            request.setMinRevision(Moment.findBefore(connection, since.time()).getRevision() + 1);
+        }
+        if (until.time() != null) {
+            untilMillis = until.time().toEpochMilli();
+            FindRevisionResponse found = Moment.findBefore(connection, until.time());
+            request.setMaxRevision(Math.max(found.getRevision(), found.getOldestRevision()));
+        }
+    }
+
+    /** Passes on the changes of at most {@code limit} revisions. A revision may span several pages. Call this once. */
+    Start read(long limit, Consumer<List<LogEntry>> pages) {
+        LogResponse page = connection.historyWithoutDeadline().log(request.build());
+        Start start = new Start(page.getRevision(), !page.getAuthorsHidden());
+        if (!start.authors()) {
+            filter.onAuthorsHidden();
+        }
+        if (request.getMaxRevision() == 0 || request.getMaxRevision() > start.revision()) {
+            request.setMaxRevision(start.revision());
+        }
+        long remaining = limit;
+        long lastSelected = 0;
+        while (true) {
+            compactRevision = page.getCompactRevision();
+            boolean more = page.getMore();
+            List<LogEntry> selected = new ArrayList<>();
+            for (LogEntry entry : page.getEntriesList()) {
+                boolean complete = remaining == 0 && entry.getRevision() != lastSelected;
+                boolean accepted = !complete && filter.accept(entry) && entry.getTimeMs() < untilMillis;
+                if (complete || entry.getTimeMs() < sinceMillis) {
+                    more = false;
+                    break;
+                }
+                if (accepted) {
+                    remaining -= entry.getRevision() == lastSelected ? 0 : 1;
+                    lastSelected = entry.getRevision();
+                    selected.add(entry);
+                }
+                request.setMaxRevision(entry.getRevision()).setAfterKey(entry.getKey());
+            }
+            pages.accept(selected);
+            if (!more) {
+                break;
+            }
+            page = connection.historyWithoutDeadline().log(request.build());
+        }
+        periodStart = remaining == 0 ? lastSelected : request.getMinRevision();
+        return start;
+    }
+
+    /** Prints a note if the period that was read reaches into compacted history. */
+    void reportCompaction() {
+        if (periodStart < compactRevision) {
+            console.notice("Note: the history before revision " + compactRevision
+                    + " has been compacted. Only the last put of each key that existed then remains.");
+        }
+    }
+
+    /** Reads the values before and after a change. */
+    ValueDiff values(LogEntry entry) {
+        long revision = entry.getRevision();
+        return new ValueDiff(
+                entry.getVersion() == 1 ? ByteString.EMPTY : value(entry.getKey(), revision - 1, revision),
+                // A put that has outlived a compaction is the key's value at the compacted revision.
+                entry.getType() == Event.Type.DELETE
+                        ? ByteString.EMPTY
+                        : value(entry.getKey(), Math.max(revision, compactRevision), revision));
+    }
+
+    private @Nullable ByteString value(ByteString key, long revision, long maxModRevision) {
+        try {
+            var response = connection
+                    .kv()
+                    .range(RangeRequest.newBuilder()
+                            .setKey(key)
+                            .setRevision(revision)
+                            .setMaxModRevision(maxModRevision)
+                            .build());
+            return response.getKvsCount() == 0 ? null : response.getKvs(0).getValue();
+        } catch (StatusRuntimeException e) {
+            if (Errors.COMPACTED.equals(e.getStatus().getDescription())) {
+                return null;
+            }
+            throw e;
+        }
+    }
+}

@@ -1,0 +1,50 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.ctl.command;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
+
+import java.time.Instant;
+import java.time.ZonedDateTime;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+class MomentTest {
+    /** The day after daylight saving time has ended, on which 02:30 occurred twice. */
+    private static final ZonedDateTime NOW = ZonedDateTime.parse("2026-10-26T02:15:00+01:00[Europe/Berlin]");
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+        10m                           | 2026-10-26T01:05:00Z
+        1h30m                         | 2026-10-25T23:45:00Z
+        2d                            | 2026-10-24T01:15:00Z
+        1d1.5s                        | 2026-10-25T01:14:58.500Z
+        2:15                          | 2026-10-26T01:15:00Z
+        14:05:11                      | 2026-10-25T13:05:11Z
+        02:30                         | 2026-10-25T00:30:00Z
+        2026-07-01                    | 2026-06-30T22:00:00Z
+        2026-12-29 14:05:11           | 2026-12-29T13:05:11Z
+        2026-12-29T14:05              | 2026-12-29T13:05:00Z
+        2026-12-29t14:05:11.25z       | 2026-12-29T14:05:11.250Z
+        2026-12-29 14:05:11-05:00     | 2026-12-29T19:05:11Z
+        """)
+    void time_is_parsed(String text, Instant expected) {
+        assertThat(Moment.parseTime(text, NOW)).isEqualTo(expected);
+    }
+
+    @ParameterizedTest
+    @ValueSource(longs = {0, -1, 1405, Long.MAX_VALUE})
+    void integer_is_a_revision(long revision) {
+        assertThat(Moment.parse(Long.toString(revision))).isEqualTo(new Moment(revision, null));
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"", "five", "-10m", "1d2", "1w2h", "25:00", "2026-02-30", "1.5", "9223372036854775808"})
+    void anything_else_is_rejected(String text) {
+        assertThatIllegalArgumentException().isThrownBy(() -> Moment.parse(text));
+    }
+}
