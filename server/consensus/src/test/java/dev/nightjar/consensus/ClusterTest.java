@@ -209,8 +209,8 @@ class ClusterTest {
         try (TestCluster cluster = new TestCluster(directory, 3)) {
             MemberId leader = cluster.awaitLeader();
             write(cluster, leader, "first");
-cluster.awaitAgreement(1); // a barrier fails at once on a follower that has not heard from the leader
-for (int i = 0; i < 50; i++) {
+            cluster.awaitAgreement(1); // a barrier fails at once on a follower that has not heard from the leader
+            for (int i = 0; i < 50; i++) {
                 write(cluster, leader, "c" + i);
                 for (MemberId member : cluster.members()) {
                     cluster.consensus(member).readBarrier(Duration.ofMinutes(1)).get(60, TimeUnit.SECONDS);

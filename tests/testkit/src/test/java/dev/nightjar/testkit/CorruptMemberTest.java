@@ -172,6 +172,9 @@ class CorruptMemberTest {
         try (LocalCluster cluster = LocalCluster.start(withoutScrubbing(1))) {
             LocalMember member = cluster.member(0);
             write(member);
+            try (TextClient client = new TextClient(member)) {
+                client.put("newest", ""); // a start reads the newest revision for its time
+            }
             member.stop();
             String file = flip(member);
             member.start();

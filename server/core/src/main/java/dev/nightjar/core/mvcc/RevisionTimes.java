@@ -117,7 +117,7 @@ public final class RevisionTimes {
             return find(scope, millis);
         }
         boolean isCompacted = compacted >= first && compacted > 1;
-long oldestMillis = times.millisOf(log, oldest);
+        long oldestMillis = times.millisOf(log, oldest);
         if (millis < oldestMillis) {
             return new Lookup(0, 0, oldest, oldestMillis, isCompacted);
         }

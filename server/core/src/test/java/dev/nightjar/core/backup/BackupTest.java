@@ -238,18 +238,18 @@ class BackupTest {
     }
 
     @Test
-void compacted_time_is_still_reported_as_compacted_if_no_older_record_remains() throws IOException {
-store.startTimes(START_MILLIS);
-StoreTestUtil.put(store, "k", "old");
-StoreTestUtil.put(store, "k", "new");
-StoreTestUtil.compactAndMerge(store);
+    void compacted_time_is_still_reported_as_compacted_if_no_older_record_remains() throws IOException {
+        store.startTimes(START_MILLIS);
+        StoreTestUtil.put(store, "k", "old");
+        StoreTestUtil.put(store, "k", "new");
+        StoreTestUtil.compactAndMerge(store);
 
-replace(backUp(), "restored", 0);
+        replace(backUp(), "restored", 0);
 
-assertThat(store.findRevision(0).compacted()).isTrue();
-}
+        assertThat(store.findRevision(0).compacted()).isTrue();
+    }
 
-@Test
+    @Test
     void raised_revision_has_the_time_of_the_last_change() throws IOException {
         Random random = new Random(1);
         writeAndCompact(random, 100);

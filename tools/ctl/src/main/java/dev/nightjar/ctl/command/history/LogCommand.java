@@ -103,8 +103,10 @@ public final class LogCommand extends CtlCommand {
         if (limit < 0 || since.revision() < 0 || until.revision() < 0) {
             throw CtlException.badArguments("--limit, --since and --until must not be negative");
         }
-        if (until.revision() != 0 && since.revision() > until.revision()) { throw CtlException.badArguments("--since is after --until"); }
-if (follow && !until.equals(Moment.UNSET)) {
+        if (until.revision() != 0 && since.revision() > until.revision()) {
+            throw CtlException.badArguments("--since is after --until");
+        }
+        if (follow && !until.equals(Moment.UNSET)) {
             throw CtlException.badArguments("--follow and --until cannot be set at the same time");
         }
         if (since.time() != null && until.time() != null && !since.time().isBefore(until.time())) {
