@@ -18,7 +18,7 @@ import dev.nightjar.common.fs.DiskReads;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.lease.Lease;
 import dev.nightjar.core.lease.Lessor;
-import dev.nightjar.core.mvcc.KeyVersion;
+import dev.nightjar.core.mvcc.WriteTxn.KeyVersion;
 import dev.nightjar.core.mvcc.KvView;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.RangeQuery;

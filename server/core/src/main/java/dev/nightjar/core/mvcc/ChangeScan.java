@@ -4,6 +4,7 @@
  */
 package dev.nightjar.core.mvcc;
 
+import dev.nightjar.core.storage.StoredRecord;
 import dev.nightjar.core.mvcc.index.ChangeWord;
 import dev.nightjar.core.mvcc.index.IndexScan;
 import dev.nightjar.core.storage.FrameInfo;
@@ -21,12 +22,12 @@ import org.jspecify.annotations.Nullable;
  * key in whatever state is published then, so the scan survives compactions, merges and snapshot installs, and needs no
  * closing. Compacted changes are skipped, even if the index still has them.
  */
-final class ChangeScan {
+public final class ChangeScan {
     /**
      * The keys and changes that one step visits under the index lock. It is less than a chunk of the index, so that a
      * step that does not reach the end always sees the key to resume at.
      */
-    static final int STEP_LIMIT = IndexScan.CHUNK_ENTRIES - 1;
+    public static final int STEP_LIMIT = IndexScan.CHUNK_ENTRIES - 1;
 
     private final MvccStore store;
     private final byte @Nullable [] end;
@@ -43,14 +44,15 @@ final class ChangeScan {
      * @param word see {@link ChangeWord}
      * @param newest whether it is the last published change of its key
      */
-    record Found(byte[] key, long word, long address, boolean newest) {
-        long revision() {
-            return ChangeWord.revision(word);
-        }
+    public record Found(byte[] key, long word, long address, boolean newest) {
+public long revision() { return ChangeWord.revision(word); }
+
+/** Reads the change's record, with the reader of the step that found it. */
+public StoredRecord read(RecordStore.RecordReader records) { return RangeReader.read(records, address); }
     }
 
     /** Creates a scan of [from, end); a null {@code end} means no upper bound. */
-    ChangeScan(MvccStore store, byte[] from, byte @Nullable [] end) {
+    public ChangeScan(MvccStore store, byte[] from, byte @Nullable [] end) {
         this.store = store;
         this.nextKey = from;
         this.end = end;
@@ -60,7 +62,7 @@ final class ChangeScan {
      * Visits the next changes with {@code fromRevision <= revision <= toRevision}, without holding a lock. The visitor
      * also gets a reader for their records. Returns whether more remain.
      */
-    boolean step(long fromRevision, long toRevision, BiConsumer<Found, RecordStore.RecordReader> visitor) {
+    public boolean step(long fromRevision, long toRevision, BiConsumer<Found, RecordStore.RecordReader> visitor) {
         byte[] from = nextKey;
         if (from == null) {
             return false;
@@ -85,7 +87,7 @@ final class ChangeScan {
     }
 
     /** Returns whether the next step may visit further changes of a key that has been visited. */
-    boolean resumesAt(byte[] key) {
+    public boolean resumesAt(byte[] key) {
         return Arrays.equals(key, nextKey);
     }
 

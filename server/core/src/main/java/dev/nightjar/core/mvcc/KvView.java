@@ -31,7 +31,7 @@ public final class KvView {
     private final int prefixLength;
     private final int length;
 
-    KvView(StoredRecord record) {
+    public KvView(StoredRecord record) {
         this.record = record;
         this.memory = record.memory();
         this.start = record.bodyOffset();

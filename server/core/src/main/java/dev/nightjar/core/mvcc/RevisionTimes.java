@@ -86,7 +86,7 @@ public final class RevisionTimes {
     }
 
     /** Returns the stamp of a revision with the corrections since it was stored. */
-    Stamp correct(long revision, Stamp stored) {
+    public Stamp correct(long revision, Stamp stored) {
         long millis = correct(revision, stored.millis());
         return millis == stored.millis() ? stored : new Stamp(millis, stored.author());
     }

@@ -393,4 +393,11 @@ public final class WriteTxn {
             }
         }
     }
+
+    /** The fields of a key-value that the index has in memory. */
+    public record KeyVersion(long createRevision, long modRevision, long version) {
+        public static KeyVersion of(KvView kv) {
+            return new KeyVersion(kv.createRevision(), kv.modRevision(), kv.version());
+        }
+    }
 }

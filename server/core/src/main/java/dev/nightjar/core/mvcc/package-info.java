@@ -15,7 +15,8 @@
  *   <li>History for watchers: {@code ChangeSource} and {@code Change}.
  *   <li>Compaction, on the maintenance thread: {@code Compaction}.
  *   <li>Hashes and backups, in etcd's format: {@code KvHash}, {@code PinnedHistory} and {@code EtcdRecord}.
- *   <li>The space that each key takes: {@code UsageScan}.
+ *   <li>The times of revisions: {@code RevisionTimes}.
+ *   <li>The changes of a key range, for {@code core.mvcc.scan}: {@code ChangeScan}.
  * </ul>
  */
 @org.jspecify.annotations.NullMarked

@@ -6,6 +6,7 @@ package dev.nightjar.core.mvcc;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.core.mvcc.scan.LogScan;
 import dev.nightjar.api.v1.LogEntry;
 import dev.nightjar.api.v1.LogRequest;
 import dev.nightjar.api.v1.LogResponse;

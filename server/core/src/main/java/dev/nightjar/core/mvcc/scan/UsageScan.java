@@ -2,7 +2,10 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.core.mvcc;
+package dev.nightjar.core.mvcc.scan;
+
+import dev.nightjar.core.mvcc.ChangeScan;
+import dev.nightjar.core.mvcc.MvccStore;
 
 import dev.nightjar.core.mvcc.index.ChangeWord;
 import dev.nightjar.core.storage.Frame;
@@ -61,7 +64,7 @@ public final class UsageScan {
             return Frame.tombstoneLength(change.key(), change.revision());
         }
         int length = ChangeWord.length(change.word());
-        return length > 0 ? length : RangeReader.read(records, change.address()).bodyLength();
+        return length > 0 ? length : change.read(records).bodyLength();
     }
 
     /** Returns the exclusive end of the keys with a prefix, or null if there is no upper bound. */

@@ -2,7 +2,11 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.core.mvcc;
+package dev.nightjar.core.mvcc.scan;
+
+import dev.nightjar.core.mvcc.ChangeScan;
+import dev.nightjar.core.mvcc.MvccStore;
+import dev.nightjar.core.mvcc.KvView;
 
 import com.google.protobuf.UnsafeByteOperations;
 import dev.nightjar.api.v1.Event;
@@ -101,7 +105,7 @@ public final class LogScan {
         long revision = change.revision();
         var lookup = new ChangeScan(store, change.key(), Arrays.copyOf(change.key(), change.key().length + 1));
         var _ = lookup.step(revision, revision, (found, records) -> {
-            StoredRecord record = RangeReader.read(records, found.address());
+            StoredRecord record = found.read(records);
             Stamp stamp = store.times().correct(revision, record.stamp());
             LogEntry.Builder entry = LogEntry.newBuilder()
                     .setRevision(revision)
