@@ -31,6 +31,7 @@ import dev.nightjar.api.etcdserverpb.PutRequest;
 import dev.nightjar.api.etcdserverpb.TxnRequest;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.jraft.rpc.PeerMessages;
+import dev.nightjar.core.storage.Author;
 import dev.nightjar.core.apply.AuthChange;
 import dev.nightjar.core.apply.CommandCodec;
 import dev.nightjar.core.apply.CommandCodec.EntryOrigin;
@@ -126,9 +127,9 @@ final class PeerTarget implements FuzzTarget {
         byte[] put = valid(PutRequest.getDescriptor());
         seeds.add(Input.of(Mode.ENTRY, 0, entry(CommandType.PUT.number(), put)));
         ByteBuffer withCaller = ByteBuffer.allocate(256);
-        CommandCodec.writeEntryHeader(withCaller, new EntryOrigin(SENDER, 1), 2);
+        CommandCodec.writeTimedEntryHeader(withCaller, new EntryOrigin(SENDER, 1), 2);
         CommandCodec.writeCommand(withCaller, CommandType.PUT, new Caller("user", 1), put);
-        CommandCodec.writeCommand(withCaller, CommandType.PUT, Caller.ANONYMOUS, put);
+        CommandCodec.writeCommand(withCaller, CommandType.PUT, Caller.ANONYMOUS.withOrigin(Author.lease(1)), put);
         seeds.add(Input.of(Mode.ENTRY, 0, Arrays.copyOf(withCaller.array(), withCaller.position())));
         for (byte topic = 1; topic <= 5; topic++) {
             byte[] query = ByteBuffer.allocate(25).put(topic).array();
@@ -337,7 +338,8 @@ final class PeerTarget implements FuzzTarget {
         var entry =
                 ByteBuffer.allocate(CommandCodec.ENTRY_HEADER_BYTES + CommandCodec.COMMAND_HEADER_BYTES + body.length);
         CommandCodec.writeEntryHeader(entry, new EntryOrigin(SENDER, 1), 1);
-        return entry.put((byte) type).putInt(body.length).put(body).array();
+        entry.put((byte) type).putInt(body.length).put(body);
+return Arrays.copyOf(entry.array(), entry.position());
     }
 
     /** Frames a peer request with the gRPC length prefix and a request ID. */
