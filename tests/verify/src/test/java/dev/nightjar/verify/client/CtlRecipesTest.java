@@ -4,6 +4,7 @@
  */
 package dev.nightjar.verify.client;
 
+import dev.nightjar.verify.driver.ServerHttp;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
@@ -169,11 +170,10 @@ class CtlRecipesTest {
         Running observer = new Running("elect", "--listen", "jobs").await("first\n");
         KeyValue leader = queue().getFirst();
         Running second = new Running("elect", "jobs", "second");
-        Await.until("the second candidate", TIMEOUT, () -> queue().size() == 2);
-        server.kill();
-        server.start();
-        api.resetBackoff();
-        for (String proposal : List.of("again", "and again")) {
+        // A candidate that misses the response to its put replaces its key, so wait until it watches the queue.
+// The leader and the observer have one watcher each.
+Await.until("a watch of the second candidate", TIMEOUT, () -> ServerHttp.metric(server, "etcd_debugging_mvcc_watcher_total") > 2);
+server.kill(); server.start(); api.resetBackoff(); for (String proposal : List.of("again", "and again")) {
             Await.untilSuccess(
                     "a proposal",
                     TIMEOUT,

@@ -10,7 +10,7 @@ import dev.nightjar.api.v1.HistoryGrpc;
 import dev.nightjar.api.v1.LogRequest;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.auth.Access;
-import dev.nightjar.core.mvcc.LogScan;
+import dev.nightjar.core.mvcc.scan.LogScan;
 import dev.nightjar.core.mvcc.RevisionTimes;
 import dev.nightjar.core.range.KeyRange;
 import dev.nightjar.server.node.ReadPath;

@@ -9,7 +9,7 @@ import dev.nightjar.api.v1.DescribeUsageRequest;
 import dev.nightjar.api.v1.DescribeUsageResponse;
 import dev.nightjar.api.v1.KeyUsage;
 import dev.nightjar.api.v1.Usage;
-import dev.nightjar.core.mvcc.UsageScan.KeySize;
+import dev.nightjar.core.mvcc.scan.UsageScan.KeySize;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;

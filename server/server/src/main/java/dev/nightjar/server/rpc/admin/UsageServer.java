@@ -8,7 +8,7 @@ import dev.nightjar.api.v1.AdminGrpc;
 import dev.nightjar.api.v1.DescribeUsageRequest;
 import dev.nightjar.api.v1.MemoryUsage;
 import dev.nightjar.core.mvcc.MvccStore;
-import dev.nightjar.core.mvcc.UsageScan;
+import dev.nightjar.core.mvcc.scan.UsageScan;
 import dev.nightjar.server.rpc.AccessPolicy;
 import dev.nightjar.server.rpc.Authorization;
 import dev.nightjar.server.rpc.ServiceRegistry;

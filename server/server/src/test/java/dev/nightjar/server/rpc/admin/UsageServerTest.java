@@ -14,7 +14,7 @@ import dev.nightjar.api.v1.KeyUsage;
 import dev.nightjar.api.v1.PrefixUsage;
 import dev.nightjar.api.v1.Usage;
 import dev.nightjar.core.mvcc.MvccStore;
-import dev.nightjar.core.mvcc.UsageScan;
+import dev.nightjar.core.mvcc.scan.UsageScan;
 import dev.nightjar.core.mvcc.WriteTxn;
 import dev.nightjar.server.TestStore;
 import dev.nightjar.server.rpc.FakeCall;
