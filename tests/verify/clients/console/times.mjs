@@ -85,6 +85,21 @@ browserTest('a_time_that_is_not_available_names_the_oldest_one', async (page) =>
   await live(page);
 }, ZONE);
 
+browserTest('a_future_time_moves_to_a_newer_revision_after_a_compaction_and_once_it_has_passed', async (page) => {
+  const time = Date.now() + 3_600_000;
+  await put('/soon', 'first');
+  await page.goto(`#/keys?key=/soon&at=${new Date(time).toISOString()}`);
+  await page.locator('.value', { hasText: 'first' }).waitFor();
+
+  await call('/v3/kv/compaction', { revision: await put('/soon', 'second') });
+  await page.locator('.value', { hasText: 'second' }).waitFor();
+
+  const revision = await put('/soon', 'third');
+  await page.clock.setFixedTime(time);
+  await page.getByText(`Revision ${revision}, as of`).waitFor();
+  await page.locator('.value', { hasText: 'third' }).waitFor();
+});
+
 browserTest('a_history_is_listed_without_times_and_says_why', async (page) => {
   const revision = await put('/bare', '');
   const cases = [

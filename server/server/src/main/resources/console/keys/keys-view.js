@@ -78,13 +78,18 @@ class KeysView extends View {
     this.#root = undefined;
   }
 
-  /** Is repeated to notice a compaction. A future time keeps its first revision, so that the tree stays open. */
+  /**
+   * Is repeated to notice a compaction or a restore. A future time keeps its revision until the time has passed or the
+   * revision is compacted, so that the view does not change with every write.
+   */
   async #findPast(signal) {
     const past = await findRevision(this.#at, signal);
+    const shown = this.#past.revision;
+    const isPinned = Date.parse(this.#at) > Date.now() && shown >= past.oldest;
     if (past.problem) {
       this.#past = past;
       this.#dropTree();
-    } else if (!this.#root) {
+    } else if (past.revision !== shown && !isPinned) {
       this.#scope = (await readableRanges(signal)).map((range) => ({ ...range, revision: past.revision }));
       this.#past = past;
       this.#reload();

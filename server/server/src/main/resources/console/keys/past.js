@@ -16,7 +16,8 @@ import { icon } from '../widgets.js';
  * Finds the revision that was current at a time. This needs a quorum.
  *
  * @param {string} at a time in RFC 3339
- * @returns {Promise<{revision?: bigint, problem?: string}>} the revision, or why there is none
+ * @returns {Promise<{revision?: bigint, oldest?: bigint, problem?: string}>} the revision and the oldest available one,
+ *     or why there is none
  */
 export async function findRevision(at, signal) {
   const millis = Date.parse(at);
@@ -25,7 +26,7 @@ export async function findRevision(at, signal) {
   }
   const found = await call('/nightjar/v1/history/revision', { time_ms: millis }, signal);
   if (found.revision) {
-    return { revision: BigInt(found.revision) };
+    return { revision: BigInt(found.revision), oldest: BigInt(found.oldest_revision) };
   }
   if (!found.oldest_revision) {
     return { problem: 'This cluster has recorded no times yet. Data from etcd or Nightjar 0.2.0 has none.' };
