@@ -49,25 +49,22 @@ export function covers(ranges, bounds) {
  *
  * @returns {Promise<Range[]>}
  */
-export function readableRanges(signal) {
-  return permittedRanges('READ', signal);
+export async function readableRanges(signal) {
+  return (await permittedRanges(signal)).readable;
 }
 
-/** Like {@link readableRanges}, for writing. */
-export function writableRanges(signal) {
-  return permittedRanges('WRITE', signal);
-}
-
-async function permittedRanges(access, signal) {
+/** Returns the {@link readableRanges} as `readable`, and the same for writing as `writable`. */
+export async function permittedRanges(signal) {
   const { roles = [] } = session.user ? await call('/v3/auth/user/get', { name: session.user }, signal) : {};
   if (!session.user || roles.includes('root')) {
-    return [prefixRange('')];
+    return { readable: [prefixRange('')], writable: [prefixRange('')] };
   }
   const responses = await Promise.all(roles.map((role) => call('/v3/auth/role/get', { role }, signal)));
-  return merge(responses
+  const ranges = (access) => merge(responses
     .flatMap(({ perm = [] }) => perm)
     .filter(({ permType = 'READ' }) => permType === access || permType === 'READWRITE')
     .map((permission) => fromApiRange(fromBase64(permission.key), fromBase64(permission.range_end))));
+  return { readable: ranges('READ'), writable: ranges('WRITE') };
 }
 
 function fromApiRange(key, rangeEnd) {

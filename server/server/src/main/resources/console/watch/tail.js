@@ -8,7 +8,7 @@
 import { ApiError, Code } from '../api.js';
 import { abbreviate } from '../bytes.js';
 import { kubernetesPreview, loadSchemaFor } from '../kubernetes/objects.js';
-import { covers, intersect, prefixRange, readableRanges, writableRanges } from '../ranges.js';
+import { covers, intersect, permittedRanges, prefixRange } from '../ranges.js';
 import { keyHref } from '../router.js';
 import { currentRevision, toEntry } from '../store.js';
 import { subscribe } from '../subscription.js';
@@ -62,12 +62,12 @@ export class Tail {
    * @param {AbortSignal} signal
    */
   async follow(onResponse, signal) {
-    const [scope, writable] = await Promise.all([readableRanges(signal), writableRanges(signal)]);
-    const ranges = intersect(scope, prefixRange(this.prefix));
+    const { readable, writable } = await permittedRanges(signal);
+    const ranges = intersect(readable, prefixRange(this.prefix));
     if (ranges.length === 0) {
       throw new ApiError({ code: Code.PERMISSION_DENIED, message: 'Your roles do not allow reading this prefix.' });
     }
-    this.isPartial = !covers(scope, prefixRange(this.prefix));
+    this.isPartial = !covers(readable, prefixRange(this.prefix));
     this.authorsHidden = !ranges.every((range) => covers(writable, range));
     this.revision ??= await currentRevision(ranges[0].start, signal);
 
