@@ -6,6 +6,7 @@ package dev.nightjar.server;
 
 import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.common.Supervisor;
+import dev.nightjar.common.fs.OwnerOnlyFiles;
 import dev.nightjar.consensus.ConsensusStatus;
 import dev.nightjar.server.audit.AuditFile;
 import dev.nightjar.server.audit.AuditLog;
@@ -103,7 +104,7 @@ public final class NightjarServer implements AutoCloseable {
     /** Like {@link #start(ServerConfig)}, but fails if the server is not ready within the timeout. */
     public static NightjarServer start(ServerConfig config, Duration timeout) throws StartupException {
         return Lifecycle.start(
-                () -> new ServerStartup(config, new Metrics(), ServerEnvironment.DEFAULT, AuditFile::append).run(),
+                () -> new ServerStartup(config, new Metrics(), ServerEnvironment.DEFAULT, OwnerOnlyFiles::openLog).run(),
                 TimeUnit.NANOSECONDS.convert(timeout));
     }
 
@@ -118,7 +119,7 @@ public final class NightjarServer implements AutoCloseable {
     public static NightjarServer start(ServerConfig config, Metrics metrics, ServerEnvironment environment)
             throws StartupException {
         return Lifecycle.start(
-                () -> new ServerStartup(config, metrics, environment, AuditFile::append).run(), Long.MAX_VALUE);
+                () -> new ServerStartup(config, metrics, environment, OwnerOnlyFiles::openLog).run(), Long.MAX_VALUE);
     }
 
     /** Returns the bound addresses of the gRPC listener. */

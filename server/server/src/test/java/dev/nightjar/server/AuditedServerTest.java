@@ -14,6 +14,8 @@ import com.google.protobuf.Message;
 import com.google.protobuf.TextFormat;
 import dev.nightjar.api.etcdserverpb.AuthGrpc;
 import dev.nightjar.api.etcdserverpb.AuthenticateRequest;
+import dev.nightjar.api.etcdserverpb.KVGrpc;
+import dev.nightjar.api.etcdserverpb.PutRequest;
 import dev.nightjar.api.etcdserverpb.WatchGrpc;
 import dev.nightjar.api.etcdserverpb.WatchRequest;
 import dev.nightjar.api.v1.SubscribeRequest;
@@ -22,6 +24,7 @@ import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.listener.ClientServices;
 import dev.nightjar.server.metrics.Metrics;
 import dev.nightjar.wire.RawCall;
+import dev.nightjar.wire.RawHandler;
 import io.grpc.CallOptions;
 import io.grpc.Channel;
 import io.grpc.ClientInterceptors;
@@ -35,6 +38,8 @@ import io.grpc.netty.NettyChannelBuilder;
 import io.grpc.stub.ClientCalls;
 import io.grpc.stub.MetadataUtils;
 import io.netty.buffer.ByteBuf;
+import io.netty.buffer.ByteBufUtil;
+import io.netty.buffer.Unpooled;
 import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -43,18 +48,22 @@ import java.net.http.HttpResponse;
 import java.net.http.WebSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.function.BiFunction;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Calls a real server and reads its audit log. */
@@ -86,6 +95,13 @@ final class AuditedServerTest {
                 "audit-log", file.toString()));
         flags.putAll(extra);
         return ServerConfig.of(flags);
+    }
+
+    private NightjarServer startIntercepted(BiFunction<String, RawHandler, RawHandler> interceptor) throws Exception {
+        ServerEnvironment real = ServerEnvironment.DEFAULT;
+        var environment =
+                new ServerEnvironment(real.loops(), real.network(), real.disk(), interceptor, null, real.clock());
+        return NightjarServer.start(config(Map.of()), new Metrics(), environment);
     }
 
     private Channel connect(NightjarServer server) {
@@ -161,6 +177,21 @@ final class AuditedServerTest {
                             .collect(Collectors.joining(" "));
                 })
                 .toList();
+    }
+
+    @Test
+    void every_registered_method_is_listed_for_the_policy_test() throws Exception {
+        Queue<String> registered = new ConcurrentLinkedQueue<>();
+        startIntercepted((method, handler) -> {
+                    registered.add(method);
+                    return handler;
+                })
+                .close();
+        assertThat(registered)
+                .isNotEmpty()
+                .isSubsetOf(ClientServices.methods().stream()
+                        .map(MethodDescriptor::getFullMethodName)
+                        .toList());
     }
 
     @Test
@@ -273,16 +304,9 @@ final class AuditedServerTest {
     @Test
     void change_whose_call_is_canceled_has_an_unknown_result() throws Exception {
         // The client disappears right after the handler has proposed the change.
-        var environment = new ServerEnvironment(
-                ServerEnvironment.DEFAULT.loops(),
-                ServerEnvironment.DEFAULT.network(),
-                ServerEnvironment.DEFAULT.disk(),
-                (method, handler) -> !method.endsWith("/RoleAdd")
-                        ? handler
-                        : (call, headers) -> new CancelAfterMessage(call, handler.start(call, headers)),
-                null,
-                InstantSource.system());
-        try (NightjarServer server = NightjarServer.start(config(Map.of()), new Metrics(), environment)) {
+        try (NightjarServer server = startIntercepted((method, handler) -> !method.endsWith("/RoleAdd")
+                ? handler
+                : (call, headers) -> new CancelAfterMessage(call, handler.start(call, headers)))) {
             Channel channel = connect(server);
             call(channel, "RoleAdd", "name: 'late'");
             await().until(() -> call(channel, "RoleList", "").contains("late"));
@@ -303,6 +327,64 @@ final class AuditedServerTest {
 
         @Override
         public void onCancel(Status status) {}
+    }
+
+    @Test
+    void denial_at_apply_time_is_recorded() throws Exception {
+        // Both requests are authorized in one task, so the lease is still empty when the revocation is checked.
+        Queue<Runnable> held = new ConcurrentLinkedQueue<>();
+        BiFunction<String, RawHandler, RawHandler> interceptor = (method, handler) ->
+                method.endsWith("/Put") || method.endsWith("/LeaseRevoke")
+                        ? (call, headers) -> new HoldUntilSecondMessage(held, handler.start(call, headers))
+                        : handler;
+        try (NightjarServer server = startIntercepted(interceptor)) {
+            Channel anonymous = connect(server);
+            enableAuth(anonymous);
+            Channel root = logIn(anonymous, "root");
+            Channel alice = logIn(anonymous, "alice");
+            call(root, "LeaseGrant", "ID: 1 TTL: 600");
+            var _ = KVGrpc.newFutureStub(root)
+                    .put(parse(PutRequest.newBuilder(), "key: 'k' lease: 1").build());
+            await().until(() -> held.size() == 1);
+            assertThat(call(alice, "LeaseRevoke", "ID: 1")).contains("permission denied");
+        }
+        assertThat(lines()).filteredOn(line -> line.endsWith("denied")).containsExactly("LeaseRevoke alice grpc denied");
+    }
+
+    private record HoldUntilSecondMessage(Queue<Runnable> held, RawCall.Listener listener) implements RawCall.Listener {
+        @Override
+        public void onMessage(ByteBuf message) {
+            byte[] bytes = ByteBufUtil.getBytes(message);
+            held.add(() -> listener.onMessage(Unpooled.wrappedBuffer(bytes)));
+            if (held.size() == 2) {
+                held.forEach(Runnable::run);
+            }
+        }
+
+        @Override
+        public void onHalfClose() {}
+
+        @Override
+        public void onCancel(Status status) {
+            listener.onCancel(status);
+        }
+    }
+
+    @Test
+    @EnabledOnOs(OS.LINUX)
+    void full_disk_fails_no_request_and_drops_are_counted() throws Exception {
+        try (NightjarServer server = NightjarServer.start(config(Map.of("audit-log", "/dev/full")));
+                HttpClient http = HttpClient.newHttpClient()) {
+            Channel channel = connect(server);
+            assertThat(call(channel, "RoleAdd", "name: 'a'")).startsWith("header");
+            assertThat(call(channel, "RoleAdd", "name: 'b'")).startsWith("header");
+            var metrics = HttpRequest.newBuilder(URI.create(server.clientUrls().getFirst() + "/metrics"))
+                    .build();
+            await().untilAsserted(() -> assertThat(
+                            http.send(metrics, HttpResponse.BodyHandlers.ofString())
+                                    .body())
+                    .containsPattern("(?m)^nightjar_audit_dropped_total 2(\\.0)?$"));
+        }
     }
 
     @Test

@@ -5,21 +5,17 @@
 package dev.nightjar.launcher.log;
 
 import dev.nightjar.common.fs.OwnerOnlyFiles;
-import java.io.BufferedOutputStream;
 import java.io.FileDescriptor;
 import java.io.FileOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
-import java.io.RandomAccessFile;
 import java.net.StandardProtocolFamily;
 import java.net.UnixDomainSocketAddress;
 import java.nio.ByteBuffer;
 import java.nio.channels.Channels;
 import java.nio.channels.SocketChannel;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -62,34 +58,7 @@ final class LogOutput extends OutputStream {
     }
 
     static LogOutput file(Path path) throws IOException {
-        return new LogOutput(() -> openForAppend(path));
-    }
-
-    /**
-     * Opens a log file. A new file is owner-only; an existing one keeps its mode. A partial last line, as left by a
-     * full disk, is terminated so that it cannot corrupt the next line.
-     */
-    static OutputStream openForAppend(Path path) throws IOException {
-        if (!Files.exists(path)) {
-            OwnerOnlyFiles.open(path, StandardOpenOption.CREATE, StandardOpenOption.WRITE)
-                    .close();
-        }
-        boolean partialLine = Files.isRegularFile(path) && Files.isReadable(path) && endsWithPartialLine(path);
-        OutputStream out = new FileOutputStream(path.toFile(), true);
-        if (partialLine) {
-            // Deferred until the next line is flushed, so that opening succeeds even if the disk is still full.
-            out = new BufferedOutputStream(out);
-            out.write('\n');
-        }
-        return out;
-    }
-
-    private static boolean endsWithPartialLine(Path path) throws IOException {
-        try (RandomAccessFile file = new RandomAccessFile(path.toFile(), "r")) {
-            file.seek(Math.max(0, file.length() - 1));
-            int last = file.read();
-            return last >= 0 && last != '\n';
-        }
+        return new LogOutput(() -> OwnerOnlyFiles.openLog(path));
     }
 
     /** Writes to journald's stream socket, where each line becomes an entry. */

@@ -11,6 +11,7 @@ import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.classic.util.LogbackMDCAdapter;
 import ch.qos.logback.core.OutputStreamAppender;
 import ch.qos.logback.core.filter.Filter;
+import dev.nightjar.common.fs.OwnerOnlyFiles;
 import dev.nightjar.server.audit.AuditFile;
 import dev.nightjar.server.config.LogLevel;
 import dev.nightjar.server.config.ServerConfig;
@@ -169,11 +170,11 @@ public final class Logging {
     /** Returns the opener of the audit log, which is rotated like a log file. */
     public static AuditFile.Opener auditOpener(ServerConfig.@Nullable Rotation rotation) {
         if (rotation == null) {
-            return AuditFile::append;
+            return OwnerOnlyFiles::openLog;
         }
         ExecutorService background = newSerialExecutor("nightjar-audit-files");
         return path ->
-                path.startsWith("/dev") ? AuditFile.append(path) : new RollingLogFile(path, rotation, background);
+                path.startsWith("/dev") ? OwnerOnlyFiles.openLog(path) : new RollingLogFile(path, rotation, background);
     }
 
     /** Returns an executor that runs tasks in order on one daemon thread, which exits when idle. */

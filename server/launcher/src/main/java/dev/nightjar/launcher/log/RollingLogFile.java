@@ -168,7 +168,7 @@ final class RollingLogFile extends OutputStream {
         @Override
         public void openFile(String name) throws IOException {
             try {
-                setOutputStream(LogOutput.openForAppend(Path.of(name)));
+                setOutputStream(OwnerOnlyFiles.openLog(Path.of(name)));
             } catch (IOException e) {
                 openFailure = e;
                 throw e;

@@ -53,9 +53,7 @@ public record AuditEvent(String action, Origin origin, Map<String, String> targe
     }
 
     public AuditEvent {
-        Map<String, String> truncated = new TreeMap<>(target);
-        truncated.replaceAll((_, value) -> truncate(value));
-        target = truncated;
+        target = truncate(target);
         error = truncate(error);
     }
 
@@ -94,6 +92,13 @@ public record AuditEvent(String action, Origin origin, Map<String, String> targe
         String escaped = UNSAFE.matcher(json)
                 .replaceAll(c -> "\\\\u" + HexFormat.of().toHexDigits(c.group().charAt(0)));
         return (escaped + "\n").getBytes(StandardCharsets.UTF_8);
+    }
+
+    /** Returns a sorted copy with truncated values. */
+    static Map<String, String> truncate(Map<String, String> texts) {
+        Map<String, String> truncated = new TreeMap<>(texts);
+        truncated.replaceAll((_, value) -> truncate(value));
+        return truncated;
     }
 
     private static String truncate(String text) {

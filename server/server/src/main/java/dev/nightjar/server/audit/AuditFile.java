@@ -4,8 +4,6 @@
  */
 package dev.nightjar.server.audit;
 
-import dev.nightjar.common.fs.OwnerOnlyFiles;
-import java.io.FileOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.RandomAccessFile;
@@ -40,14 +38,6 @@ public final class AuditFile {
         stream = opener.open(path);
     }
 
-    /** An {@link Opener} without rotation. A new file is owner-only; an existing one keeps its mode. */
-    public static OutputStream append(Path path) throws IOException {
-        if (!Files.exists(path)) {
-            OwnerOnlyFiles.createFile(path);
-        }
-        return new FileOutputStream(path.toFile(), true);
-    }
-
     /** Returns whether the line was written. */
     boolean write(byte[] line) {
         boolean wasOpen = stream != null;
@@ -58,7 +48,7 @@ public final class AuditFile {
             stream.write(line);
             stream.flush();
             return true;
-        } catch (IOException e) {
+        } catch (IOException | RuntimeException e) {
             if (wasOpen) {
                 LOG.atWarn().addKeyValue("error", e.toString()).log("failed to write the audit log; dropping lines");
             }

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.audit;
 
+import dev.nightjar.common.Supervisor;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -63,7 +64,11 @@ public final class AuditLog implements AutoCloseable {
         this.file = file;
         this.nanoTime = nanoTime;
         this.denialNanos = nanoTime.getAsLong();
-        this.writer = Thread.ofPlatform().daemon().name("nightjar-audit-log").unstarted(this::writeUntilClosed);
+        this.writer = Thread.ofPlatform()
+                .daemon()
+                .name("nightjar-audit-log")
+                .uncaughtExceptionHandler(Supervisor.current())
+                .unstarted(this::writeUntilClosed);
     }
 
     /** Opens the file and starts the writer. */

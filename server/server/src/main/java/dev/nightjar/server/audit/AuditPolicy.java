@@ -94,15 +94,21 @@ public final class AuditPolicy {
             case OK -> Outcome.OK;
             case CANCELLED, DEADLINE_EXCEEDED, INTERNAL -> Outcome.UNKNOWN;
             case UNAVAILABLE -> REFUSALS.contains(text) ? Outcome.FAILED : Outcome.UNKNOWN;
-            default -> Outcome.FAILED;
+            default -> text.equals(ApiError.TRANSFER_TIMEOUT.text()) ? Outcome.UNKNOWN : Outcome.FAILED;
         };
     }
 
     /**
-     * Returns what a request of an audited method applies to, or null if it only reads. Fields are picked one by one,
-     * so that no secret is recorded by default.
+     * Returns what a request of an audited method applies to, or null if it only reads. The texts are truncated,
+     * because a call keeps them until it ends.
      */
     public static @Nullable Map<String, String> target(Message request) {
+        Map<String, String> fields = pickFields(request);
+        return fields == null ? null : AuditEvent.truncate(fields);
+    }
+
+    /** Fields are picked one by one, so that no secret is recorded by default. */
+    private static @Nullable Map<String, String> pickFields(Message request) {
         return switch (request) {
             case AuthenticateRequest r -> Map.of("user", r.getName());
             case AuthUserAddRequest r -> Map.of("user", r.getName());

@@ -9,15 +9,19 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
+import dev.nightjar.common.Supervisor;
+import dev.nightjar.common.fs.OwnerOnlyFiles;
 import dev.nightjar.server.audit.AuditEvent.Outcome;
 import java.io.FilterOutputStream;
 import java.io.IOException;
+import java.io.OutputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -38,7 +42,7 @@ final class AuditLogTest {
     private AuditLog open() throws IOException {
         return AuditLog.open(
                 file,
-                path -> new FilterOutputStream(AuditFile.append(path)) {
+                path -> new FilterOutputStream(OwnerOnlyFiles.openLog(path)) {
                     @Override
                     public void write(byte[] bytes, int offset, int length) throws IOException {
                         writing.complete(true);
@@ -139,6 +143,46 @@ final class AuditLogTest {
         }
         assertThat(values("user")).containsExactly("before", "after");
         assertThat(sum("others")).isEqualTo(2);
+    }
+
+    @Test
+    void partial_line_that_is_not_removed_is_terminated() throws IOException {
+        Files.writeString(file, "\0\0");
+        try (AuditLog log = open()) {
+            log.add(event("root", Outcome.OK));
+        }
+        assertThat(Files.readString(file)).startsWith("\0\0\n{");
+    }
+
+    @Test
+    void unchecked_exception_drops_only_one_line() throws IOException {
+        diskReady = CompletableFuture.failedFuture(new IllegalStateException("rotation failed"));
+        try (AuditLog log = open()) {
+            log.add(event("lost", Outcome.OK));
+            await().until(() -> log.dropped() == 1);
+            diskReady = CompletableFuture.completedFuture(true);
+            log.add(event("after", Outcome.OK));
+        }
+        assertThat(values("user")).containsExactly("after");
+    }
+
+    @Test
+    void error_in_the_writer_fails_the_server() throws Exception {
+        Error error = new OutOfMemoryError("injected");
+        OutputStream failing = new OutputStream() {
+            @Override
+            public void write(int value) {
+                throw error;
+            }
+        };
+        try (Supervisor supervisor = Supervisor.start()) {
+            var opening = new FutureTask<>(() -> AuditLog.open(file, _ -> failing, nanoTime::get));
+            supervisor.supervise(opening);
+            try (AuditLog log = opening.get()) {
+                log.add(event("root", Outcome.OK));
+                await().untilAsserted(() -> assertThat(supervisor.failure()).isSameAs(error));
+            }
+        }
     }
 
     @Test

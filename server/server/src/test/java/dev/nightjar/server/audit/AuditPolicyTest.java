@@ -7,6 +7,7 @@ package dev.nightjar.server.audit;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.Message;
+import dev.nightjar.api.etcdserverpb.AuthenticateRequest;
 import dev.nightjar.api.etcdserverpb.MemberAddRequest;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.server.audit.AuditEvent.Outcome;
@@ -90,8 +91,18 @@ final class AuditPolicyTest {
     }
 
     @Test
+    void target_does_not_retain_a_large_request() {
+        assertThat(AuditPolicy.target(AuthenticateRequest.newBuilder()
+                        .setName("x".repeat(100_000))
+                        .build()))
+                .containsEntry("user", "x".repeat(256) + "...");
+    }
+
+    @Test
     void timeout_has_an_unknown_outcome() {
         assertThat(AuditPolicy.outcome(Errors.status(ApiError.TIMEOUT))).isEqualTo(Outcome.UNKNOWN);
+        assertThat(AuditPolicy.outcome(Errors.status(ApiError.TRANSFER_TIMEOUT)))
+                .isEqualTo(Outcome.UNKNOWN);
         assertThat(AuditPolicy.outcome(Errors.status(ApiError.NO_LEADER))).isEqualTo(Outcome.FAILED);
     }
 }
