@@ -145,6 +145,10 @@ final class RootCommand extends CommandGroup {
         if (line.getParent() == null) {
             register(line, name -> !line.getSubcommands().containsKey(name));
         }
+        String forms = CommandLines.expectedForms(e);
+        if (!forms.isEmpty()) {
+            return "Error: " + UsageErrors.message(e) + forms + "\n" + UsageErrors.advice(line.getCommandSpec(), "");
+        }
         return new UsageErrors(HINTS).report(e);
     }
 

@@ -11,6 +11,7 @@ import com.google.gson.JsonParser;
 import com.google.protobuf.ByteString;
 import dev.nightjar.ctl.Ctl;
 import dev.nightjar.ctl.command.Console;
+import dev.nightjar.ctl.command.Moment;
 import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.Await;
 import dev.nightjar.verify.driver.ServerKind;
@@ -38,6 +39,9 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests {@code ctl log}, and times in place of revisions. Each test has its own prefix on a shared server. */
 @SuppressWarnings("NullAway.Init") // set before the first test
@@ -89,7 +93,31 @@ class LogTest {
         assertThat(ctl("log f/b --diff --limit 1 -w json").out())
                 .contains("\"prev_value\":\"eA==\"")
                 .doesNotContain("\"value\"");
-        assertThat(ctl("log f/ --since 1m --until 2m").err()).contains("is not before --until");
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+        --since 3 --until 2                   | --since is after --until
+        --since 1m --until 2m                 | is not before --until
+        --since 2026-01-01 --until 2026-01-01 | is not before --until (2026-01-01 00:00:00)
+        --until 2 --follow                    | --follow and --until cannot be set at the same time
+        --until -1                            | must not be negative
+        --kind get                            | --kind must be put or delete
+        """)
+    void empty_range_or_invalid_filter_is_rejected(String options, String error) {
+        Run log = ctl("log " + options);
+
+        assertThat(log.err()).contains(error);
+        assertThat(log.code()).isEqualTo(128);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"get a --rev", "watch a --rev", "log --since", "diff a --from", "revert a --to"})
+    void malformed_time_is_rejected_with_the_accepted_forms(String command) {
+        Run run = ctl(command + " 2pm");
+
+        assertThat(run.err()).startsWith("Error: invalid argument \"2pm\"").contains(Moment.FORMS);
+        assertThat(run.code()).isEqualTo(1);
     }
 
     @Test
@@ -127,6 +155,11 @@ class LogTest {
             watch.await(() -> watch.out().endsWith("after\n"));
             assertThat(watch.out()).isEqualTo("PUT\ni/a\nafter\n");
             assertThat(watch.err()).contains("watch was not started (2020-01-01 00:00:00 ");
+
+            typed.write("watch i/a --rev 2pm\n".getBytes(UTF_8));
+            typed.flush();
+            assertThat(watch.exitCode).succeedsWithin(TIMEOUT).isEqualTo(128);
+            assertThat(watch.err()).contains(Moment.FORMS);
         }
     }
 
@@ -217,7 +250,8 @@ class LogTest {
     }
 
     @Test
-    void read_only_user_sees_times_but_no_authors() {
+    void read_only_user_sees_times_but_no_authors_and_cannot_revert() throws IOException {
+        long before = put("other", "");
         for (String command : List.of(
                 "user add root:pw",
                 "user add ann:pw",
@@ -239,6 +273,16 @@ class LogTest {
             assertThat(ctl("log u/ --author root --user ann:pw").err()).startsWith("Error: cannot use --author");
             assertThat(ctl("log --user ann:pw").err()).contains("permission denied");
             assertThat(ctl("get u/a --rev 0s --user ann:pw").out()).isEqualTo("u/a\nx\n");
+            assertThat(ctl("revert u/ -y --user ann:pw --to " + before).err()).isEqualTo("""
+                    Error: permission denied; 0 of 2 keys are known to be reverted.
+                    Run the command again as a user with write permission for the denied keys.
+                    """);
+            try (var typed = new PipedOutputStream();
+                    Running anonymous = new Running("watch -i", new PipedInputStream(typed))) {
+                typed.write("watch u/a --rev 0s\n".getBytes(UTF_8));
+                typed.flush();
+                anonymous.await(() -> anonymous.err().contains("watch was not started (etcdserver: user name"));
+            }
 
             ctl("user revoke-role ann reader --user root:pw");
             assertThat(follow.exitCode).succeedsWithin(TIMEOUT).isEqualTo(1);

@@ -39,8 +39,13 @@ public final class CommandLines {
             configure(new CommandLine(command)).parseArgs(arguments.toArray(String[]::new));
             return command;
         } catch (ParameterException e) {
-            throw new CtlException(exitCode, UsageErrors.message(e), e);
+            throw new CtlException(exitCode, UsageErrors.message(e) + expectedForms(e), e);
         }
+    }
+
+    /** Returns the end of the error message for a malformed {@link Moment}, and an empty string for other errors. */
+    public static String expectedForms(ParameterException e) {
+        return e.getArgSpec() != null && e.getArgSpec().type() == Moment.class ? ", expecting " + Moment.FORMS : "";
     }
 
     private static Duration parseDuration(String text) {

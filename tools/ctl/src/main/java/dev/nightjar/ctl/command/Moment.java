@@ -36,6 +36,10 @@ public record Moment(long revision, @Nullable Instant time) {
     /** The value of an option that is not set. */
     public static final Moment UNSET = new Moment(0, null);
 
+    /** The accepted forms, for the error about a malformed value. */
+    public static final String FORMS = "a revision, an age (10m, 2d), a local time (14:05, 2026-12-29T14:05)"
+            + " or RFC 3339 (2026-12-29T13:05:00Z)";
+
     private static final Pattern AGE = Pattern.compile("(?:(\\d{1,5})d)?(\\d.*[hms])?");
 
     /**
@@ -63,14 +67,9 @@ public record Moment(long revision, @Nullable Instant time) {
         try {
             if (!iso.matches("\\d{4}-.*")) {
                 LocalTime time = LocalTime.parse(iso.indexOf(':') == 1 ? "0" + iso : iso);
-                ZonedDateTime today = now.toLocalDate().atTime(time).atZone(now.getZone());
-                return today.isAfter(now)
-                        ? now.toLocalDate()
-                                .minusDays(1)
-                                .atTime(time)
-                                .atZone(now.getZone())
-                                .toInstant()
-                        : today.toInstant();
+                LocalDateTime today = now.toLocalDate().atTime(time);
+                LocalDateTime latest = today.atZone(now.getZone()).isAfter(now) ? today.minusDays(1) : today;
+                return latest.atZone(now.getZone()).toInstant();
             }
             if (iso.matches(".*T.*[-+Z].*")) {
                 return OffsetDateTime.parse(iso).toInstant();
@@ -94,14 +93,14 @@ public record Moment(long revision, @Nullable Instant time) {
         }
         FindRevisionResponse found = findBefore(connection, time);
         if (found.getRevision() == 0) {
+            long oldestUsable = found.getOldestTimeMs() + 1000; // it is printed rounded down to the second
             throw new CtlException(
                     ExitCode.ERROR,
                     "%s %s; the oldest available time is %s, and the oldest revision with a time is %d"
                             .formatted(
                                     Times.local(time.toEpochMilli()),
                                     found.getCompacted() ? "has been compacted" : "is before the first recorded time",
-                                    Times.rfc3339(found.getOldestTimeMs()
-                                            + 1000), // the next second, so that it can be pasted
+                                    Times.rfc3339(oldestUsable),
                                     found.getOldestRevision()));
         }
         console.notice("Using revision " + found.getRevision() + " of " + Times.local(found.getTimeMs()) + ".");

@@ -45,6 +45,7 @@ final class LogFollower {
     /** @param request has {@code prev_kv} if values are to be printed */
     LogFollower(SubscribeRequest.Builder request, LogFilter filter, LogPrinter printer, Console console) {
         this.request = request.setBookmarkIntervalMs(BOOKMARK_INTERVAL.toMillis());
+        this.revision = request.getChangesAfter();
         this.filter = filter;
         this.printer = printer;
         this.console = console;
@@ -102,7 +103,7 @@ final class LogFollower {
             printer.flush();
             uncommitted = 0;
             toSkip = 0;
-            console.notice("Warning: changes after revision " + Math.max(revision, request.getChangesAfter())
+            console.notice("Warning: changes after revision " + revision
                     + " may be missing, because the history has been "
                     + (response.getReset().getReason() == Reset.Reason.COMPACTED
                             ? "compacted."

@@ -80,6 +80,7 @@ final class Revert implements Closeable {
     private long transactions;
     private long written;
     private long revision;
+    private boolean denied;
 
     Revert(Connection connection, String prefix, Options options, PrintStream out) throws IOException {
         this.connection = connection;
@@ -182,8 +183,8 @@ final class Revert implements Closeable {
                         ? "; pass the server's --max-txn-ops and --max-request-bytes, or raise them"
                         : "";
                 String key = Quoted.of(request.getCompare(0).getKey());
-                throw new CtlException(
-                        ExitCode.ERROR, incomplete(RpcErrors.message(e) + hint + "\nStopped at " + key), e);
+                String reason = RpcErrors.message(e) + hint + "\nStopped at " + key;
+                throw new CtlException(ExitCode.ERROR, incomplete(reason, "for a new plan", true), e);
             }
         }
         requireComplete();
@@ -192,15 +193,17 @@ final class Revert implements Closeable {
 
     private void requireComplete() {
         if (written < puts + deletes + skipped) {
-            throw new CtlException(ExitCode.ERROR, incomplete("some keys were left; see --overwrite and --exclude"));
+            String reason = denied ? "permission denied" : "some keys were left; see --overwrite and --exclude";
+            String retry = denied ? "as a user with write permission for the denied keys" : "for a new plan";
+            throw new CtlException(ExitCode.ERROR, incomplete(reason, retry, written > 0));
         }
     }
 
-    private String incomplete(String reason) {
+    private String incomplete(String reason, String retry, boolean mayHaveWritten) {
         out.flush(); // so that the list of keys precedes the error
-        return """
-                %s; %d of %d keys are known to be reverted.
-                Run the command again for a new plan, or undo this run by reverting to revision %d.""".formatted(reason, written, puts + deletes + skipped, base);
+        String undo = mayHaveWritten ? ", or undo this run by reverting to revision " + base : "";
+        return "%s; %d of %d keys are known to be reverted.\nRun the command again %s%s."
+                .formatted(reason, written, puts + deletes + skipped, retry, undo);
     }
 
     private record Write(Compare guard, RequestOp operation) {}
@@ -234,6 +237,7 @@ final class Revert implements Closeable {
             } else if (!isKeyRejected) {
                 throw e;
             } else if (remaining.size() == 1) {
+                denied |= code == Status.Code.PERMISSION_DENIED;
                 leave(remaining.getFirst(), "the server has rejected it: " + RpcErrors.message(e));
             } else {
                 commit(remaining.subList(0, remaining.size() / 2));

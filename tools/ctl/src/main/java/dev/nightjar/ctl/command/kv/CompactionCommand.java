@@ -49,8 +49,7 @@ public final class CompactionCommand extends CtlCommand {
         try {
             return Moment.parse(text);
         } catch (IllegalArgumentException e) {
-            throw new CtlException(
-                    ExitCode.ERROR, "bad revision \"" + text + "\", expecting a whole number or a time", e);
+            throw new CtlException(ExitCode.ERROR, "bad revision \"" + text + "\", expecting " + Moment.FORMS, e);
         }
     }
 }

@@ -20,6 +20,7 @@ import dev.nightjar.ctl.print.Formats;
 import dev.nightjar.ctl.print.Printer;
 import dev.nightjar.ctl.print.Quoted;
 import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -162,8 +163,10 @@ final class WatchRunner {
                 Watcher watcher;
                 try {
                     watcher = new Watcher(command.resolve(target, connection, console));
-                } catch (CtlException e) { // like a compacted revision, this leaves the other watchers running
-                    console.notice("watch was not started (" + e.text() + ")");
+                } catch (CtlException | StatusRuntimeException e) {
+                    // Like a compacted revision, this leaves the other watchers running.
+                    String reason = e instanceof StatusRuntimeException rpc ? RpcErrors.message(rpc) : e.getMessage();
+                    console.notice("watch was not started (" + reason + ")");
                     return;
                 }
                 pending.add(watcher);
