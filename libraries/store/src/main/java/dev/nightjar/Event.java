@@ -15,8 +15,8 @@ import java.util.Optional;
  * @param previous the key before the change, if it existed, was {@linkplain Watch#withPrevious requested}, and has not
  *     been compacted; a {@link LocalCache} always provides it
  * @param time the leader's wall clock at the revision, to the millisecond, if it was {@linkplain Subscription#withTimes
- *     requested}; it never decreases with the revision. Empty in a watch, and if etcd or Nightjar 0.2.0 wrote or serves
- *     the revision
+ *     requested}. It does not decrease from one event to the next, except when clocks that were more than two days
+ *     ahead are corrected. Empty in a watch, and if etcd or Nightjar 0.2.0 wrote or serves the revision
  * @param author who caused the revision, if that was {@linkplain Subscription#withAuthors requested} and is known;
  *     empty in the same cases as the time
  */
