@@ -104,7 +104,8 @@ public final class NightjarServer implements AutoCloseable {
     /** Like {@link #start(ServerConfig)}, but fails if the server is not ready within the timeout. */
     public static NightjarServer start(ServerConfig config, Duration timeout) throws StartupException {
         return Lifecycle.start(
-                () -> new ServerStartup(config, new Metrics(), ServerEnvironment.DEFAULT, OwnerOnlyFiles::openLog).run(),
+                () -> new ServerStartup(config, new Metrics(), ServerEnvironment.DEFAULT, OwnerOnlyFiles::openLog)
+                        .run(),
                 TimeUnit.NANOSECONDS.convert(timeout));
     }
 

@@ -333,8 +333,8 @@ final class AuditedServerTest {
     void denial_at_apply_time_is_recorded() throws Exception {
         // Both requests are authorized in one task, so the lease is still empty when the revocation is checked.
         Queue<Runnable> held = new ConcurrentLinkedQueue<>();
-        BiFunction<String, RawHandler, RawHandler> interceptor = (method, handler) ->
-                method.endsWith("/Put") || method.endsWith("/LeaseRevoke")
+        BiFunction<String, RawHandler, RawHandler> interceptor =
+                (method, handler) -> method.endsWith("/Put") || method.endsWith("/LeaseRevoke")
                         ? (call, headers) -> new HoldUntilSecondMessage(held, handler.start(call, headers))
                         : handler;
         try (NightjarServer server = startIntercepted(interceptor)) {
@@ -348,7 +348,9 @@ final class AuditedServerTest {
             await().until(() -> held.size() == 1);
             assertThat(call(alice, "LeaseRevoke", "ID: 1")).contains("permission denied");
         }
-        assertThat(lines()).filteredOn(line -> line.endsWith("denied")).containsExactly("LeaseRevoke alice grpc denied");
+        assertThat(lines())
+                .filteredOn(line -> line.endsWith("denied"))
+                .containsExactly("LeaseRevoke alice grpc denied");
     }
 
     private record HoldUntilSecondMessage(Queue<Runnable> held, RawCall.Listener listener) implements RawCall.Listener {
@@ -380,9 +382,8 @@ final class AuditedServerTest {
             assertThat(call(channel, "RoleAdd", "name: 'b'")).startsWith("header");
             var metrics = HttpRequest.newBuilder(URI.create(server.clientUrls().getFirst() + "/metrics"))
                     .build();
-            await().untilAsserted(() -> assertThat(
-                            http.send(metrics, HttpResponse.BodyHandlers.ofString())
-                                    .body())
+            await().untilAsserted(() -> assertThat(http.send(metrics, HttpResponse.BodyHandlers.ofString())
+                            .body())
                     .containsPattern("(?m)^nightjar_audit_dropped_total 2(\\.0)?$"));
         }
     }

@@ -33,7 +33,7 @@ import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.ResponseBudget;
 import dev.nightjar.core.mvcc.ResponseBudget.Reservation;
 import dev.nightjar.core.mvcc.RevisionCompactedException;
-import dev.nightjar.core.storage.Author;
+import dev.nightjar.core.stamp.Author;
 import dev.nightjar.core.watch.WatchableStore;
 import java.io.IOException;
 import java.nio.ByteBuffer;

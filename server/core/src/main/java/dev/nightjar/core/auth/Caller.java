@@ -4,7 +4,7 @@
  */
 package dev.nightjar.core.auth;
 
-import dev.nightjar.core.storage.Author;
+import dev.nightjar.core.stamp.Author;
 
 /**
  * The identity behind a request. Stored in the Raft log with requests that are authorized at apply time.

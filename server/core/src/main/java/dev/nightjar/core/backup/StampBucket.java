@@ -8,7 +8,7 @@ import dev.nightjar.core.bbolt.Bucket.Pair;
 import dev.nightjar.core.bbolt.Database;
 import dev.nightjar.core.bbolt.MalformedDatabaseException;
 import dev.nightjar.core.mvcc.EtcdRecord;
-import dev.nightjar.core.storage.Stamp;
+import dev.nightjar.core.stamp.Stamp;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;

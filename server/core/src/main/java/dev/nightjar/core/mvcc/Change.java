@@ -4,8 +4,8 @@
  */
 package dev.nightjar.core.mvcc;
 
+import dev.nightjar.core.stamp.Stamp;
 import dev.nightjar.core.storage.RecordType;
-import dev.nightjar.core.storage.Stamp;
 import dev.nightjar.core.storage.StoredRecord;
 import java.util.ArrayList;
 import java.util.List;

@@ -4,11 +4,11 @@
  */
 package dev.nightjar.core.mvcc;
 
-import dev.nightjar.core.storage.StoredRecord;
 import dev.nightjar.core.mvcc.index.ChangeWord;
 import dev.nightjar.core.mvcc.index.IndexScan;
 import dev.nightjar.core.storage.FrameInfo;
 import dev.nightjar.core.storage.RecordStore;
+import dev.nightjar.core.storage.StoredRecord;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -45,10 +45,14 @@ public final class ChangeScan {
      * @param newest whether it is the last published change of its key
      */
     public record Found(byte[] key, long word, long address, boolean newest) {
-public long revision() { return ChangeWord.revision(word); }
+        public long revision() {
+            return ChangeWord.revision(word);
+        }
 
-/** Reads the change's record, with the reader of the step that found it. */
-public StoredRecord read(RecordStore.RecordReader records) { return RangeReader.read(records, address); }
+        /** Reads the change's record, with the reader of the step that found it. */
+        public StoredRecord read(RecordStore.RecordReader records) {
+            return RangeReader.read(records, address);
+        }
     }
 
     /** Creates a scan of [from, end); a null {@code end} means no upper bound. */

@@ -6,9 +6,9 @@ package dev.nightjar.core.mvcc;
 
 import dev.nightjar.core.mvcc.index.ChangeWord;
 import dev.nightjar.core.mvcc.index.KeyIndex;
+import dev.nightjar.core.stamp.Stamp;
 import dev.nightjar.core.storage.RecordStore;
 import dev.nightjar.core.storage.RecordType;
-import dev.nightjar.core.storage.Stamp;
 import dev.nightjar.core.storage.StoredRecord;
 import dev.nightjar.core.storage.Varint;
 import java.io.IOException;

@@ -4,9 +4,9 @@
  */
 package dev.nightjar.core.mvcc;
 
+import dev.nightjar.core.stamp.Stamp;
 import dev.nightjar.core.storage.FrameInfo;
 import dev.nightjar.core.storage.RecordStore;
-import dev.nightjar.core.storage.Stamp;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;

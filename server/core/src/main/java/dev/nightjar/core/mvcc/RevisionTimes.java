@@ -6,8 +6,8 @@ package dev.nightjar.core.mvcc;
 
 import dev.nightjar.core.mvcc.rows.Row;
 import dev.nightjar.core.mvcc.rows.RowTypes;
+import dev.nightjar.core.stamp.Stamp;
 import dev.nightjar.core.storage.RecordStore;
-import dev.nightjar.core.storage.Stamp;
 import dev.nightjar.core.storage.StoredRecord;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;

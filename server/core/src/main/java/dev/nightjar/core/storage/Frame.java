@@ -4,6 +4,7 @@
  */
 package dev.nightjar.core.storage;
 
+import dev.nightjar.core.stamp.Stamp;
 import dev.nightjar.core.storage.StoredRecord.RecordChecksum;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.core.storage;
 
+import dev.nightjar.core.stamp.Stamp;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.nio.ByteBuffer;

@@ -6,8 +6,8 @@ package dev.nightjar.core.mvcc;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import dev.nightjar.core.storage.Author;
-import dev.nightjar.core.storage.Stamp;
+import dev.nightjar.core.stamp.Author;
+import dev.nightjar.core.stamp.Stamp;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;

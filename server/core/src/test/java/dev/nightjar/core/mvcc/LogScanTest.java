@@ -6,22 +6,19 @@ package dev.nightjar.core.mvcc;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.core.mvcc.scan.LogScan;
 import dev.nightjar.api.v1.LogEntry;
 import dev.nightjar.api.v1.LogRequest;
 import dev.nightjar.api.v1.LogResponse;
-import dev.nightjar.core.range.KeyRange;
+import dev.nightjar.core.mvcc.scan.LogScan;
 import dev.nightjar.core.storage.FaultyFileSystem;
 import java.io.IOException;
 import java.util.List;
-import java.util.Objects;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /** Page limits and concurrent maintenance. {@link MvccStoreModelTest} checks the content of pages. */
 class LogScanTest {
-    private static final KeyRange ALL = Objects.requireNonNull(KeyRange.of(StoreTestUtil.ALL, StoreTestUtil.ALL));
 
     private MvccStore store;
 
@@ -36,7 +33,7 @@ class LogScanTest {
     }
 
     private LogScan scan(LogRequest.Builder request) {
-        return new LogScan(store, ALL, request.build(), true);
+        return new LogScan(store, StoreTestUtil.ALL, null, request.build(), true);
     }
 
     @Test

@@ -9,9 +9,9 @@ import static dev.nightjar.core.mvcc.StoreTestUtil.commit;
 import static dev.nightjar.core.mvcc.StoreTestUtil.delete;
 import static dev.nightjar.core.mvcc.StoreTestUtil.put;
 
-import dev.nightjar.core.storage.Author;
+import dev.nightjar.core.stamp.Author;
+import dev.nightjar.core.stamp.Stamp;
 import dev.nightjar.core.storage.FaultyFileSystem;
-import dev.nightjar.core.storage.Stamp;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;

@@ -12,11 +12,11 @@ import static dev.nightjar.core.mvcc.StoreTestUtil.put;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.core.mvcc.scan.LogScan;
 import dev.nightjar.api.v1.LogEntry;
 import dev.nightjar.api.v1.LogRequest;
 import dev.nightjar.api.v1.LogResponse;
 import dev.nightjar.common.fs.testing.TestFileSystems;
+import dev.nightjar.core.mvcc.scan.LogScan;
 import dev.nightjar.core.range.KeyRange;
 import dev.nightjar.core.storage.FaultyFileSystem;
 import dev.nightjar.core.storage.log.SegmentLog;
@@ -151,7 +151,7 @@ public final class StoreTestUtil {
         List<LogEntry> entries = new ArrayList<>();
         LogRequest.Builder request = LogRequest.newBuilder().setLimit(pageSize);
         while (true) {
-            LogResponse page = finish(new LogScan(store, range, request.build(), true));
+            LogResponse page = finish(new LogScan(store, range.key(), range.upperBound(), request.build(), true));
             entries.addAll(page.getEntriesList());
             if (!page.getMore()) {
                 return entries;

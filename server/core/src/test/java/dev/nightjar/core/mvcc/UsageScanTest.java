@@ -15,8 +15,8 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.core.mvcc.scan.UsageScan;
 import dev.nightjar.api.mvccpb.KeyValue;
+import dev.nightjar.core.mvcc.scan.UsageScan;
 import dev.nightjar.core.mvcc.scan.UsageScan.KeySize;
 import dev.nightjar.core.storage.FaultyFileSystem;
 import dev.nightjar.core.storage.StoredRecord;

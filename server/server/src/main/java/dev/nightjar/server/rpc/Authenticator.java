@@ -9,7 +9,7 @@ import dev.nightjar.core.apply.Registries;
 import dev.nightjar.core.auth.AuthView;
 import dev.nightjar.core.auth.Caller;
 import dev.nightjar.core.auth.RequestPermissions;
-import dev.nightjar.core.storage.Author;
+import dev.nightjar.core.stamp.Author;
 import dev.nightjar.server.node.RaftStatus;
 import dev.nightjar.server.node.maintenance.RetentionLimiter;
 import dev.nightjar.server.node.proposal.ReadBarrier;

@@ -7,11 +7,11 @@ package dev.nightjar.core.mvcc.offline;
 import dev.nightjar.api.mvccpb.KeyValue;
 import dev.nightjar.core.mvcc.index.ChangeWord;
 import dev.nightjar.core.mvcc.index.KeyIndex;
+import dev.nightjar.core.stamp.Stamp;
 import dev.nightjar.core.storage.Frame;
 import dev.nightjar.core.storage.Frame.RecordFields;
 import dev.nightjar.core.storage.FrameInfo;
 import dev.nightjar.core.storage.RecordStore;
-import dev.nightjar.core.storage.Stamp;
 import java.io.IOException;
 
 /**

@@ -4,19 +4,17 @@
  */
 package dev.nightjar.core.mvcc.scan;
 
-import dev.nightjar.core.mvcc.ChangeScan;
-import dev.nightjar.core.mvcc.MvccStore;
-import dev.nightjar.core.mvcc.KvView;
-
 import com.google.protobuf.UnsafeByteOperations;
 import dev.nightjar.api.v1.Event;
 import dev.nightjar.api.v1.LogEntry;
 import dev.nightjar.api.v1.LogRequest;
 import dev.nightjar.api.v1.LogResponse;
+import dev.nightjar.core.mvcc.ChangeScan;
 import dev.nightjar.core.mvcc.ChangeScan.Found;
-import dev.nightjar.core.range.KeyRange;
+import dev.nightjar.core.mvcc.KvView;
+import dev.nightjar.core.mvcc.MvccStore;
+import dev.nightjar.core.stamp.Stamp;
 import dev.nightjar.core.storage.RecordType;
-import dev.nightjar.core.storage.Stamp;
 import dev.nightjar.core.storage.StoredRecord;
 import java.util.Arrays;
 import java.util.Comparator;
@@ -59,12 +57,16 @@ public final class LogScan {
     /** The changes whose records remain to be read; null until the index has been scanned. */
     private @Nullable Iterator<Found> unread;
 
-    /** @param request has no negative field */
-    public LogScan(MvccStore store, KeyRange range, LogRequest request, boolean withAuthors) {
+    /**
+     * Creates a scan of [from, end); a null {@code end} means no upper bound.
+     *
+     * @param request has no negative field
+     */
+    public LogScan(MvccStore store, byte[] from, byte @Nullable [] end, LogRequest request, boolean withAuthors) {
         long revision = store.publishedRevision();
         boolean bounded = request.getMaxRevision() != 0 && request.getMaxRevision() <= revision;
         this.store = store;
-        this.scan = new ChangeScan(store, range.key(), range.upperBound());
+        this.scan = new ChangeScan(store, from, end);
         this.minRevision = request.getMinRevision();
         this.maxRevision = bounded ? request.getMaxRevision() : revision;
         this.afterKey = bounded ? request.getAfterKey().toByteArray() : new byte[0];

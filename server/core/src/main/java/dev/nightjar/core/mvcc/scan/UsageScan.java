@@ -6,7 +6,6 @@ package dev.nightjar.core.mvcc.scan;
 
 import dev.nightjar.core.mvcc.ChangeScan;
 import dev.nightjar.core.mvcc.MvccStore;
-
 import dev.nightjar.core.mvcc.index.ChangeWord;
 import dev.nightjar.core.storage.Frame;
 import dev.nightjar.core.storage.RecordStore;

@@ -10,7 +10,7 @@ import dev.nightjar.core.apply.CommandCodec.EntryOrigin;
 import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.auth.Caller;
-import dev.nightjar.core.storage.Author;
+import dev.nightjar.core.stamp.Author;
 import dev.nightjar.server.node.proposal.Proposer.SpaceGuard;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;

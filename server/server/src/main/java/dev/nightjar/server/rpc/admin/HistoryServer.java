@@ -10,8 +10,8 @@ import dev.nightjar.api.v1.HistoryGrpc;
 import dev.nightjar.api.v1.LogRequest;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.auth.Access;
-import dev.nightjar.core.mvcc.scan.LogScan;
 import dev.nightjar.core.mvcc.RevisionTimes;
+import dev.nightjar.core.mvcc.scan.LogScan;
 import dev.nightjar.core.range.KeyRange;
 import dev.nightjar.server.node.ReadPath;
 import dev.nightjar.server.rpc.AccessPolicy;
@@ -81,7 +81,7 @@ public final class HistoryServer implements ServiceRegistry.Service {
             ApiError denied = mayRead.apply(permissions);
             return denied == null && withAuthors ? mayWrite.apply(permissions) : denied;
         });
-        LogScan scan = new LogScan(reads.store(), range, request, withAuthors);
+        LogScan scan = new LogScan(reads.store(), range.key(), range.upperBound(), request, withAuthors);
         scans.run(call, LogScan.MAX_PAGE_BYTES, scan::step, scan::finish);
     }
 

@@ -8,7 +8,7 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import dev.nightjar.api.v1.Event;
 import dev.nightjar.api.v1.KeyValue;
 import dev.nightjar.core.ProtoParser;
-import dev.nightjar.core.storage.Stamp;
+import dev.nightjar.core.stamp.Stamp;
 import dev.nightjar.core.watch.model.EventBatch;
 import dev.nightjar.server.rpc.ProtoEncoding;
 import java.io.ByteArrayOutputStream;
