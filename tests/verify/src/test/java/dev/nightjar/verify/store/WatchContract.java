@@ -234,45 +234,55 @@ abstract class WatchContract {
 
     @Test
     void many_watchers_of_one_key_all_get_every_event() throws Exception {
-        List<Recorder> watches = LongStream.range(0, 2000)
-                .mapToObj(i -> Recorder.subscribe(store, Watch.key("a")).request(Long.MAX_VALUE))
-                .toList();
-        for (int i = 0; i < 5; i++) {
-            store.put("a", "1");
+        try (Backend quiet = withoutFrequentProgress()) {
+            List<Recorder> watches = LongStream.range(0, 2000)
+                    .mapToObj(i ->
+                            Recorder.subscribe(quiet.store(), Watch.key("a")).request(Long.MAX_VALUE))
+                    .toList();
+            for (int i = 0; i < 5; i++) {
+                quiet.store().put("a", "1");
+            }
+            for (Recorder watch : watches) {
+                assertThat(watch.take(5)).extracting(Event::revision).containsExactly(2L, 3L, 4L, 5L, 6L);
+            }
         }
-        for (Recorder watch : watches) {
-            assertThat(watch.take(5)).extracting(Event::revision).containsExactly(2L, 3L, 4L, 5L, 6L);
-        }
+    }
+
+    /** Progress notifications for a thousand watchers every 100 ms saturate etcd 3.4. */
+    private Backend withoutFrequentProgress() {
+        return new Backend(server.kind());
     }
 
     @Test
     void slow_listeners_take_few_threads_and_do_not_delay_a_quick_one() throws Exception {
-        int count = 1000;
-        BlockingQueue<WatchBatch> quick = new LinkedBlockingQueue<>();
-        store.watch(Watch.key("quick"), quick::add);
-        for (int i = 0; i < 3; i++) {
-            store.put("quick", "before");
+        try (Backend quiet = withoutFrequentProgress()) {
+            int count = 1000;
+            BlockingQueue<WatchBatch> quick = new LinkedBlockingQueue<>();
+            quiet.store().watch(Watch.key("quick"), quick::add);
+            for (int i = 0; i < 3; i++) {
+                quiet.store().put("quick", "before");
+                quick.take();
+            }
+            AtomicInteger running = new AtomicInteger();
+            AtomicInteger peak = new AtomicInteger();
+            CountDownLatch done = new CountDownLatch(count);
+            for (int i = 0; i < count; i++) {
+                quiet.store().watch(Watch.key("slow"), _ -> {
+                    peak.accumulateAndGet(running.incrementAndGet(), Math::max);
+                    LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(300));
+                    running.decrementAndGet();
+                    done.countDown();
+                });
+            }
+
+            quiet.store().put("slow", "value");
+            quiet.store().put("quick", "after");
             quick.take();
-        }
-        AtomicInteger running = new AtomicInteger();
-        AtomicInteger peak = new AtomicInteger();
-        CountDownLatch done = new CountDownLatch(count);
-        for (int i = 0; i < count; i++) {
-            store.watch(Watch.key("slow"), _ -> {
-                peak.accumulateAndGet(running.incrementAndGet(), Math::max);
-                LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(300));
-                running.decrementAndGet();
-                done.countDown();
-            });
-        }
 
-        store.put("slow", "value");
-        store.put("quick", "after");
-        quick.take();
-
-        assertThat(done.getCount()).isPositive();
-        done.await();
-        assertThat(peak).hasValueLessThan(count / 4);
+            assertThat(done.getCount()).isPositive();
+            done.await();
+            assertThat(peak).hasValueLessThan(count / 4);
+        }
     }
 
     @Test
