@@ -4,7 +4,6 @@
  */
 package dev.nightjar.verify.client;
 
-import dev.nightjar.verify.driver.ServerHttp;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
@@ -17,6 +16,7 @@ import dev.nightjar.ctl.command.Console;
 import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.Await;
 import dev.nightjar.verify.driver.Commands;
+import dev.nightjar.verify.driver.ServerHttp;
 import dev.nightjar.verify.driver.ServerKind;
 import dev.nightjar.verify.driver.ServerUnderTest;
 import java.io.ByteArrayOutputStream;
@@ -171,9 +171,15 @@ class CtlRecipesTest {
         KeyValue leader = queue().getFirst();
         Running second = new Running("elect", "jobs", "second");
         // A candidate that misses the response to its put replaces its key, so wait until it watches the queue.
-// The leader and the observer have one watcher each.
-Await.until("a watch of the second candidate", TIMEOUT, () -> ServerHttp.metric(server, "etcd_debugging_mvcc_watcher_total") > 2);
-server.kill(); server.start(); api.resetBackoff(); for (String proposal : List.of("again", "and again")) {
+        // The leader and the observer have one watcher each.
+        Await.until(
+                "a watch of the second candidate",
+                TIMEOUT,
+                () -> ServerHttp.metric(server, "etcd_debugging_mvcc_watcher_total") > 2);
+        server.kill();
+        server.start();
+        api.resetBackoff();
+        for (String proposal : List.of("again", "and again")) {
             Await.untilSuccess(
                     "a proposal",
                     TIMEOUT,

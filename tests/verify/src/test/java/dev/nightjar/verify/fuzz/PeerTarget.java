@@ -31,7 +31,6 @@ import dev.nightjar.api.etcdserverpb.PutRequest;
 import dev.nightjar.api.etcdserverpb.TxnRequest;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.jraft.rpc.PeerMessages;
-import dev.nightjar.core.storage.Author;
 import dev.nightjar.core.apply.AuthChange;
 import dev.nightjar.core.apply.CommandCodec;
 import dev.nightjar.core.apply.CommandCodec.EntryOrigin;
@@ -40,6 +39,7 @@ import dev.nightjar.core.apply.LeaseCommand;
 import dev.nightjar.core.apply.LeaseCommand.LeaseRenewals;
 import dev.nightjar.core.apply.MemberChange;
 import dev.nightjar.core.auth.Caller;
+import dev.nightjar.core.stamp.Author;
 import dev.nightjar.server.peer.PeerChannel;
 import dev.nightjar.verify.driver.Await;
 import java.io.IOException;
@@ -339,7 +339,7 @@ final class PeerTarget implements FuzzTarget {
                 ByteBuffer.allocate(CommandCodec.ENTRY_HEADER_BYTES + CommandCodec.COMMAND_HEADER_BYTES + body.length);
         CommandCodec.writeEntryHeader(entry, new EntryOrigin(SENDER, 1), 1);
         entry.put((byte) type).putInt(body.length).put(body);
-return Arrays.copyOf(entry.array(), entry.position());
+        return Arrays.copyOf(entry.array(), entry.position());
     }
 
     /** Frames a peer request with the gRPC length prefix and a request ID. */

@@ -101,6 +101,7 @@ class LogTest {
         --since 1m --until 2m                 | is not before --until
         --since 2026-01-01 --until 2026-01-01 | is not before --until (2026-01-01 00:00:00)
         --until 2 --follow                    | --follow and --until cannot be set at the same time
+        --since 999999 --follow               | --since is a future revision
         --until -1                            | must not be negative
         --kind get                            | --kind must be put or delete
         """)

@@ -86,6 +86,9 @@ public final class LogCommand extends CtlCommand {
             start = list(new LogReader(connection, range, filter, console), printer);
         }
         if (follow) {
+            if (since.revision() > start.revision() + 1) {
+                throw CtlException.badArguments("--since is a future revision; the current one is " + start.revision());
+            }
             SubscribeRequest.Builder request = SubscribeRequest.newBuilder()
                     .addRanges(range)
                     .setChangesAfter(start.revision())

@@ -33,7 +33,7 @@ final class LogReader {
     private long periodStart;
     private long compactRevision;
 
-    /** What the first page has reported: the current revision, and whether the user may see authors. */
+    /** The current revision at the first page, and whether the user may see authors. */
     record Start(long revision, boolean authors) {}
 
     LogReader(Connection connection, dev.nightjar.api.v1.KeyRange range, LogFilter filter, Console console) {
@@ -62,16 +62,18 @@ final class LogReader {
     /** Passes on the changes of at most {@code limit} revisions. A revision may span several pages. Call this once. */
     Start read(long limit, Consumer<List<LogEntry>> pages) {
         LogResponse page = connection.historyWithoutDeadline().log(request.build());
-        Start start = new Start(page.getRevision(), !page.getAuthorsHidden());
-        if (!start.authors()) {
-            filter.onAuthorsHidden();
-        }
-        if (request.getMaxRevision() == 0 || request.getMaxRevision() > start.revision()) {
-            request.setMaxRevision(start.revision());
+        long revision = page.getRevision();
+        boolean authors = true;
+        if (request.getMaxRevision() == 0 || request.getMaxRevision() > revision) {
+            request.setMaxRevision(revision);
         }
         long remaining = limit;
         long lastSelected = 0;
         while (true) {
+            if (authors && page.getAuthorsHidden()) { // the permission may be revoked between pages
+                authors = false;
+                filter.onAuthorsHidden();
+            }
             compactRevision = page.getCompactRevision();
             boolean more = page.getMore();
             List<LogEntry> selected = new ArrayList<>();
@@ -96,7 +98,7 @@ final class LogReader {
             page = connection.historyWithoutDeadline().log(request.build());
         }
         periodStart = remaining == 0 ? lastSelected : request.getMinRevision();
-        return start;
+        return new Start(revision, authors);
     }
 
     /** Prints a note if the period that was read reaches into compacted history. */
