@@ -222,8 +222,9 @@ abstract class StoreContract {
 
     @Test
     void leases_own_keys_until_they_are_revoked() {
-        Lease lease = store.grantLease(Duration.ofMillis(300_001));
-        assertThat(lease.ttl()).hasSeconds(301);
+        // grpc-proxy may withhold a response for a third of the TTL, which has to be within the request timeout.
+        Lease lease = store.grantLease(Duration.ofMillis(120_001));
+        assertThat(lease.ttl()).hasSeconds(121);
         store.put(Op.put("a", "1").withLease(lease.id()));
         assertThat(store.renewLease(lease.id())).isEqualTo(lease);
         assertThat(store.lease(lease.id()).orElseThrow().keys()).containsExactly(Bytes.of("a"));
