@@ -22,6 +22,7 @@ import dev.nightjar.Watch;
 import dev.nightjar.WatchBatch;
 import dev.nightjar.WatchListener;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.BlockingQueue;
@@ -133,14 +134,25 @@ abstract class WatchContract {
         for (int i = 0; i < 24; i++) {
             store.put("k" + i, "x".repeat(1_000_000));
         }
-        Recorder watch = Recorder.subscribe(store, Watch.prefix("k").withPrevious());
+        Watch watch = Watch.prefix("k").withPrevious();
+        Recorder live = Recorder.subscribe(store, watch);
         store.delete(KeyRange.all());
-        store.put("k", "after");
-        assertThat(watch.request(1).batches.take().events().stream()
-                        .map(event -> event.previous().orElseThrow().value().size()))
+        long last = store.put("k", "after").revision();
+
+        assertDeletionIsNotSplit(live);
+        assertDeletionIsNotSplit(Recorder.subscribe(store, watch.withStartRevision(last - 1)));
+    }
+
+    /** A watcher that catches up may receive the next revision in the same batch. */
+    private static void assertDeletionIsNotSplit(Recorder watch) throws InterruptedException {
+        List<Event> events = new ArrayList<>(watch.request(2).batches.take().events());
+        assertThat(events)
+                .filteredOn(event -> event.type() == Event.Type.DELETE)
+                .extracting(event -> event.previous().orElseThrow().value().size())
                 .hasSize(24)
                 .containsOnly(1_000_000);
-        assertThat(watch.request(1).take(1).get(0).value()).hasToString("after");
+        events.addAll(watch.take(25 - events.size()));
+        assertThat(events).hasSize(25).last().extracting(Event::value).hasToString("after");
     }
 
     @Test
