@@ -17,6 +17,8 @@
   <properties>
     <nightjar.package>dev.nightjar.junit</nightjar.package>
     <maven.compiler.testRelease>17</maven.compiler.testRelease>
+    <!-- The slow tests mostly wait for elections and timeouts. -->
+    <forkCount>2</forkCount>
   </properties>
 
   <dependencies>

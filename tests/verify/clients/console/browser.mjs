@@ -11,8 +11,10 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
+import http from 'node:http';
 import { createRequire } from 'node:module';
 import path from 'node:path';
+import { text } from 'node:stream/consumers';
 import { after, test } from 'node:test';
 
 // Unlike import, require searches NODE_PATH.
@@ -98,9 +100,11 @@ export function browserTest(name, body, options = {}) {
 /** Calls a method of the JSON gateway, and fails unless it succeeds. */
 export async function call(method, request = {}, token = undefined) {
   const headers = { Connection: 'close', ...(token && { Authorization: token }) };
-  const response = await fetch(origin + method, { method: 'POST', headers, body: JSON.stringify(request) });
-  const body = await response.text();
-  assert.ok(response.ok, `${method}: ${body}`);
+  // Tests make thousands of calls, and fetch needs much more CPU time for each.
+  const outgoing = http.request(origin + method, { method: 'POST', headers }).end(JSON.stringify(request));
+  const [response] = await once(outgoing, 'response');
+  const body = await text(response);
+  assert.equal(response.statusCode, 200, `${method}: ${body}`);
   return JSON.parse(body);
 }
 

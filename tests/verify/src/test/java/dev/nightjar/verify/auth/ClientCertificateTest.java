@@ -42,7 +42,7 @@ class ClientCertificateTest {
     final FreshServer fresh;
 
     ClientCertificateTest(ServerKind kind) {
-        fresh = new FreshServer(kind, SecurityMode.CERTIFICATE, "--bcrypt-cost=4");
+        fresh = new FreshServer(kind, SecurityMode.CERTIFICATE, "--bcrypt-cost=4").local();
     }
 
     private static SslContext tls(CertificateFiles trusted, @Nullable CertificateFiles presented) throws SSLException {

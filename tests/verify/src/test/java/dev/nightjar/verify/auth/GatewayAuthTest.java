@@ -35,7 +35,7 @@ class GatewayAuthTest {
     final FreshServer fresh;
 
     GatewayAuthTest(ServerKind kind) {
-        fresh = new FreshServer(kind, SecurityMode.TLS, "--bcrypt-cost=4");
+        fresh = new FreshServer(kind, SecurityMode.TLS, "--bcrypt-cost=4").local();
     }
 
     private static SSLContext contextTrusting(CertificateFiles files) throws Exception {

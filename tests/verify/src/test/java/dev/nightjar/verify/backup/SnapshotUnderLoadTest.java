@@ -77,11 +77,20 @@ class SnapshotUnderLoadTest {
             return number;
         });
         Path directory = fresh.server().dataDirectory().resolveSibling("restored");
-        while (fresh.api().revision() < 100) {
-            assertThat(writer).isNotDone();
-        }
         for (int i = 0; i < SNAPSHOTS; i++) {
-            Path file = Snapshots.save(fresh.api(), directory.resolveSibling("snapshot" + i));
+            long target = fresh.api().revision() + 100; // spans at least one compaction
+            Await.until(
+                    "more writes",
+                    Duration.ofMinutes(2),
+                    () -> writer.isDone() || fresh.api().revision() >= target);
+            assertThat(writer).isNotDone();
+            var _ = Snapshots.save(fresh.api(), directory.resolveSibling("snapshot" + i));
+        }
+        stopped.set(true);
+        assertThat(writer.join()).isPositive();
+
+        for (int i = 0; i < SNAPSHOTS; i++) {
+            Path file = directory.resolveSibling("snapshot" + i);
             try (ServerUnderTest restored = ServerKind.NIGHTJAR.newServer(directory.resolve("" + i), List.of())) {
                 var _ = Snapshots.runNightjar("restore", file.toString(), "--data-dir=" + restored.dataDirectory());
                 restored.start();
@@ -90,8 +99,6 @@ class SnapshotUnderLoadTest {
                 }
             }
         }
-        stopped.set(true);
-        assertThat(writer.join()).isPositive();
     }
 
     private static Iterator<SnapshotResponse> startSnapshot(ApiClient api) {

@@ -42,7 +42,7 @@ class EtcdctlAuthTest {
     private final Etcdctl user;
 
     EtcdctlAuthTest(ServerKind kind, SecurityMode securityMode) {
-        fresh = new FreshServer(kind, securityMode, "--bcrypt-cost=4");
+        fresh = new FreshServer(kind, securityMode, "--bcrypt-cost=4").local();
         anonymous = Etcdctl.anonymous(fresh);
         root = anonymous.as("root");
         user = anonymous.as("user");

@@ -37,7 +37,7 @@ class EtcdctlTest {
     private final Etcdctl ctl;
 
     EtcdctlTest(ServerKind kind) {
-        fresh = new FreshServer(kind);
+        fresh = new FreshServer(kind).local();
         ctl = Etcdctl.anonymous(fresh);
     }
 

@@ -39,7 +39,7 @@ class GrpcProxyTest {
     final FreshServer fresh;
 
     GrpcProxyTest(ServerKind kind) {
-        fresh = new FreshServer(kind);
+        fresh = new FreshServer(kind).local();
     }
 
     @ParameterizedTest

@@ -43,7 +43,7 @@ class JetcdAuthTest {
     private @Nullable Client client;
 
     JetcdAuthTest(ServerKind kind, SecurityMode securityMode) {
-        fresh = new FreshServer(kind, securityMode, "--bcrypt-cost=4");
+        fresh = new FreshServer(kind, securityMode, "--bcrypt-cost=4").local();
     }
 
     /** Logs in as a new user that can read and write the prefix "own". */

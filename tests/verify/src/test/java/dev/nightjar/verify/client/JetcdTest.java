@@ -51,7 +51,7 @@ class JetcdTest {
     private final BlockingQueue<String> notifications = new LinkedBlockingQueue<>();
 
     JetcdTest(ServerKind kind) {
-        fresh = new FreshServer(kind);
+        fresh = new FreshServer(kind).local();
     }
 
     @BeforeEach

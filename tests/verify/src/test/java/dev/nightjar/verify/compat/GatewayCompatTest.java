@@ -19,11 +19,12 @@ import org.junit.jupiter.api.TestFactory;
 class GatewayCompatTest {
     private static final ScriptRunner JSON_SCRIPTS = new ScriptRunner(
             "compat",
+            true,
             (server, api) ->
                     new ScriptClient(api.withInterceptor(new JsonGatewayInterceptor(server.endpoint())))::send);
 
     private static final ScriptRunner HTTP_SCRIPTS =
-            new ScriptRunner("gateway", (server, api) -> new GatewayClient(server.endpoint())::send);
+            new ScriptRunner("gateway", false, (server, api) -> new GatewayClient(server.endpoint())::send);
 
     @TestFactory
     Stream<DynamicTest> gateway_responses_match_grpc() {
@@ -37,6 +38,7 @@ class GatewayCompatTest {
 
     @TestFactory
     @Tag("go")
+    @Tag("soak")
     Stream<DynamicTest> etcd_returns_the_recorded_json() {
         return Boolean.getBoolean(KvCompatTest.RECORD_PROPERTY)
                 ? HTTP_SCRIPTS.record()

@@ -38,7 +38,7 @@ class GatewayStreamTest {
             HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
 
     GatewayStreamTest(ServerKind kind) {
-        fresh = new FreshServer(kind);
+        fresh = new FreshServer(kind).local();
     }
 
     private static String maskHeader(@Nullable String line) {

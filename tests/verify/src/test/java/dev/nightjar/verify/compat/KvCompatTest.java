@@ -19,7 +19,7 @@ class KvCompatTest {
     static final String RECORD_PROPERTY = "nightjar.verify.record";
 
     private static final ScriptRunner GRPC_SCRIPTS =
-            new ScriptRunner("compat", (server, api) -> new ScriptClient(api)::send);
+            new ScriptRunner("compat", true, (server, api) -> new ScriptClient(api)::send);
 
     @TestFactory
     Stream<DynamicTest> nightjar_returns_the_recorded_responses() {
@@ -30,6 +30,7 @@ class KvCompatTest {
 
     @TestFactory
     @Tag("go")
+    @Tag("soak")
     Stream<DynamicTest> etcd_returns_the_recorded_responses() {
         return Boolean.getBoolean(RECORD_PROPERTY)
                 ? GRPC_SCRIPTS.record()

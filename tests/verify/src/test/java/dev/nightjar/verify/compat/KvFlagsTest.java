@@ -34,10 +34,11 @@ class KvFlagsTest {
 
     KvFlagsTest(ServerKind kind) {
         fresh = new FreshServer(
-                kind,
-                "--max-request-bytes=" + MAX_REQUEST_BYTES,
-                "--max-txn-ops=" + MAX_TXN_OPS,
-                "--max-concurrent-streams=" + MAX_CONCURRENT_STREAMS);
+                        kind,
+                        "--max-request-bytes=" + MAX_REQUEST_BYTES,
+                        "--max-txn-ops=" + MAX_TXN_OPS,
+                        "--max-concurrent-streams=" + MAX_CONCURRENT_STREAMS)
+                .local();
     }
 
     @Test

@@ -46,7 +46,7 @@ class KvLimitsTest {
     final FreshServer fresh;
 
     KvLimitsTest(ServerKind kind) {
-        fresh = new FreshServer(kind);
+        fresh = new FreshServer(kind).local();
     }
 
     @Test

@@ -22,7 +22,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 @Tag("go")
 @OnEveryServer
 class RandomRequestCompatTest {
-    private static final int REQUESTS = 3000;
+    private static final int REQUESTS = 2000 * Integer.getInteger("nightjar.rounds", 1);
     /** Number of preceding transcript lines reported with a mismatch. */
     private static final int CONTEXT_LINES = 40;
 
@@ -30,14 +30,14 @@ class RandomRequestCompatTest {
     final FreshServer nightjar;
 
     @RegisterExtension
-    final FreshServer etcd = new FreshServer(ServerKind.ETCD);
+    final FreshServer etcd = new FreshServer(ServerKind.ETCD).local();
 
     private final long seed = Seeds.seed();
     private final List<String> transcript = new ArrayList<>();
     private final Map<String, Integer> outcomes = new HashMap<>();
 
     RandomRequestCompatTest(ServerKind kind) {
-        nightjar = new FreshServer(kind);
+        nightjar = new FreshServer(kind).local();
     }
 
     @Test

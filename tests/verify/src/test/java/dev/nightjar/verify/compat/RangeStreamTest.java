@@ -37,7 +37,7 @@ class RangeStreamTest {
     final FreshServer fresh;
 
     RangeStreamTest(ServerKind kind) {
-        fresh = new FreshServer(kind);
+        fresh = new FreshServer(kind).local();
     }
 
     private static RangeRequest allKeys(UnaryOperator<RangeRequest.Builder> options) {

@@ -39,7 +39,7 @@ class ReadOnlyTxnTest {
     final FreshServer fresh;
 
     ReadOnlyTxnTest(ServerKind kind) {
-        fresh = new FreshServer(kind);
+        fresh = new FreshServer(kind).local();
     }
 
     private static ByteString key(String key) {

@@ -21,9 +21,10 @@ import org.junit.jupiter.api.DynamicTest;
  * Replays or records a directory of scripts, each as a dynamic test with its own server.
  *
  * @param scriptDirectory resource directory of the scripts
+ * @param local whether to use a {@linkplain ServerKind#newLocalServer server in this JVM}
  * @param clientFactory creates the client that sends the requests
  */
-record ScriptRunner(String scriptDirectory, ClientFactory clientFactory) {
+record ScriptRunner(String scriptDirectory, boolean local, ClientFactory clientFactory) {
 
     /** Creates the client for one script. */
     interface ClientFactory {
@@ -68,8 +69,9 @@ record ScriptRunner(String scriptDirectory, ClientFactory clientFactory) {
         FreshServer.deleteTree(directory);
     }
 
-    private static ServerUnderTest startServer(ServerKind kind, Path directory) {
-        ServerUnderTest server = kind.newServer(directory, List.of());
+    private ServerUnderTest startServer(ServerKind kind, Path directory) {
+        ServerUnderTest server =
+                local ? kind.newLocalServer(directory, List.of()) : kind.newServer(directory, List.of());
         server.start();
         return server;
     }

@@ -28,6 +28,7 @@ public final class FreshServer implements BeforeEachCallback, AfterEachCallback,
     private final ServerKind kind;
     private final SecurityMode securityMode;
     private final List<String> flags;
+    private boolean local;
     private @Nullable CertificateFiles certificates;
     private @Nullable Path directory;
     private @Nullable ServerUnderTest server;
@@ -48,6 +49,12 @@ public final class FreshServer implements BeforeEachCallback, AfterEachCallback,
         this.flags = List.of(flags);
     }
 
+    /** Selects a {@linkplain ServerKind#newLocalServer server in this JVM}, and returns this extension. */
+    public FreshServer local() {
+        local = true;
+        return this;
+    }
+
     @Override
     public void beforeEach(ExtensionContext context) throws IOException {
         directory = newDirectory();
@@ -56,7 +63,7 @@ public final class FreshServer implements BeforeEachCallback, AfterEachCallback,
             certificates = new CertificateFiles(directory);
             allFlags.addAll(securityMode.flags(certificates));
         }
-        server = kind.newServer(directory, allFlags);
+        server = local ? kind.newLocalServer(directory, allFlags) : kind.newServer(directory, allFlags);
         server.start();
         recorder = TrafficRecorder.start(server.endpoint());
         api = certificates == null

@@ -55,10 +55,20 @@ public enum ServerKind {
         return switch (this) {
             case NIGHTJAR -> new NightjarProcess(directory, flags);
             case ETCD -> new EtcdProcess(directory, flags);
-            case CLUSTER -> new LocalFollower(directory, flags);
-            case SECURE_CLUSTER -> new LocalFollower(directory, withCertificates(directory, flags));
+            case CLUSTER -> new LocalServer(3, directory, flags);
+            case SECURE_CLUSTER -> new LocalServer(3, directory, withCertificates(directory, flags));
             case ETCD_CLUSTER -> EtcdFollower.of(directory, flags);
         };
+    }
+
+    /**
+     * Like {@link #newServer}, for a test that needs only the API. A single Nightjar member then runs in this JVM, which saves
+     * seconds of CPU time, unless the build names a command for it.
+     */
+    public ServerUnderTest newLocalServer(Path directory, List<String> flags) {
+        return this == NIGHTJAR && System.getProperty(NightjarProcess.COMMAND_PROPERTY) == null
+                ? new LocalServer(1, directory, flags)
+                : newServer(directory, flags);
     }
 
     private static List<String> withCertificates(Path directory, List<String> flags) {

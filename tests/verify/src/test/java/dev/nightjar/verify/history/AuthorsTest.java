@@ -39,7 +39,8 @@ class AuthorsTest {
     private static final ByteString KEY = ByteString.copyFromUtf8("k");
 
     @RegisterExtension
-    final FreshServer server = new FreshServer(ServerKind.NIGHTJAR, SecurityMode.CERTIFICATE, "--bcrypt-cost=4");
+    final FreshServer server =
+            new FreshServer(ServerKind.NIGHTJAR, SecurityMode.CERTIFICATE, "--bcrypt-cost=4").local();
 
     private static String authorOf(LogEntry entry) {
         return entry.getAuthor().getKind() + " " + entry.getAuthor().getName();

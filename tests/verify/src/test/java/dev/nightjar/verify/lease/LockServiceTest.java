@@ -42,7 +42,7 @@ class LockServiceTest {
     final FreshServer fresh;
 
     LockServiceTest(ServerKind kind) {
-        fresh = new FreshServer(kind);
+        fresh = new FreshServer(kind).local();
     }
 
     private static ListenableFuture<LockResponse> lock(ApiClient api) {

@@ -30,7 +30,7 @@ class WatchCancelTest {
     final FreshServer fresh;
 
     WatchCancelTest(ServerKind kind) {
-        fresh = new FreshServer(kind);
+        fresh = new FreshServer(kind).local();
     }
 
     @Test

@@ -28,7 +28,7 @@ class WatchCreateTest {
     final FreshServer fresh;
 
     WatchCreateTest(ServerKind kind) {
-        fresh = new FreshServer(kind);
+        fresh = new FreshServer(kind).local();
     }
 
     @Test

@@ -27,7 +27,7 @@ class WatchEventTest {
     final FreshServer fresh;
 
     WatchEventTest(ServerKind kind) {
-        fresh = new FreshServer(kind);
+        fresh = new FreshServer(kind).local();
     }
 
     @Test

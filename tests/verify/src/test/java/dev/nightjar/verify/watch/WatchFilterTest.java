@@ -24,7 +24,7 @@ class WatchFilterTest {
     final FreshServer fresh;
 
     WatchFilterTest(ServerKind kind) {
-        fresh = new FreshServer(kind);
+        fresh = new FreshServer(kind).local();
     }
 
     @Test

@@ -33,7 +33,7 @@ class WatchFragmentTest {
     final FreshServer fresh;
 
     WatchFragmentTest(ServerKind kind) {
-        fresh = new FreshServer(kind);
+        fresh = new FreshServer(kind).local();
     }
 
     @Test

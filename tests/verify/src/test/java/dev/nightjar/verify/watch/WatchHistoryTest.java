@@ -34,7 +34,7 @@ class WatchHistoryTest {
     final FreshServer fresh;
 
     WatchHistoryTest(ServerKind kind) {
-        fresh = new FreshServer(kind);
+        fresh = new FreshServer(kind).local();
     }
 
     @Test

@@ -23,7 +23,7 @@ class WatchPreviousValueTest {
     final FreshServer fresh;
 
     WatchPreviousValueTest(ServerKind kind) {
-        fresh = new FreshServer(kind);
+        fresh = new FreshServer(kind).local();
     }
 
     private static final String[] EVENTS = {

@@ -27,6 +27,7 @@ import java.util.Set;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
@@ -40,7 +41,7 @@ class WatchProgressTest {
     final FreshServer fresh;
 
     WatchProgressTest(ServerKind kind) {
-        fresh = new FreshServer(kind, "--watch-progress-notify-interval=" + INTERVAL.toMillis() + "ms");
+        fresh = new FreshServer(kind, "--watch-progress-notify-interval=" + INTERVAL.toMillis() + "ms").local();
     }
 
     @Test
@@ -196,6 +197,7 @@ class WatchProgressTest {
     }
 
     @Test
+    @Tag("soak")
     void progress_never_runs_ahead_of_events() throws InterruptedException {
         History history = new History();
         StreamLog log = new StreamLog();

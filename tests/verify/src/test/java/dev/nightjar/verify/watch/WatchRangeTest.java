@@ -41,7 +41,7 @@ class WatchRangeTest {
     final FreshServer fresh;
 
     WatchRangeTest(ServerKind kind) {
-        fresh = new FreshServer(kind);
+        fresh = new FreshServer(kind).local();
     }
 
     private static Map<WatchCreateRequest.Builder, List<Integer>> cases() {

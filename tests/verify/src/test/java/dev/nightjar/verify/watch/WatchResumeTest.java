@@ -34,7 +34,7 @@ class WatchResumeTest {
     final FreshServer fresh;
 
     WatchResumeTest(ServerKind kind) {
-        fresh = new FreshServer(kind);
+        fresh = new FreshServer(kind).local();
     }
 
     @ParameterizedTest

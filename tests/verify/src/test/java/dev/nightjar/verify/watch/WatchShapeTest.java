@@ -60,7 +60,7 @@ class WatchShapeTest {
     private final AtomicLong received = new AtomicLong();
 
     WatchShapeTest(ServerKind kind) {
-        fresh = new FreshServer(kind);
+        fresh = new FreshServer(kind).local();
     }
 
     @Test

@@ -14,20 +14,18 @@ import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A follower in a three-member Nightjar cluster. All members run in this JVM, where they start much faster, so there is
- * no process to inspect and they write to the test's log. Not thread-safe.
+ * A single Nightjar member, or a follower in a cluster. All members run in this JVM, where they start much faster, so there
+ * is no process to inspect and they write to the test's log. Not thread-safe.
  */
-final class LocalFollower extends ServerUnderTest {
-    private static final int MEMBERS = 3;
-
+final class LocalServer extends ServerUnderTest {
     private final ClusterSettings settings;
     private @Nullable LocalCluster cluster;
     private int memberIndex;
 
-    /** @param flags flags for all three members */
-    LocalFollower(Path directory, List<String> flags) {
+    /** @param flags flags for all members */
+    LocalServer(int members, Path directory, List<String> flags) {
         super(directory, flags);
-        ClusterSettings parsed = ClusterSettings.of(MEMBERS);
+        ClusterSettings parsed = ClusterSettings.of(members);
         for (String flag : flags) {
             if (flag.startsWith("--")) { // the rest are JVM options
                 int end = flag.indexOf('=');
@@ -51,7 +49,7 @@ final class LocalFollower extends ServerUnderTest {
         try {
             if (cluster == null) {
                 cluster = LocalCluster.start(settings);
-                memberIndex = (cluster.leader() + 1) % MEMBERS;
+                memberIndex = (cluster.leader() + 1) % settings.ports().size();
             } else {
                 member().start();
             }
