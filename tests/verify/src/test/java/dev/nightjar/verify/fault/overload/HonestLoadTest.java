@@ -66,7 +66,7 @@ class HonestLoadTest {
     }
 
     @ParameterizedTest(name = "{0} MiB, {1}: {2} clients with leases of {3} s")
-    @CsvSource({"512, TLS, 2000, 0", "512, CERTIFICATE, 1000, 10"})
+    @CsvSource("512, TLS, 2000, 0")
     void fleet_stays_connected(int limitMib, SecurityMode mode, int clients, int ttlSeconds) throws IOException {
         CertificateFiles files = new CertificateFiles(directory.resolve("tls"));
         var _ = files.certificate("agent");
@@ -80,8 +80,8 @@ class HonestLoadTest {
 
     @Tag("soak")
     @ParameterizedTest(name = "{0} MiB, {1}: {2} clients with leases of {3} s")
-    @CsvSource({"1024, TLS, 2000, 0", "2048, CERTIFICATE, 3500, 10"})
-    void large_fleet_stays_connected(int limitMib, SecurityMode mode, int clients, int ttlSeconds) throws IOException {
+    @CsvSource({"512, CERTIFICATE, 1000, 10", "1024, TLS, 2000, 0", "2048, CERTIFICATE, 3500, 10"})
+    void other_fleets_stay_connected(int limitMib, SecurityMode mode, int clients, int ttlSeconds) throws IOException {
         fleet_stays_connected(limitMib, mode, clients, ttlSeconds);
     }
 
@@ -153,10 +153,22 @@ class HonestLoadTest {
 
     /** Each connection also renews a lease of 5 s. */
     @ParameterizedTest(name = "{0} MiB: {1} clients put {2} values of {3} bytes each")
-    @CsvSource({"512, 1, 1000, 20000", "512, 64, 3, 1000000", "512, 1, 20000, 100", "192, 1, 300, 1000000"})
+    @CsvSource({"512, 1, 1000, 20000", "512, 64, 3, 1000000", "192, 1, 300, 1000000"})
     void simultaneous_puts_succeed(int limitMib, int clients, int each, int bytes) throws IOException {
         assertThat(GoLoad.run(start(limitMib, List.of()), "puts %d %d %d".formatted(clients, each, bytes)))
                 .isEqualTo(Map.of("put", clients * each));
+    }
+
+    /**
+     * A renewal arrives behind all puts that its connection has sent. A JVM that has just started may need longer than 5 s to
+     * read these, so the first burst has a longer lease.
+     */
+    @Test
+    void twenty_thousand_simultaneous_puts_succeed_on_one_connection() throws IOException {
+        ServerUnderTest server = start(512, List.of());
+
+        assertThat(GoLoad.run(server, "-ttl=60 puts 1 20000 100")).isEqualTo(Map.of("put", 20_000));
+        assertThat(GoLoad.run(server, "-ttl=5 puts 1 20000 100")).isEqualTo(Map.of("put", 20_000));
     }
 
     /** The responses are sent in chunks, and the requests of a few seconds exceed the heap. */
