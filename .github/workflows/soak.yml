@@ -11,7 +11,7 @@ permissions:
 jobs:
   soak:
     runs-on: ubuntu-24.04
-    timeout-minutes: 200
+    timeout-minutes: 330
     steps:
       - uses: actions/checkout@v5
         with:
@@ -28,7 +28,7 @@ jobs:
           cache: false
 
       # Faults on real disks need root.
-      - run: sudo env "PATH=$PATH" "JAVA_HOME=$JAVA_HOME" ./check --soak 180
+      - run: sudo env "PATH=$PATH" "JAVA_HOME=$JAVA_HOME" ./check --soak 310
 
       - name: Make the files of the tests readable
         if: failure()

@@ -52,6 +52,7 @@ import javax.net.ssl.X509KeyManager;
 import org.bouncycastle.asn1.x500.X500Name;
 import org.bouncycastle.asn1.x509.GeneralName;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -64,6 +65,11 @@ class CertificateChainTest {
     private static final int TIMEOUT_MILLIS = 60_000;
     private static final List<Row> CLIENT_CHAINS = ChainTable.clientChains();
     private static final List<Row> SERVER_CHAINS = ChainTable.serverChains();
+
+    /** Omits the rules for roots and names, which depend only on the trust manager that all clients share. */
+    private static final List<Row> HANDSHAKE_CHAINS = SERVER_CHAINS.stream()
+            .filter(row -> !row.name().startsWith("root: ") && !row.name().contains(", leaf has "))
+            .toList();
 
     @TempDir
     Path directory = Path.of("");
@@ -114,9 +120,21 @@ class CertificateChainTest {
 
     @Test
     void discovery_client_verifies_server_chains() throws Exception {
+        assertDiscoveryVerdicts(HANDSHAKE_CHAINS);
+    }
+
+    @Tag("soak")
+    @ParameterizedTest
+    @MethodSource("kinds")
+    void discovery_and_command_line_clients_verify_the_whole_table(ServerKind kind) throws Exception {
+        assertDiscoveryVerdicts(SERVER_CHAINS);
+        assertCommandLineVerdicts(kind, SERVER_CHAINS);
+    }
+
+    private void assertDiscoveryVerdicts(List<Row> rows) throws Exception {
         ChannelCredentials credentials =
-                DiscoveryTls.credentials("", "", trustFile(SERVER_CHAINS).toString(), false);
-        assertClientVerdicts(SERVER_CHAINS, port -> connect("127.0.0.1", port, credentials));
+                DiscoveryTls.credentials("", "", trustFile(rows).toString(), false);
+        assertClientVerdicts(rows, port -> connect("127.0.0.1", port, credentials));
     }
 
     @Test
@@ -149,8 +167,12 @@ class CertificateChainTest {
     @ParameterizedTest
     @MethodSource("kinds")
     void command_line_client_verifies_server_chains(ServerKind kind) throws Exception {
-        Path trusted = trustFile(SERVER_CHAINS);
-        assertClientVerdicts(SERVER_CHAINS, port -> {
+        assertCommandLineVerdicts(kind, HANDSHAKE_CHAINS);
+    }
+
+    private void assertCommandLineVerdicts(ServerKind kind, List<Row> rows) throws Exception {
+        Path trusted = trustFile(rows);
+        assertClientVerdicts(rows, port -> {
             List<String> arguments = List.of(
                     "--endpoints=https://127.0.0.1:" + port,
                     "--cacert=" + trusted,

@@ -23,6 +23,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
@@ -54,11 +55,9 @@ class ProceduresTest {
                 "replace_member_directory nightjar",
                 "restore_into_data_directory etcd nightjar 3",
                 "restore_into_data_directory nightjar etcd 1",
-                "restore_into_data_directory nightjar nightjar 1",
                 "remove_and_add_member nightjar",
                 "set_image_to_etcd nightjar",
                 "test_for_member_wal nightjar",
-                "restore_under_running_server nightjar etcdutl",
                 "restore_under_running_server nightjar nightjar"
             })
     void procedure_for_etcd_works_on_nightjar(String call) throws IOException {
@@ -73,13 +72,15 @@ class ProceduresTest {
                 "replace_member_directory etcd",
                 "restore_into_data_directory etcd etcd 1",
                 "restore_into_data_directory nightjar etcd 3",
+                "restore_into_data_directory nightjar nightjar 1",
                 "restore_into_data_directory nightjar nightjar 3",
                 "remove_and_add_member etcd",
                 "set_image_to_etcd etcd",
                 "test_for_member_wal etcd",
-                "restore_under_running_server etcd etcdutl"
+                "restore_under_running_server etcd etcdutl",
+                "restore_under_running_server nightjar etcdutl"
             })
-    void procedure_works_on_etcd_and_with_other_cluster_sizes(String call) throws IOException {
+    void procedure_works_on_etcd_and_in_other_combinations(String call) throws IOException {
         procedure_for_etcd_works_on_nightjar(call);
     }
 
@@ -128,7 +129,6 @@ class ProceduresTest {
 
     @ParameterizedTest
     @CsvSource(textBlock = """
-        3.5, import_and_go_back disk/wal
         3.7, killed_import
         3.7, too_little_space
         """)
@@ -138,6 +138,12 @@ class ProceduresTest {
             run("import.sh", version, call);
         }
         FreshServer.deleteTree(directory);
+    }
+
+    @Tag("soak")
+    @Test
+    void way_back_to_etcd_3_5_works_with_a_second_file_system() throws IOException {
+        import_with_a_second_file_system_loses_nothing("3.5", "import_and_go_back disk/wal");
     }
 
     private void run(String script, String etcdVersion, String call) throws IOException {

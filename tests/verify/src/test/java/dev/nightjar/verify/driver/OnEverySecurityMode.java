@@ -27,14 +27,13 @@ import org.junit.jupiter.params.support.ParameterDeclarations;
 public @interface OnEverySecurityMode {
     ClusterSize value() default ClusterSize.ANY;
 
-    /** Provides each selected server kind with each security mode. */
+    /** Provides each selected server kind with each selected security mode. */
     class Provider extends AnnotationBasedArgumentsProvider<OnEverySecurityMode> {
         @Override
         protected Stream<? extends Arguments> provideArguments(
                 ParameterDeclarations parameters, ExtensionContext context, OnEverySecurityMode annotation) {
             return ServerKind.selected(annotation.value())
-                    .flatMap(kind ->
-                            Stream.of(SecurityMode.values()).map(securityMode -> Arguments.of(kind, securityMode)));
+                    .flatMap(kind -> SecurityMode.selected().map(securityMode -> Arguments.of(kind, securityMode)));
         }
     }
 }

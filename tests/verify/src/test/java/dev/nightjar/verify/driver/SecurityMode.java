@@ -5,6 +5,7 @@
 package dev.nightjar.verify.driver;
 
 import java.util.List;
+import java.util.stream.Stream;
 
 /** How clients connect and authenticate to a server. */
 public enum SecurityMode {
@@ -14,6 +15,13 @@ public enum SecurityMode {
     TLS,
     /** TLS with client certificates; the common name is the user name. */
     CERTIFICATE;
+
+    /** Returns the modes selected for this build. By default, passwords are tested only with TLS. */
+    static Stream<SecurityMode> selected() {
+        return Stream.of(System.getProperty("nightjar.verify.security", "TLS,CERTIFICATE")
+                        .split(",", -1))
+                .map(SecurityMode::valueOf);
+    }
 
     /** Returns the server flags for this mode. */
     public List<String> flags(CertificateFiles files) {

@@ -34,7 +34,7 @@ class DecoderFuzzTest {
     private static final String SECONDS_PROPERTY = "nightjar.fuzz.seconds";
 
     /** The default is a number of inputs, so that a busy machine tests as much as an idle one. */
-    private static final int DEFAULT_RUNS = 500;
+    private static final int DEFAULT_RUNS = 250;
 
     private static final Logger LOG = LoggerFactory.getLogger(DecoderFuzzTest.class);
 

@@ -39,6 +39,7 @@ class SubscribeModelTest {
         simulate(Seeds.seed(), 1);
     }
 
+    @Tag("soak")
     @Test
     void copy_equals_the_store_for_many_seeds() throws StartupException {
         simulate(Seeds.seed() + 1, ROUNDS);

@@ -23,6 +23,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.random.RandomGenerator;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -32,6 +33,7 @@ import org.slf4j.LoggerFactory;
  * {@code -Dnightjar.rounds=50} for a longer run.
  */
 @OnEveryServer(ClusterSize.ONE)
+@Tag("soak")
 class RandomMembershipTest {
     private static final Logger LOG = LoggerFactory.getLogger(RandomMembershipTest.class);
     private static final int STEPS = Integer.getInteger("nightjar.rounds", 6);

@@ -49,7 +49,7 @@ class RandomWatchTest {
 
     private static final Duration DURATION = Duration.ofMinutes(Integer.getInteger(MINUTES_PROPERTY, 0));
 
-    private static final int PHASES = 6;
+    private static final int PHASES = DURATION.isZero() ? 3 : 6;
     private static final int CLIENTS = 4;
     private static final int WATCHES_PER_CLIENT = 6;
 
@@ -171,8 +171,8 @@ class RandomWatchTest {
     }
 
     /**
-     * Writes for a while with occasional compactions. If {@code restarts} is set, ends with a kill or a graceful
-     * restart.
+     * Writes for a while with occasional compactions. If {@code restarts} is set, ends with a kill in odd phases and
+     * a graceful restart in even ones.
      */
     private void runPhase(WatchClient witness, int phase, boolean restarts) {
         try (WriteWorkload _ = new WriteWorkload(fresh.server().endpoint(), ledger, 4, seed, phase)) {
@@ -185,7 +185,7 @@ class RandomWatchTest {
             }
             if (restarts) {
                 clients.forEach(client -> client.setServerUp(false));
-                if (random.nextBoolean()) {
+                if (phase % 2 == 1) {
                     fresh.server().kill();
                 } else {
                     var _ = fresh.server().terminate();

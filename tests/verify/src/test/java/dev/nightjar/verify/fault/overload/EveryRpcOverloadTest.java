@@ -51,6 +51,10 @@ class EveryRpcOverloadTest {
     /** This many large responses exceed both the heap and the direct memory. */
     private static final int CONNECTIONS = 220;
 
+    /** One transport for each way into the services: gRPC, the gateway and in-process calls. */
+    private static final List<Transport> SMALL_RESPONSES_IN_GATE =
+            List.of(Transport.GRPC, Transport.HTTP2, Transport.IN_PROCESS);
+
     private static final Duration TIMEOUT = Duration.ofMinutes(1);
 
     private final Path directory;
@@ -66,7 +70,7 @@ class EveryRpcOverloadTest {
         server.close();
     }
 
-    /** Each method on the transport with the fewest cases so far, and the small responses on each transport. */
+    /** Each method on the transport with the fewest cases so far, and the small responses on three transports. */
     @TestFactory
     Stream<DynamicTest> bystander_is_served() throws IOException {
         return cases(true);
@@ -96,7 +100,8 @@ class EveryRpcOverloadTest {
         Map<Transport, List<DynamicTest>> tests = new EnumMap<>(Transport.class);
         for (Transport transport : Transport.values()) {
             DynamicTest small = test("small responses", transport, () -> attack(transport, methods, 2, 10));
-            tests.put(transport, new ArrayList<>(inGate ? List.of(small) : List.of()));
+            boolean inTier = SMALL_RESPONSES_IN_GATE.contains(transport) == inGate;
+            tests.put(transport, new ArrayList<>(inTier ? List.of(small) : List.of()));
         }
         List<Transport> chosen = new ArrayList<>();
         for (MethodDescriptor<?, ?> method : large) {

@@ -181,6 +181,7 @@ class GatewayAbuseTest {
                 .endsWith("}");
     }
 
+    @Tag("soak")
     @Test
     @Tag("timing")
     void unread_large_responses_use_bounded_memory() throws IOException {

@@ -35,6 +35,7 @@ import org.slf4j.LoggerFactory;
 @OnEveryServer(ClusterSize.ONE)
 @Timeout(value = 5, unit = TimeUnit.MINUTES)
 @Tag("timing")
+@Tag("soak")
 class LargePutsTest {
     private static final Logger LOG = LoggerFactory.getLogger(LargePutsTest.class);
 

@@ -125,6 +125,7 @@ class LargeResponseTest {
         }
     }
 
+    @Tag("soak")
     @Test
     void concurrent_large_reads_are_queued_and_all_complete() throws Exception {
         TxnRequest.Builder reads = TxnRequest.newBuilder();

@@ -56,6 +56,7 @@ class LargeRevisionWatchTest {
                 kind, System.getProperty("nightjar.verify.heap", "-Xmx256m"), ManyKeys.MAX_TXN_OPS_FLAG);
     }
 
+    @Tag("soak")
     @Test
     @Tag("timing")
     void large_revision_is_delivered_in_one_response() throws Exception {
@@ -143,6 +144,7 @@ class LargeRevisionWatchTest {
         }
     }
 
+    @Tag("soak")
     @Test
     @Tag("timing")
     void stalled_streams_use_bounded_memory_and_get_the_large_response_later() throws Exception {

@@ -61,8 +61,15 @@ class MemoryChargesTest {
         clients.forEach(ApiClient::close);
     }
 
+    @Tag("soak")
     @ParameterizedTest
-    @EnumSource
+    @EnumSource(names = {"PLAIN", "TLS"})
+    void connection_without_a_client_certificate(SecurityMode mode) {
+        connection_with_a_watch(mode);
+    }
+
+    @ParameterizedTest
+    @EnumSource(names = "CERTIFICATE")
     void connection_with_a_watch(SecurityMode mode) {
         CertificateFiles files = new CertificateFiles(directory.resolve("tls"));
         String metrics = "127.0.0.1:" + Ports.free();

@@ -120,6 +120,7 @@ class MemoryLimitTest {
         }
     }
 
+    @Tag("soak")
     @Test
     @Tag("full")
     @Tag("timing")

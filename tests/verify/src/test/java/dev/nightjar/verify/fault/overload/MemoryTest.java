@@ -150,6 +150,7 @@ class MemoryTest {
                 () -> ServerHttp.metric(fresh.server(), WATCHERS_METRIC) == count);
     }
 
+    @Tag("soak")
     @Test
     void lease_uses_little_heap() {
         grantLeases(1, 1000);
@@ -180,6 +181,7 @@ class MemoryTest {
         responses.forEach(Futures::getUnchecked);
     }
 
+    @Tag("soak")
     @Test
     void stalled_watch_stream_stays_within_its_memory_budget() {
         putLargeValues(PUTS);

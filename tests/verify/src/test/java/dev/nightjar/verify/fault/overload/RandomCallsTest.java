@@ -44,6 +44,10 @@ class RandomCallsTest {
     private static final int CLIENTS = 4;
     private static final int CALLS_PER_CLIENT = 800;
 
+    /** The gate shortens the rounds with a restart. The others need their size for a leak to exceed the tolerance. */
+    private static final int CALLS_BEFORE_RESTART =
+            Integer.getInteger(MINUTES_PROPERTY, 0) > 0 ? CALLS_PER_CLIENT : 300;
+
     /** Rejections that etcd also logs at error level. */
     private static final List<String> EXPECTED_ERRORS =
             List.of("cannot delete 'root' user", "cannot delete 'root' role", "'root' user cannot revoke 'root' role");
@@ -84,7 +88,7 @@ class RandomCallsTest {
             if (authEnabled) {
                 admin.enableAuth();
             }
-            runClients(admin, round);
+            runClients(admin, round, restarts ? CALLS_BEFORE_RESTART : CALLS_PER_CLIENT);
             if (!restarts) {
                 admin.reset();
                 return;
@@ -103,7 +107,7 @@ class RandomCallsTest {
         }
     }
 
-    private void runClients(AdminClient admin, int round) throws InterruptedException, ExecutionException {
+    private void runClients(AdminClient admin, int round, int calls) throws InterruptedException, ExecutionException {
         ManagedChannel channel = NettyChannelBuilder.forTarget(fresh.server().endpoint())
                 .usePlaintext()
                 .maxInboundMessageSize(Integer.MAX_VALUE)
@@ -111,8 +115,8 @@ class RandomCallsTest {
         try (ExecutorService threads = Executors.newFixedThreadPool(CLIENTS)) {
             List<Future<Void>> running = new ArrayList<>();
             for (int i = 0; i < CLIENTS; i++) {
-                running.add(threads.submit(new RandomCalls(
-                        channel, admin, Seeds.generator(seed, (long) round * CLIENTS + i), CALLS_PER_CLIENT)));
+                running.add(threads.submit(
+                        new RandomCalls(channel, admin, Seeds.generator(seed, (long) round * CLIENTS + i), calls)));
             }
             for (Future<Void> client : running) {
                 client.get();

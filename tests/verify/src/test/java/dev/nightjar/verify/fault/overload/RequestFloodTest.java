@@ -78,9 +78,18 @@ class RequestFloodTest {
         token = Accounts.token(fresh.api(), Accounts.ROOT);
     }
 
-    @ParameterizedTest(name = "authenticated: {0}")
-    @ValueSource(booleans = {false, true})
-    void survives_unclosed_json_objects(boolean authenticated) throws Exception {
+    @Test
+    void survives_unclosed_json_objects() throws Exception {
+        assertRejectsUnclosedJsonObjects(true);
+    }
+
+    @Tag("soak")
+    @Test
+    void survives_anonymous_unclosed_json_objects() throws Exception {
+        assertRejectsUnclosedJsonObjects(false);
+    }
+
+    private void assertRejectsUnclosedJsonObjects(boolean authenticated) throws Exception {
         byte[] body = ("{\"key\":\"" + "A".repeat(3 * MIB)).getBytes(US_ASCII);
         String head = "POST /v3/" + (authenticated ? "kv/range" : "auth/authenticate")
                 + " HTTP/1.1\r\nHost: x\r\nContent-Length: 4000000\r\n"
@@ -91,6 +100,7 @@ class RequestFloodTest {
                 client -> client.startReading().sendText(head).sendBytes(body));
     }
 
+    @Tag("soak")
     @Test
     void survives_many_small_unclosed_json_objects() throws Exception {
         String request =
@@ -98,6 +108,7 @@ class RequestFloodTest {
         assertRejectsFlood(1500, "{\"code\":8,", client -> client.startReading().sendText(request));
     }
 
+    @Tag("soak")
     @Test
     void survives_unclosed_json_objects_over_http2() throws Exception {
         byte[] body = ("{\"key\":\"" + "A".repeat(60_000)).getBytes(US_ASCII);
@@ -162,9 +173,18 @@ class RequestFloodTest {
         });
     }
 
-    @ParameterizedTest(name = "authenticated: {0}")
-    @ValueSource(booleans = {false, true})
-    void survives_half_a_million_watch_calls(boolean authenticated) throws Exception {
+    @Test
+    void survives_half_a_million_watch_calls() throws Exception {
+        assertRejectsWatchCalls(true);
+    }
+
+    @Tag("soak")
+    @Test
+    void survives_half_a_million_anonymous_watch_calls() throws Exception {
+        assertRejectsWatchCalls(false);
+    }
+
+    private void assertRejectsWatchCalls(boolean authenticated) throws Exception {
         Http2Headers headers = authenticated ? grpc(WATCH).set("token", token) : grpc(WATCH);
         assertRejectsFlood(
                 1,
@@ -226,6 +246,7 @@ class RequestFloodTest {
         });
     }
 
+    @Tag("soak")
     @Test
     void survives_unread_reflection_responses_on_authenticated_connections() throws Exception {
         byte[] request = "\0\0\0\0\23\"\21etcdserverpb.Auth".getBytes(US_ASCII); // file_containing_symbol

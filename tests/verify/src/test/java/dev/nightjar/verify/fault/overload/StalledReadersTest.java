@@ -50,7 +50,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** When unread responses fill the memory, those who hold it give way, and nobody else is harmed. */
@@ -84,9 +83,18 @@ class StalledReadersTest {
         server.close();
     }
 
-    @ParameterizedTest(name = "{0}: {1} connections with {2} each")
-    @CsvSource({"HTTP1, 600, 1", "HTTP2, 1, 600"})
-    void bystander_is_served_beside_unread_server_sent_events(Transport transport, int connections, int callsEach)
+    @Test
+    void bystander_is_served_beside_unread_server_sent_events() throws IOException {
+        assertWithstandsUnreadServerSentEvents(Transport.HTTP1, 600, 1);
+    }
+
+    @Tag("soak")
+    @Test
+    void bystander_is_served_beside_unread_server_sent_events_on_one_connection() throws IOException {
+        assertWithstandsUnreadServerSentEvents(Transport.HTTP2, 1, 600);
+    }
+
+    private void assertWithstandsUnreadServerSentEvents(Transport transport, int connections, int callsEach)
             throws IOException {
         MethodDescriptor<?, ?> method = SubscriptionGrpc.getSubscribeMethod();
         try (Attacker attacker = server.newAttacker()) {

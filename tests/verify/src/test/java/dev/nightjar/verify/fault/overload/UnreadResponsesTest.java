@@ -40,6 +40,7 @@ import org.slf4j.LoggerFactory;
 @OnEveryServer(ClusterSize.ONE)
 @Timeout(value = 10, unit = TimeUnit.MINUTES)
 @Tag("timing")
+@Tag("soak")
 class UnreadResponsesTest {
     private static final Logger LOG = LoggerFactory.getLogger(UnreadResponsesTest.class);
 

@@ -161,6 +161,7 @@ class WatchIsolationTest {
         }
     }
 
+    @Tag("soak")
     @Test
     void put_is_not_delayed_by_a_large_delete_with_overlapping_watchers() throws Exception {
         assertNotDelayedByDelete(10_000, 3);

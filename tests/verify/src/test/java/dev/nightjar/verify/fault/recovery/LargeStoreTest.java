@@ -15,6 +15,7 @@ import dev.nightjar.verify.driver.OnEveryServer;
 import dev.nightjar.verify.driver.ServerKind;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -23,6 +24,7 @@ import org.slf4j.LoggerFactory;
 
 /** A store with many keys must recover completely and quickly after a kill. */
 @OnEveryServer(ClusterSize.ONE)
+@Tag("soak")
 class LargeStoreTest {
     private static final Logger LOG = LoggerFactory.getLogger(LargeStoreTest.class);
     private static final int KEYS = 200_000;
