@@ -17,7 +17,6 @@
   <properties>
     <!-- The model tests are CPU-bound, and the limits on allocation assume optimized code. -->
     <nightjar.test.jit/>
-    <forkCount>2</forkCount>
   </properties>
 
   <dependencies>

@@ -159,6 +159,8 @@ class ExamplesTest {
                 javaHome,
                 "JAVA_HOME_25", // for the examples without nightjar-runtime, wherever this JDK is installed
                 System.getProperty("java.home"),
+                "MAVEN_OPTS",
+                System.getenv().getOrDefault("MAVEN_OPTS", "") + " -XX:TieredStopAtLevel=1",
                 "JAVA_TOOL_OPTIONS", // also saves CPU time in the JVMs of the examples' tests and of the demo
                 System.getenv().getOrDefault("JAVA_TOOL_OPTIONS", "") + " -XX:TieredStopAtLevel=1");
         Commands.Result result = Commands.tryRun(copies, BUILD_TIMEOUT, command, environment);
