@@ -36,6 +36,7 @@ class PlantedFaultTest {
         assertThat(find(fault)).containsPattern(report);
     }
 
+    @Tag("soak")
     @Test
     @Tag("timing")
     void planted_heap_allocation_is_found_and_can_be_replayed() {

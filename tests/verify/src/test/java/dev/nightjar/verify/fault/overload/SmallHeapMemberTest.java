@@ -80,6 +80,7 @@ class SmallHeapMemberTest {
         assertThat(countKeys()).isZero();
     }
 
+    @Tag("soak")
     @Test
     void leased_and_long_keys_are_rejected_before_they_exhaust_the_heap() {
         ApiClient api = cluster.api(LARGE);

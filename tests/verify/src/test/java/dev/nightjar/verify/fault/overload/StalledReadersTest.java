@@ -121,6 +121,7 @@ class StalledReadersTest {
         }
     }
 
+    @Tag("soak")
     @Test
     void bystander_is_served_while_all_limits_are_reached() throws IOException {
         try (Attacker attacker = server.newAttacker()) {
