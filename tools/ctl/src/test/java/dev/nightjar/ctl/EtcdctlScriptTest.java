@@ -35,7 +35,7 @@ import org.junit.jupiter.api.Timeout;
  * {@code -Dnightjar.etcdctl} names an etcdctl 3.7 binary. {@code -Dnightjar.etcdctl.record=true} rewrites the scripts
  * with the observed behavior.
  */
-@Tag("full")
+@Tag("soak")
 @Tag("go")
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class EtcdctlScriptTest {

@@ -21,8 +21,8 @@ import org.junit.jupiter.api.extension.TestExecutionExceptionHandler;
 
 /**
  * JUnit extension that gives each test a running server with an empty data directory, and a client. Writes and watch
- * responses are recorded on a {@link TrafficRecorder} and checked after the test. If the test fails, the files are kept
- * and the tail of the server log is attached to the failure. Not thread-safe.
+ * responses are recorded on a {@link TrafficRecorder} and checked after the test. If the test fails, the files of a server
+ * process are kept and the tail of its log is attached to the failure. Not thread-safe.
  */
 public final class FreshServer implements BeforeEachCallback, AfterEachCallback, TestExecutionExceptionHandler {
     private final ServerKind kind;

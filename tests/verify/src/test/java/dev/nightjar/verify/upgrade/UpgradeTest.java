@@ -41,7 +41,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Upgrades from the real release 0.2.0. One class, so that only one test JVM waits for that release to be built. */
 @Tag("upgrade")
@@ -58,19 +58,9 @@ final class UpgradeTest {
 
     UpgradeTest() throws IOException {}
 
-    @Test
-    void data_directory_opens_after_a_kill_and_is_then_refused_by_the_old_release() {
-        assertOpensAndIsThenRefused(true, true);
-    }
-
-    @Tag("soak")
-    @ParameterizedTest(name = "killed: {0}")
-    @ValueSource(booleans = {false, true})
-    void data_directory_without_wal_dir_opens_and_is_then_refused_by_the_old_release(boolean killed) {
-        assertOpensAndIsThenRefused(killed, false);
-    }
-
-    private void assertOpensAndIsThenRefused(boolean killed, boolean walDir) {
+    @ParameterizedTest(name = "killed: {0}, --wal-dir: {1}")
+    @CsvSource({"false, false", "true, false", "true, true"})
+    void data_directory_opens_and_is_then_refused_by_the_old_release(boolean killed, boolean walDir) {
         List<String> flags = new ArrayList<>(List.of("--snapshot-count=50", "--bcrypt-cost=4"));
         if (walDir) {
             flags.add("--wal-dir=" + directory.resolve("log"));

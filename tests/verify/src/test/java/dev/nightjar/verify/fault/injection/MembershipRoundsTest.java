@@ -50,7 +50,7 @@ class MembershipRoundsTest {
 
     static LongStream seeds() {
         long first = Seeds.seed() / 2;
-        int rounds = Integer.getInteger("nightjar.rounds", 4); // at two and four voters
+        int rounds = Integer.getInteger("nightjar.rounds", 2 * VOTERS.size());
         return LongStream.range(first, first + Math.ceilDiv(rounds, 2));
     }
 

@@ -24,8 +24,9 @@ import org.junit.jupiter.api.Test;
  */
 @OnEveryServer(ClusterSize.ONE)
 @Tag("timing")
+@Tag("soak")
 class ProcessRoundsTest {
-    private static final int ROUNDS = Integer.getInteger("nightjar.rounds", 3);
+    private static final int ROUNDS = Integer.getInteger("nightjar.rounds", 4);
     /** Set it to 0 to replay a round that failed with the replica. */
     private static final int ROUNDS_BEFORE_REPLICA = Integer.getInteger("nightjar.rounds.before.replica", ROUNDS / 2);
 
@@ -48,8 +49,8 @@ class ProcessRoundsTest {
     private final Path directory = FreshServer.newDirectory();
     private final History history = new History();
 
-    /** By default, the rounds send each kind of signal, which {@link ClusterRoundsTest} can only simulate. */
-    private final long firstSeed = Seeds.seed(List.of(Fault.values()).indexOf(Fault.KILL_TWO));
+    /** By default, the rounds inject the faults that are signals, which {@link ClusterRoundsTest} can only simulate. */
+    private final long firstSeed = Seeds.seed(List.of(Fault.values()).indexOf(Fault.KILL));
 
     ProcessRoundsTest(ServerKind kind) throws IOException {
         this.kind = kind;
