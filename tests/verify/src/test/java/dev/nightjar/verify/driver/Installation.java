@@ -8,7 +8,6 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.List;
 import java.util.jar.Attributes;
@@ -65,10 +64,6 @@ public final class Installation {
                 ToolCache.module(),
                 Duration.ofMinutes(1),
                 List.of("cp", "-R", "../../packaging/tree", tree.toString()));
-        Files.writeString(
-                tree.resolve("lib/server.options"),
-                System.getProperty(NightjarProcess.JAVA_OPTIONS_PROPERTY, "") + "\n",
-                StandardOpenOption.APPEND);
         Files.createSymbolicLink(tree.resolve("runtime"), Path.of(System.getProperty("java.home")));
         Files.createSymbolicLink(tree.resolve("bin/etcd"), Path.of("nightjar"));
         Files.createSymbolicLink(tree.resolve("lib/etcd"), Path.of("../runtime/bin/java"));

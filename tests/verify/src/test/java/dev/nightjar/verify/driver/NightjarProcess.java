@@ -38,7 +38,7 @@ public class NightjarProcess extends ServerUnderTest {
     public static final String COMMAND_PROPERTY = "nightjar.verify.command";
 
     /** System property: space-separated JVM options to add to those of the start script. */
-    static final String JAVA_OPTIONS_PROPERTY = "nightjar.verify.java.options";
+    private static final String JAVA_OPTIONS_PROPERTY = "nightjar.verify.java.options";
 
     private static final Pattern HEAP_USED = Pattern.compile("(?m)^Total +\\d+ +(\\d+)");
 

@@ -8,11 +8,7 @@ import dev.nightjar.testkit.ClusterSettings;
 import dev.nightjar.testkit.LocalCluster;
 import dev.nightjar.verify.check.History;
 import dev.nightjar.verify.driver.Seeds;
-import java.util.EnumSet;
-import java.util.Set;
 import java.util.function.LongFunction;
-import java.util.stream.LongStream;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -26,10 +22,6 @@ class ClusterRoundsTest {
 
     /** By default, these rounds and a quarter as many with read replicas together inject each fault. */
     private static final int ROUNDS = Integer.getInteger("nightjar.rounds", Math.ceilDiv(Fault.values().length * 4, 5));
-
-    /** The default run leaves out the rounds whose faults all occur with lower seeds. */
-    private static final boolean IS_DEFAULT_RUN = Stream.of(Seeds.PROPERTY, "nightjar.rounds", "nightjar.faults")
-            .allMatch(property -> System.getProperty(property) == null);
 
     private final long firstSeed = Seeds.seed();
 
@@ -91,16 +83,8 @@ class ClusterRoundsTest {
                 int _ = cluster.addReplica();
             }
             for (long seed = firstSeed; seed < endSeed; seed++) {
-                if (!IS_DEFAULT_RUN || addsFault(seed, cluster.supportedFaults())) {
-                    new ClusterRound(ClusterRoundsTest.class, cluster, history, seed).run();
-                }
+                new ClusterRound(ClusterRoundsTest.class, cluster, history, seed).run();
             }
         }
-    }
-
-    private static boolean addsFault(long seed, Set<Fault> supported) {
-        Set<Fault> added = EnumSet.copyOf(Fault.forRound(seed, supported));
-        LongStream.range(1, seed).forEach(earlier -> added.removeAll(Fault.forRound(earlier, supported)));
-        return !added.isEmpty();
     }
 }
