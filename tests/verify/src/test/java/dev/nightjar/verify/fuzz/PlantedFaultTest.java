@@ -27,13 +27,16 @@ class PlantedFaultTest {
     private static final Logger LOG = LoggerFactory.getLogger(PlantedFaultTest.class);
 
     @ParameterizedTest
-    @CsvSource({
-        "DIRECT_MEMORY, allocated \\d{8} bytes",
-        "CPU, used \\d+ ms of CPU time",
-        "EXCEPTION, logged: connection broke"
-    })
+    @CsvSource("DIRECT_MEMORY, allocated \\d{8} bytes")
     void planted_fault_is_found(PlantedTarget.Fault fault, String report) {
         assertThat(find(fault)).containsPattern(report);
+    }
+
+    @Tag("soak")
+    @ParameterizedTest
+    @CsvSource({"CPU, used \\d+ ms of CPU time", "EXCEPTION, logged: connection broke"})
+    void other_planted_faults_are_found(PlantedTarget.Fault fault, String report) {
+        planted_fault_is_found(fault, report);
     }
 
     @Tag("soak")

@@ -118,6 +118,7 @@ class HonestLoadTest {
         assertThat(outcomes).doesNotContainKeys("disconnected", "lost lease");
     }
 
+    @Tag("soak")
     @Test
     void keys_with_a_lease_each_are_stored() throws IOException {
         assertThat(GoLoad.run(start(512, List.of()), "leases 120000 1"))
@@ -153,10 +154,17 @@ class HonestLoadTest {
 
     /** Each connection also renews a lease of 5 s. */
     @ParameterizedTest(name = "{0} MiB: {1} clients put {2} values of {3} bytes each")
-    @CsvSource({"512, 1, 1000, 20000", "512, 64, 3, 1000000", "192, 1, 300, 1000000"})
+    @CsvSource("192, 1, 300, 1000000")
     void simultaneous_puts_succeed(int limitMib, int clients, int each, int bytes) throws IOException {
         assertThat(GoLoad.run(start(limitMib, List.of()), "puts %d %d %d".formatted(clients, each, bytes)))
                 .isEqualTo(Map.of("put", clients * each));
+    }
+
+    @Tag("soak")
+    @ParameterizedTest(name = "{0} MiB: {1} clients put {2} values of {3} bytes each")
+    @CsvSource({"512, 1, 1000, 20000", "512, 64, 3, 1000000"})
+    void other_simultaneous_puts_succeed(int limitMib, int clients, int each, int bytes) throws IOException {
+        simultaneous_puts_succeed(limitMib, clients, each, bytes);
     }
 
     /**
@@ -188,6 +196,7 @@ class HonestLoadTest {
         assertThat(GoLoad.run(server, "-user=root logins 250")).isEqualTo(Map.of("login", 250));
     }
 
+    @Tag("soak")
     @Test
     void simultaneous_hashes_succeed() throws IOException {
         ServerUnderTest server = start(512, List.of());

@@ -87,6 +87,7 @@ class LargeResponseTest {
         }
     }
 
+    @Tag("soak")
     @Test
     void large_delete_returns_all_previous_values() throws Exception {
         ManyKeys.write(fresh.api(), KEYS);

@@ -63,6 +63,7 @@ class LargeRevisionWatchTest {
         assertDeliveredOnce(WatchCall.prefix(ManyKeys.PREFIX));
     }
 
+    @Tag("soak")
     @Test
     @Tag("timing")
     void large_revision_is_delivered_in_fragments_with_previous_values() throws Exception {
@@ -176,6 +177,7 @@ class LargeRevisionWatchTest {
         }
     }
 
+    @Tag("soak")
     @Test
     @Tag("timing")
     void stalled_streams_with_large_previous_values_do_not_starve_a_reader() throws Exception {

@@ -34,6 +34,7 @@ class LeaderlessFloodTest {
         cluster.close();
     }
 
+    @Tag("soak")
     @Test
     void survives_cancelled_readiness_checks_with_large_headers() throws Exception {
         Http2Headers headers = Attacker.request("GET", "/readyz");

@@ -90,6 +90,7 @@ class MemoryTest {
         fresh = new FreshServer(kind, PRE_TOUCH);
     }
 
+    @Tag("soak")
     @Test
     void idle_watches_use_little_memory_and_release_it_when_closed() {
         residentBytesWithWatches(1, 100);

@@ -162,6 +162,7 @@ class RequestFloodTest {
         assertRejectsFlood(400, "", client -> client.sendText(requests));
     }
 
+    @Tag("soak")
     @Test
     void survives_incomplete_http2_headers() throws Exception {
         byte[] part = new byte[MAX_FRAME_BYTES];
@@ -192,11 +193,13 @@ class RequestFloodTest {
                 client -> openStreams(client.startReading().http2(), headers, 500_000));
     }
 
+    @Tag("soak")
     @Test
     void survives_watch_calls_with_unread_rejections() throws Exception {
         assertRejectsFlood(2, "", client -> openStreams(client.http2(), grpc(WATCH), 1_000_000));
     }
 
+    @Tag("soak")
     @Test
     void survives_watch_calls_with_many_headers_on_many_connections() throws Exception {
         Http2Headers headers = grpc(WATCH);
@@ -225,6 +228,7 @@ class RequestFloodTest {
         });
     }
 
+    @Tag("soak")
     @Test
     void survives_unread_http2_responses() throws Exception {
         assertRejectsFlood(40, "", client -> {
@@ -290,6 +294,7 @@ class RequestFloodTest {
         }
     }
 
+    @Tag("soak")
     @Test
     void survives_parsed_transactions_queued_behind_unread_responses() throws Exception {
         ByteString key = ByteString.copyFromUtf8("k");
@@ -311,8 +316,14 @@ class RequestFloodTest {
         });
     }
 
+    @Tag("soak")
+    @Test
+    void survives_blocked_observers_with_long_names() throws Exception {
+        survives_blocked_calls_with_long_names("/v3electionpb.Election/Observe");
+    }
+
     @ParameterizedTest
-    @ValueSource(strings = {"/v3lockpb.Lock/Lock", "/v3electionpb.Election/Observe"})
+    @ValueSource(strings = "/v3lockpb.Lock/Lock")
     void survives_blocked_calls_with_long_names(String method) throws Exception {
         // The name is field 1, like the key of a RangeRequest.
         byte[] lock = gzip(RangeRequest.newBuilder()
@@ -343,6 +354,7 @@ class RequestFloodTest {
         return grpc(path).set("grpc-encoding", "gzip").set("token", token);
     }
 
+    @Tag("soak")
     @Test
     void survives_cancelled_compressed_logins_with_huge_credentials() throws Exception {
         byte[] message = gzip(AuthenticateRequest.newBuilder()

@@ -60,6 +60,7 @@ class MemberCatchUpTest {
     }
 
     /** The entries in flight to a paused member must fit in the leader's heap, and then in the member's. */
+    @Tag("soak")
     @Test
     @Tag("timing")
     void member_catches_up_on_a_backlog_larger_than_the_heap(@TempDir Path directory) {
