@@ -23,6 +23,7 @@
     <module>server/wire</module>
     <module>server/consensus</module>
     <module>server/core</module>
+    <module>server/backup</module>
     <module>server/server</module>
     <module>tools/cli-support</module>
     <module>server/launcher</module>
@@ -64,6 +65,8 @@
     <java-diff-utils.version>4.18</java-diff-utils.version>
     <jspecify.version>1.0.1</jspecify.version>
     <snakeyaml.version>3.2</snakeyaml.version>
+    <aws-sdk.version>2.59.7</aws-sdk.version>
+    <tink.version>1.24.0</tink.version>
     <opentelemetry.version>1.68.0</opentelemetry.version>
 
     <!-- The console's libraries. server/server/src/main/resources/console/files.properties repeats these versions. -->
@@ -174,6 +177,11 @@
       </dependency>
       <dependency>
         <groupId>dev.nightjar</groupId>
+        <artifactId>nightjar-backup</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.nightjar</groupId>
         <artifactId>nightjar-server</artifactId>
         <version>${project.version}</version>
       </dependency>
@@ -261,6 +269,53 @@
         <groupId>com.nimbusds</groupId>
         <artifactId>nimbus-jose-jwt</artifactId>
         <version>${jose-jwt.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>com.google.crypto.tink</groupId>
+        <artifactId>tink</artifactId>
+        <version>${tink.version}</version>
+        <exclusions>
+          <exclusion>
+            <!-- Only keysets need the dependencies. -->
+            <groupId>*</groupId>
+            <artifactId>*</artifactId>
+          </exclusion>
+        </exclusions>
+      </dependency>
+      <dependency>
+        <groupId>software.amazon.awssdk</groupId>
+        <artifactId>s3</artifactId>
+        <version>${aws-sdk.version}</version>
+        <exclusions>
+          <exclusion>
+            <groupId>software.amazon.awssdk</groupId>
+            <artifactId>apache5-client</artifactId>
+          </exclusion>
+          <exclusion>
+            <groupId>software.amazon.awssdk</groupId>
+            <artifactId>netty-nio-client</artifactId>
+          </exclusion>
+        </exclusions>
+      </dependency>
+      <dependency>
+        <groupId>software.amazon.awssdk</groupId>
+        <artifactId>sts</artifactId>
+        <version>${aws-sdk.version}</version>
+        <exclusions>
+          <exclusion>
+            <groupId>software.amazon.awssdk</groupId>
+            <artifactId>apache5-client</artifactId>
+          </exclusion>
+          <exclusion>
+            <groupId>software.amazon.awssdk</groupId>
+            <artifactId>netty-nio-client</artifactId>
+          </exclusion>
+        </exclusions>
+      </dependency>
+      <dependency>
+        <groupId>software.amazon.awssdk</groupId>
+        <artifactId>url-connection-client</artifactId>
+        <version>${aws-sdk.version}</version>
       </dependency>
       <dependency>
         <groupId>info.picocli</groupId>
@@ -447,6 +502,18 @@
                 </includes>
               </filter>
               <filter>
+                <artifact>com.google.crypto.tink:tink</artifact>
+                <includes>
+                  <!-- The packages that AesGcmHkdfStreaming needs. -->
+                  <include>com/google/crypto/tink/*.class</include>
+                  <include>com/google/crypto/tink/config/**</include>
+                  <include>com/google/crypto/tink/internal/**</include>
+                  <include>com/google/crypto/tink/streamingaead/**</include>
+                  <include>com/google/crypto/tink/subtle/**</include>
+                  <include>com/google/crypto/tink/util/**</include>
+                </includes>
+              </filter>
+              <filter>
                 <artifact>org.webjars.npm:*</artifact>
                 <excludes>
                   <!-- Source maps, type declarations and other builds of the same libraries. -->
@@ -590,9 +657,12 @@
               <artifactId>maven-compiler-plugin</artifactId>
               <configuration>
                 <showWarnings>true</showWarnings>
+                <!-- The newer API ignores -XDprocloader; see build-support/SharedProcessorLoader.java. -->
+                <forceLegacyJavacApi>true</forceLegacyJavacApi>
                 <compilerArgs>
-                  <arg>-Xlint:all,-processing,-serial,-requires-automatic,-classfile</arg>
+                  <arg>-Xlint:all,-processing,-serial,-requires-automatic,-classfile,-path</arg>
                   <arg>-Werror</arg>
+                  <arg>-XDprocloader=SharedProcessorLoader</arg>
                   <arg>-XDcompilePolicy=simple</arg>
                   <arg>-XDaddTypeAnnotationsToSymbol=true</arg>
                   <arg>--should-stop=ifError=FLOW</arg>

@@ -58,15 +58,11 @@
                     <pattern>^((slf4j|otel)\.[a-z][\w.-]*|prometheus\.(properties|config)|PROMETHEUS_CONFIG|io_prometheus)$</pattern>
                     <shadedPattern>dev.nightjar.internal.$1</shadedPattern>
                   </relocation>
-                  <!-- Optional dependencies of the bundled libraries. Relocating them hides the host's copies. -->
+                  <!-- Optional dependencies of the bundled libraries. Relocating them hides the host's copies.
+                       This is one pattern, because the plugin compiles each raw pattern again for every name. -->
                   <relocation>
                     <rawString>true</rawString>
-                    <pattern>^(org([./])(apache[./](log4j|logging)|bouncycastle|conscrypt|jctools|objectweb|rocksdb))</pattern>
-                    <shadedPattern>dev$2nightjar$2internal$2$1</shadedPattern>
-                  </relocation>
-                  <relocation>
-                    <rawString>true</rawString>
-                    <pattern>^(com([./])(aayushatharva|github[./]luben|jcraft))</pattern>
+                    <pattern>^((?:org|com)([./])(apache[./]log(4j|ging)|bouncycastle|conscrypt|jctools|objectweb|rocksdb|aayushatharva|github[./]luben|jcraft))</pattern>
                     <shadedPattern>dev$2nightjar$2internal$2$1</shadedPattern>
                   </relocation>
                   <relocation>
@@ -92,6 +88,10 @@
                   <relocation>
                     <pattern>dev.nightjar.core.</pattern>
                     <shadedPattern>${nightjar.relocated}.core.</shadedPattern>
+                  </relocation>
+                  <relocation>
+                    <pattern>dev.nightjar.backup.</pattern>
+                    <shadedPattern>${nightjar.relocated}.backup.</shadedPattern>
                   </relocation>
                   <relocation>
                     <pattern>dev.nightjar.server.</pattern>

@@ -120,6 +120,13 @@
                   </includes>
                 </filter>
                 <filter>
+                  <artifact>dev.nightjar:nightjar-backup</artifact>
+                  <excludes>
+                    <!-- Needs the AWS SDK. -->
+                    <exclude>dev/nightjar/backup/storage/S3Bucket*</exclude>
+                  </excludes>
+                </filter>
+                <filter>
                   <artifact>io.grpc:grpc-services</artifact>
                   <includes>
                     <include>io/grpc/reflection/v1/**</include>

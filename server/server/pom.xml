@@ -30,6 +30,10 @@
     </dependency>
     <dependency>
       <groupId>dev.nightjar</groupId>
+      <artifactId>nightjar-backup</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>dev.nightjar</groupId>
       <artifactId>nightjar-consensus</artifactId>
     </dependency>
     <dependency>

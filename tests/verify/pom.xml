@@ -32,6 +32,11 @@
     </dependency>
     <dependency>
       <groupId>dev.nightjar</groupId>
+      <artifactId>nightjar-backup</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>dev.nightjar</groupId>
       <artifactId>nightjar-server</artifactId>
       <scope>test</scope>
     </dependency>

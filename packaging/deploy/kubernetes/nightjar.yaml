@@ -87,6 +87,8 @@ spec:
             - --initial-advertise-peer-urls=http://$(POD_NAME).$(DOMAIN):2380
             - --initial-cluster=nightjar-0=http://nightjar-0.$(DOMAIN):2380,nightjar-1=http://nightjar-1.$(DOMAIN):2380,nightjar-2=http://nightjar-2.$(DOMAIN):2380
             - --auto-compaction-retention=1h
+            # For a continuous backup, give the pods AWS credentials and add:
+            # - --backup-url=s3://bucket/prefix
           env:
             - name: POD_NAME
               valueFrom:

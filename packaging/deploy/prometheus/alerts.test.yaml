@@ -384,6 +384,29 @@ tests:
               summary: More than 1% of the requests to m1 fail with a server-side error.
               runbook: docs/operating/runbook.md#requests-fail-or-are-rejected
 
+  - name: a backup that stays behind alerts once per cluster, also across restarts, but a long first base does not
+    interval: 1m
+    input_series:
+      - { series: 'nightjar_backup_lag_seconds{job="nightjar", instance="m1"}', values: 0+60x30 }
+      - { series: 'nightjar_backup_lag_seconds{job="nightjar", instance="m2"}', values: 0+60x30 }
+      - { series: 'nightjar_backup_lag_seconds{job="nightjar", instance="m3"}', values: 0x30 }
+      - series: nightjar_backup_lag_seconds{job="nightjar-restarting", instance="m1"}
+        values: 0 60 120 stale 0 60 120 stale 0 60 120 stale 0 60 120 stale 0 60 120 stale 0 60 120 stale 0 60 120 stale
+      - { series: 'nightjar_backup_lag_seconds{job="nightjar-first-base", instance="m1"}', values: 0+60x15 5x15 }
+    alert_rule_test:
+      - { alertname: NightjarBackupBehind, eval_time: 21m, exp_alerts: [] }
+      - alertname: NightjarBackupBehind
+        eval_time: 22m
+        exp_alerts:
+          - exp_labels: { job: nightjar, severity: warning }
+            exp_annotations:
+              summary: The backup of nightjar keeps falling more than a minute behind.
+              runbook: docs/operating/runbook.md#the-backup-is-behind
+          - exp_labels: { job: nightjar-restarting, severity: warning }
+            exp_annotations:
+              summary: The backup of nightjar-restarting keeps falling more than a minute behind.
+              runbook: docs/operating/runbook.md#the-backup-is-behind
+
   - name: a new rejection alerts, but old ones do not
     interval: 1m
     input_series:

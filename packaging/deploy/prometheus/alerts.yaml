@@ -156,6 +156,17 @@ groups:
           summary: "{{ $labels.instance }} has not completed a scrub pass for a day."
           runbook: docs/operating/runbook.md#scrubbing-fails-or-is-overdue
 
+      # The range bridges restarts, which interrupt the series and can reset the lag. A first base of up to 15 minutes
+      # does not alert. The threshold must exceed --backup-interval.
+      - alert: NightjarBackupBehind
+        expr: max by (job) (max_over_time(nightjar_backup_lag_seconds{job=~".*nightjar.*"}[5m])) > 60
+        for: 20m
+        labels:
+          severity: warning
+        annotations:
+          summary: The backup of {{ $labels.job }} keeps falling more than a minute behind.
+          runbook: docs/operating/runbook.md#the-backup-is-behind
+
       - alert: NightjarWatcherLagging
         expr: nightjar_watch_lag_revisions{job=~".*nightjar.*", quantile="1"} > 1000
         for: 5m

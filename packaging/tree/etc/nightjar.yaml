@@ -21,6 +21,9 @@ auto-compaction-retention: 1h
 # The store size at which writes that add data are rejected. 0 means 2 GiB.
 quota-backend-bytes: 0
 
+# For a continuous backup to a directory or an S3 bucket, set:
+# backup-url: s3://bucket/prefix
+
 # To enable TLS, use https in the client URLs and set:
 # client-transport-security:
 #   cert-file: /etc/nightjar/server.crt

@@ -25,6 +25,28 @@ browserTest('members_are_shown_with_their_roles_and_states', async (page) => {
   await row(page, 'Read replica', '<script>alert(1)</script>\\xe2\\x80\\xae', 'Up').waitFor();
   await row(page, 'Learner', 'Not responding').waitFor();
   await page.getByText('2 of 3').waitFor();
+  await page.getByText('No responding member has --backup-url').waitFor();
+});
+
+browserTest('the_backup_line_combines_the_reports_of_the_members', async (page) => {
+  await page.goto('');
+  const shown = (...backups) => page.evaluate(async (members) => {
+    const [{ backupLines }, { render }] = [await import('./dashboard/backup.js'), await import('./lib/lit-html.js')];
+    const lines = document.createElement('div');
+    render(backupLines(members), lines);
+    return [...lines.children].map((line) => `${line.role ?? 'text'}: ${line.textContent.replace(/\s+/g, ' ')}`);
+  }, backups.map((backup, i) => ({ name: `m${i}`, status: { backup: backup && { url: 's3://a', ...backup } } })));
+  const uploader = { uploading: true, revision: '1200' };
+
+  assert.deepEqual(await shown(null), ['text: Continuous backup is off. Enable it with --backup-url.']);
+  assert.deepEqual(await shown({ revision: '900', error: 'old' }, { ...uploader, lag_ms: '60000' }, { url: 's3://b' }), [
+    'text: Backed up to revision 1,200 by member m1, in s3://a.',
+    'text: Waiting for s3://b to be read, or for its first backup.',
+  ]);
+  assert.deepEqual(await shown({ error: 'old' }, { ...uploader, lag_ms: '250900', error: '<b>denied' }),
+    ['alert: The backup to s3://a is 4m 10s behind. Member m1 reports: <b>denied']);
+  assert.deepEqual(await shown({ error: 'no such bucket' }),
+    ['alert: The backup to s3://a is failing. Member m0 reports: no such bucket']);
 });
 
 browserTest('writes_appear_in_the_charts', async (page) => {
@@ -77,6 +99,7 @@ browserTest('a_user_without_the_root_role_sees_members_and_alarms_but_no_lag', a
   await page.getByRole('alert').filter({ hasText: 'NOSPACE alarm on' }).waitFor();
   await row(page, 'Leader', 'this member').waitFor();
   assert.equal(await row(page, 'Non-voting').count(), 2);
+  assert.equal(await page.getByText('--backup-url').count(), 0);
 });
 
 browserTest('a_replica_without_a_leader_warns_and_keeps_serving_the_views', async (page) => {

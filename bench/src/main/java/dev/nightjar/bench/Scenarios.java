@@ -8,6 +8,7 @@ import dev.nightjar.bench.capacity.CapacityScenario;
 import dev.nightjar.bench.client.ClientRecoveryScenario;
 import dev.nightjar.bench.client.ClientSpeedScenario;
 import dev.nightjar.bench.everyday.EverydayScenario;
+import dev.nightjar.bench.kv.BackupScenario;
 import dev.nightjar.bench.kv.KvScenarios;
 import dev.nightjar.bench.recovery.FailoverScenario;
 import dev.nightjar.bench.recovery.RestartScenario;
@@ -43,6 +44,7 @@ final class Scenarios {
                 new DegradedScenario(),
                 new CapacityScenario(),
                 new ReplicaScenario(),
+                new BackupScenario(),
                 new ClientSpeedScenario(),
                 new ClientRecoveryScenario()));
         return all;

@@ -22,6 +22,7 @@ import dev.nightjar.bench.cluster.LocalTarget;
 import dev.nightjar.bench.cluster.Member;
 import dev.nightjar.bench.cluster.Target;
 import dev.nightjar.bench.everyday.EverydayScenario;
+import dev.nightjar.bench.kv.BackupScenario;
 import dev.nightjar.bench.load.Load;
 import dev.nightjar.bench.recovery.StartUpScenario;
 import dev.nightjar.bench.result.Metric;
@@ -148,6 +149,20 @@ class ScenariosTest {
                 .extracting(Row::title)
                 .hasSize(8)
                 .contains("TLS connections in 512 MiB", "Leases with a key in 512 MiB");
+        assertNothingIsLeft();
+    }
+
+    @Test
+    @Tag("soak")
+    void backup_scenario_reports_the_cost_and_the_restore() throws IOException, InterruptedException {
+        StringWriter output = new StringWriter();
+
+        int failures = runner(output).run(List.of(new BackupScenario()));
+
+        assertThat(failures).as(output.toString()).isZero();
+        assertThat(Results.read(directory).rows())
+                .extracting(Row::title)
+                .contains("No backup", "Encrypted backup, loss of throughput", "Restore of 1 MB and 1,000 changes");
         assertNothingIsLeft();
     }
 

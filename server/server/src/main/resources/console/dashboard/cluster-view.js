@@ -3,13 +3,14 @@
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
 
-/** @file The Cluster view: alarms, members, and this member's request rates and latency. */
+/** @file The Cluster view: alarms, backup, members, and this member's request rates and latency. */
 
 import { call } from '../api.js';
 import { formatCount, formatId, formatSize, plural } from '../format.js';
 import { html } from '../lib/lit-html.js';
 import { View } from '../view.js';
 import { emptyState, errorState, icon, loadingState } from '../widgets.js';
+import { backupLines } from './backup.js';
 import { chart } from './chart.js';
 import { callAsRoot, pollNotice, settle, stat, untrusted } from './common.js';
 import { History, POLL_MILLIS } from './history.js';
@@ -121,6 +122,7 @@ class ClusterView extends View {
         ${stat('Store size', formatSize(dbSize), quotaText(dbSize, dbSizeQuota), quotaTone(dbSize, dbSizeQuota))}
         ${stat('Alarms', alarms.length || 'None', 'in the cluster', alarms.length > 0 ? 'danger' : '')}
       </dl>
+      ${this.#isRoot ? html`<div class="backups ${stale}">${backupLines(members)}</div>` : ''}
       <div class="card" role="region" aria-label="Members" tabindex="0">
         <table class=${stale}>
           <thead>

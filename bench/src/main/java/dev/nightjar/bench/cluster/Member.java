@@ -24,6 +24,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Function;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** A local server process, which can be killed and started again on the same data and ports. Thread-safe. */
@@ -51,17 +52,39 @@ public final class Member {
         this.log = log;
     }
 
-    /** Starts the process without waiting for it. */
-    public synchronized void start() throws IOException {
+    /** Starts the process without waiting for it. The given flags override the member's own, for this start only. */
+    public synchronized void start(String... flags) throws IOException {
         if (isRunning()) {
             throw new IllegalStateException("the member is already running");
         }
-        ProcessBuilder builder = new ProcessBuilder(command)
+        startNanos = System.nanoTime();
+        process = launch(command, flags);
+    }
+
+    /**
+     * Runs an offline command of the member's program, such as a restore, and returns its duration. The member must
+     * have no memory limit.
+     */
+    public Duration runCommand(String... arguments) throws IOException, InterruptedException {
+        long start = System.nanoTime();
+        Process tool = launch(command.subList(0, 1), arguments);
+        try {
+            if (tool.waitFor() != 0) {
+                throw failure(arguments[0] + " has exited with status " + tool.exitValue());
+            }
+            return Duration.ofNanos(System.nanoTime() - start);
+        } finally {
+            tool.destroyForcibly().onExit().join();
+        }
+    }
+
+    private Process launch(List<String> start, String... rest) throws IOException {
+        ProcessBuilder builder = new ProcessBuilder(
+                        Stream.concat(start.stream(), Stream.of(rest)).toList())
                 .redirectErrorStream(true)
                 .redirectOutput(ProcessBuilder.Redirect.appendTo(log.toFile()));
         builder.environment().keySet().removeIf(name -> name.startsWith("ETCD_"));
-        startNanos = System.nanoTime();
-        process = builder.start();
+        return builder.start();
     }
 
     /**
@@ -143,6 +166,11 @@ public final class Member {
         return clientUrl;
     }
 
+    /** Returns the directory that has the data and logs of all members, and is deleted with the cluster. */
+    public Path clusterDirectory() {
+        return Objects.requireNonNull(log.getParent());
+    }
+
     public synchronized boolean isRunning() {
         return process != null && process.isAlive();
     }
@@ -182,7 +210,7 @@ public final class Member {
         }
     }
 
-    String peerUrl() {
+    public String peerUrl() {
         return peerUrl;
     }
 

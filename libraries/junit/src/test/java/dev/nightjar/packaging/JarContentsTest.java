@@ -122,7 +122,7 @@ class JarContentsTest {
                         "META-INF/NOTICE",
                         "META-INF/services/dev.nightjar.Nightjar$Provider");
         assertThat(files(EMBEDDED))
-                .filteredOn(name -> name.matches(".*/(testkit|launcher|junit|logback|epoll|tcnative)/.*"))
+                .filteredOn(name -> name.matches(".*/(testkit|launcher|junit|logback|epoll|tcnative|awssdk)/.*"))
                 .isEmpty();
     }
 
@@ -193,8 +193,8 @@ class JarContentsTest {
                 .map(found -> prefix + found.group(1).replace('.', '/') + "/")
                 .toList();
         assertThat(CLASSES.keySet())
-                .filteredOn(name ->
-                        name.matches(prefix + "(?!api|rpc|common|wire|consensus|core|server|embedded|log|testkit).*"))
+                .filteredOn(name -> name.matches(
+                        prefix + "(?!api|rpc|common|wire|consensus|core|backup|server|embedded|log|testkit).*"))
                 .isNotEmpty()
                 .filteredOn(name -> named.stream().noneMatch(name::startsWith))
                 .isEmpty();

@@ -12,8 +12,6 @@ import dev.nightjar.core.bbolt.Database;
 import dev.nightjar.launcher.log.Logging;
 import dev.nightjar.server.bootstrap.Bootstrap;
 import dev.nightjar.server.budget.ResourceBudget;
-import dev.nightjar.server.config.ConfigException;
-import dev.nightjar.server.config.InitialCluster;
 import dev.nightjar.server.config.LogLevel;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.Version;
@@ -24,10 +22,8 @@ import java.io.PrintStream;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.nio.file.Path;
-import java.util.HashMap;
-import java.util.Map;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -46,38 +42,8 @@ final class RestoreCommand extends Subcommand {
     @Parameters(paramLabel = "FILE")
     private Path snapshot = Path.of("");
 
-    @Option(
-            names = "--data-dir",
-            paramLabel = "DIR",
-            description = "Directory to create; must not hold a member. Default: NAME.etcd.")
-    private String dataDir = "";
-
-    @Option(
-            names = "--wal-dir",
-            paramLabel = "DIR",
-            description = "Directory of the Raft log. Default: inside the data directory.")
-    private String walDir = "";
-
-    @Option(names = "--name", paramLabel = "NAME", description = "Member name. Default: default.")
-    private String name = "default";
-
-    @Option(
-            names = "--initial-advertise-peer-urls",
-            paramLabel = "URLS",
-            description = "This member's peer URLs. Default: http://localhost:2380.")
-    private @Nullable String peerUrls;
-
-    @Option(
-            names = "--initial-cluster",
-            paramLabel = "NAME=URL,...",
-            description = "All members of the new cluster. Default: only this member.")
-    private @Nullable String initialCluster;
-
-    @Option(
-            names = "--initial-cluster-token",
-            paramLabel = "TOKEN",
-            description = "Distinguishes clusters with the same URLs. Default: etcd-cluster.")
-    private @Nullable String token;
+    @Mixin
+    private MemberOptions memberOptions = new MemberOptions();
 
     @Option(
             names = "--skip-hash-check",
@@ -111,10 +77,8 @@ final class RestoreCommand extends Subcommand {
             throw usageError("--bump-revision and --mark-compacted must be used together");
         }
         Logging.startOnStderr(LogLevel.ERROR, ServerConfig.LogFormat.CONSOLE);
-        Bootstrap bootstrap = bootstrap();
-        Path directory = Path.of(dataDir.isEmpty() ? name + ".etcd" : dataDir);
-        MemberInitializer member = new MemberInitializer(
-                directory, walDir.isEmpty() ? null : Path.of(walDir), bootstrap.identity(), bootstrap.members());
+        Bootstrap bootstrap = memberOptions.bootstrap(this);
+        MemberInitializer member = memberOptions.initializer(bootstrap.identity(), bootstrap.members());
         try (Arena arena = Arena.ofConfined()) {
             MemorySegment file = MappedFiles.map(snapshot, arena);
             MemorySegment database = skipHashCheck ? file : verifyChecksum(file);
@@ -129,8 +93,8 @@ final class RestoreCommand extends Subcommand {
                 restored = member.restore(
                         StoreRestore.from(Database.open(database, progress::add), Version.ETCD), revisionBump);
             }
-            out.println(
-                    "restored " + restored.keys() + " keys at revision " + restored.revision() + " into " + directory);
+            out.println("restored " + restored.keys() + " keys at revision " + restored.revision() + " into "
+                    + memberOptions.dataDir());
         }
         return Main.EXIT_OK;
     }
@@ -138,30 +102,6 @@ final class RestoreCommand extends Subcommand {
     private MemorySegment verifyChecksum(MemorySegment file) throws IOException {
         try (ProgressBar progress = ProgressBar.ofBytes(err, "Verifying", file.byteSize())) {
             return SnapshotFile.verifyChecksum(file, progress::add);
-        }
-    }
-
-    /** Applies a server's defaults and checks to the member options. */
-    private Bootstrap bootstrap() {
-        Map<String, String> flags = new HashMap<>();
-        flags.put("name", name);
-        if (peerUrls != null) {
-            flags.put("initial-advertise-peer-urls", peerUrls);
-        }
-        if (initialCluster != null) {
-            flags.put("initial-cluster", initialCluster);
-        }
-        if (token != null) {
-            flags.put("initial-cluster-token", token);
-        }
-        try {
-            ServerConfig config = ServerConfig.of(flags);
-            InitialCluster cluster = config.cluster().initial();
-            cluster.checkMember(
-                    config.member().name(), config.peer().advertiseUrls(), InitialCluster.HostResolver.SYSTEM);
-            return Bootstrap.forNewCluster(cluster, config.member().name());
-        } catch (ConfigException e) {
-            throw usageError(e.getMessage());
         }
     }
 }

@@ -89,6 +89,7 @@ final class RootCommand extends Subcommand {
                 .addSubcommand(new ClientCommand())
                 .addSubcommand(DevClusterCommand.parser(out))
                 .addSubcommand(SnapshotCommand.parser(out, err))
+                .addSubcommand(BackupCommand.parser(out, err))
                 .addSubcommand(new StoreCommand(out, err, environment))
                 .addSubcommand(new CompletionCommand())
                 .addSubcommand(new HelpCommand())
@@ -112,7 +113,7 @@ final class RootCommand extends Subcommand {
         // Habits from etcdutl.
         hints.put("nightjar --w", OPTION_FIRST);
         hints.put("nightjar --write-out", OPTION_FIRST);
-        hints.put("nightjar restore", "Did you mean 'nightjar snapshot restore'?");
+        hints.put("nightjar restore", "Did you mean 'nightjar snapshot restore' or 'nightjar backup restore'?");
         hints.put("nightjar defrag", "Use 'nightjar ctl defrag' on a running server.");
         hints.put(
                 "nightjar hashkv",

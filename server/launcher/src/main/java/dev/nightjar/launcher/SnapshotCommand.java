@@ -117,7 +117,7 @@ final class SnapshotCommand extends Subcommand {
     }
 
     /** Formats a size in SI units with at least two significant digits, as etcd does: {@code 20 kB}, {@code 1.3 MB}. */
-    private static String formatSize(long bytes) {
+    static String formatSize(long bytes) {
         double value = bytes;
         int unit = 0;
         while (value >= 1000 && unit < UNITS.size() - 1) {

@@ -10,6 +10,7 @@ import dev.nightjar.common.fs.OwnerOnlyFiles;
 import dev.nightjar.consensus.ConsensusStatus;
 import dev.nightjar.server.audit.AuditFile;
 import dev.nightjar.server.audit.AuditLog;
+import dev.nightjar.server.backup.BackupCoordinator;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerUrl;
 import dev.nightjar.server.listener.ClientListener;
@@ -57,6 +58,7 @@ public final class NightjarServer implements AutoCloseable {
     private final WireServer metricsListener;
     private final @Nullable Tracing tracing;
     private final @Nullable AuditLog auditLog;
+    private final @Nullable BackupCoordinator backup;
     private final Supervisor supervisor = Supervisor.current();
 
     /** Guards {@link #closed}, and is held for the whole shutdown. */
@@ -65,7 +67,10 @@ public final class NightjarServer implements AutoCloseable {
     private boolean closed;
 
     /** The optional outputs of a server; null if disabled. */
-    record Exporters(@Nullable Tracing tracing, @Nullable AuditLog auditLog) {}
+    record Exporters(
+            @Nullable Tracing tracing,
+            @Nullable AuditLog auditLog,
+            @Nullable BackupCoordinator backup) {}
 
     NightjarServer(
             ServerConfig config,
@@ -85,6 +90,7 @@ public final class NightjarServer implements AutoCloseable {
         this.metricsListener = metricsListener;
         this.tracing = exporters.tracing();
         this.auditLog = exporters.auditLog();
+        this.backup = exporters.backup();
     }
 
     /** Starts loading the server's libraries in the background, which speeds up a later {@link #start}. Optional. */
@@ -198,7 +204,7 @@ public final class NightjarServer implements AutoCloseable {
     }
 
     /**
-     * Shuts down gracefully: drains client calls for up to one request timeout, transfers leadership, and closes the
+     * Shuts down gracefully: drains client calls for up to one request timeout, completes the backup, transfers leadership, and closes the
      * Raft log and the store. Blocks uninterruptibly until the server has stopped. Idempotent. After an
      * {@link Error}, it aborts instead.
      */
@@ -211,7 +217,12 @@ public final class NightjarServer implements AutoCloseable {
         // Duration.multipliedBy would load BigDecimal, which takes 30 ms.
         Duration electionTimeout = config.raft().electionTimeout();
         Duration grace = Duration.ofSeconds(5).plus(electionTimeout).plus(electionTimeout);
-        stop(() -> clientListener.drain(grace, loops.all().getFirst()), node::tryTransferLeadership);
+        stop(() -> clientListener.drain(grace, loops.all().getFirst()), () -> {
+            if (backup != null && failure() == null) {
+                backup.flush();
+            }
+            node.tryTransferLeadership();
+        });
     }
 
     /** Like {@link #close}, but without draining calls or transferring leadership, which approximates a crash. */
@@ -219,14 +230,15 @@ public final class NightjarServer implements AutoCloseable {
         stop(clientListener::abort, () -> {});
     }
 
-    private void stop(Runnable stopClients, Runnable transferLeadership) {
+    private void stop(Runnable stopClients, Runnable handOver) {
         Runnable[] steps = {
             () -> closed = true,
             node::failCompactionWaiters,
             stopClients,
             () -> supervisor.await(metricsListener.shutdown(Duration.ZERO)),
             tracing == null ? () -> {} : tracing::close,
-            transferLeadership,
+            handOver,
+            backup == null ? () -> {} : backup::close,
             peerListener::close,
             node::close,
             peerConnections::close, // Raft needs its outgoing connections until the node has closed

@@ -5,12 +5,17 @@
 package dev.nightjar.server;
 
 import dev.nightjar.api.etcdserverpb.Member;
+import dev.nightjar.backup.Archive;
+import dev.nightjar.backup.BackupConfig;
 import dev.nightjar.common.Supervisor;
+import dev.nightjar.common.fs.FileErrors;
 import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.core.watch.model.WatchLimits;
 import dev.nightjar.server.audit.AuditFile;
 import dev.nightjar.server.audit.AuditLog;
 import dev.nightjar.server.audit.AutomaticActionAuditor;
+import dev.nightjar.server.backup.BackupCoordinator;
+import dev.nightjar.server.backup.StartupRestore;
 import dev.nightjar.server.bootstrap.Bootstrap;
 import dev.nightjar.server.bootstrap.BootstrapException;
 import dev.nightjar.server.bootstrap.Bootstrapper;
@@ -97,6 +102,7 @@ final class ServerStartup {
     private final AuditFile.Opener auditOpener;
     private final Deque<Runnable> rollback = new ArrayDeque<>();
     private @Nullable AuditLog auditLog;
+    private @Nullable Archive archive;
 
     ServerStartup(ServerConfig config, Metrics metrics, ServerEnvironment environment, AuditFile.Opener auditOpener) {
         this.config = config;
@@ -128,6 +134,7 @@ final class ServerStartup {
                 config.client().auth(), SecureRandom::new, System::nanoTime, InstantSource.system());
         ClientListener.preloadTls(config, Lifecycle.PRELOADER);
         openAuditLog();
+        openArchive();
         Bootstrap bootstrap = bootstrap();
 
         // Start the node and connect it to its peers.
@@ -141,6 +148,7 @@ final class ServerStartup {
         PeerConnections connections = PeerListener.newConnections(config, local, addresses, peerLoop, metrics);
         rollback.push(connections::close);
         Node node = startNode(bootstrap, loops, connections, addresses, tokens);
+        BackupCoordinator backup = newBackup(node);
         var maxConnections = ResourceBudget.Connections.ofFreeDescriptors();
         ResourcePool pool = node.pool();
         ResourcePool peerPool = config.budget().newPeerPool();
@@ -181,7 +189,7 @@ final class ServerStartup {
                 peers,
                 clients,
                 metricsListener,
-                new NightjarServer.Exporters(tracing, auditLog));
+                new NightjarServer.Exporters(tracing, auditLog, backup));
         rollback.clear();
         rollback.push(server::abort);
 
@@ -190,6 +198,9 @@ final class ServerStartup {
                 ListenUrls.resolveAdvertised(config.client().advertiseUrls(), server.clientUrls());
         if (!advertised.equals(config.client().advertiseUrls())) {
             publish(node, advertised);
+        }
+        if (backup != null) {
+            backup.start();
         }
         return server;
     }
@@ -208,13 +219,48 @@ final class ServerStartup {
         metrics.auditDropped.bind(auditLog::dropped);
     }
 
-    private Bootstrap bootstrap() throws BootstrapException, UnusableFilesException {
+    private void openArchive() throws StartupException {
+        BackupConfig backup = config.backup();
+        if (backup != null) {
+            try {
+                archive = Archive.open(backup.url(), backup.keyFile());
+            } catch (IOException e) {
+                throw new StartupException("invalid --backup-key-file: " + e.getMessage(), e);
+            }
+            rollback.push(archive::close);
+        }
+    }
+
+    private @Nullable BackupCoordinator newBackup(Node node) {
+        if (archive == null) {
+            return null;
+        }
+        BackupCoordinator backup =
+                new BackupCoordinator(Objects.requireNonNull(config.backup()), archive, node, metrics);
+        rollback.push(backup::close);
+        return backup;
+    }
+
+    private Bootstrap bootstrap() throws StartupException, BootstrapException, UnusableFilesException {
         ServerConfig.Member member = config.member();
         Bootstrapper.importEtcdData(config);
         Bootstrap bootstrap = Bootstrapper.resolve(config);
+        BackupConfig backup = config.backup();
+        var initializer =
+                new MemberInitializer(member.dataDir(), member.walDir(), bootstrap.identity(), bootstrap.members());
         if (bootstrap.voters().size() > 1) {
-            new MemberInitializer(member.dataDir(), member.walDir(), bootstrap.identity(), bootstrap.members())
-                    .bootstrap();
+            initializer.bootstrap();
+        } else if (archive != null
+                && backup != null
+                && backup.restore() != BackupConfig.Restore.NEVER
+                && !Identity.existsIn(member.dataDir())) {
+            try {
+                StartupRestore.run(
+                        backup, archive, initializer, environment.clock().millis());
+            } catch (IOException e) {
+                throw new StartupException("cannot restore the backup: " + FileErrors.describe(e), e);
+            }
+            bootstrap = Bootstrapper.resolve(config);
         }
         if (config.cluster().forceNew() && Identity.existsIn(member.dataDir())) {
             MemberInitializer.forceNewCluster(member.dataDir(), member.walDir());

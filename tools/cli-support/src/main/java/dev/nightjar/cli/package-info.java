@@ -4,8 +4,8 @@
  */
 /**
  * Command-line conventions on top of picocli, shared by {@code nightjar} and {@code nightjar ctl}: the help layout,
- * usage errors with suggestions, progress bars, and the {@code help} and {@code completion} commands. Start with
- * {@link dev.nightjar.cli.HelpLayout}.
+ * usage errors with suggestions, progress bars, times as arguments, and the {@code help} and {@code completion}
+ * commands. Start with {@link dev.nightjar.cli.HelpLayout}.
  */
 @org.jspecify.annotations.NullMarked
 package dev.nightjar.cli;

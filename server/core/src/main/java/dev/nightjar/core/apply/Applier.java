@@ -149,7 +149,7 @@ public final class Applier {
         for (int i = 0; i < count; i++) {
             Command command = CommandCodec.readCommand(entry);
             try {
-                Result result = dispatch(index, command, reservations.get());
+                Result result = dispatch(index, millis, command, reservations.get());
                 long endNanos = observer.nanoTime();
                 observer.onApplied(command.type(), command.body(), result, endNanos - startNanos);
                 startNanos = endNanos;
@@ -201,7 +201,7 @@ public final class Applier {
         return counts;
     }
 
-    private Result dispatch(long index, Command command, Reservation reservation) throws IOException {
+    private Result dispatch(long index, long millis, Command command, Reservation reservation) throws IOException {
         if (alarms.isRaised(AlarmType.CORRUPT) && isBlockedByCorruption(command.type())) {
             return new Result.Failed(ApiError.CORRUPT);
         }
@@ -213,16 +213,12 @@ public final class Applier {
             case DELETE_RANGE -> deleteRange(parse(DeleteRangeRequest.parser(), body), permissions, reservation);
             case TXN -> txn(parse(TxnRequest.parser(), body), permissions, reservation);
             case COMPACTION -> compact(parse(CompactionRequest.parser(), body).getRevision());
-            case LEASE_GRANT -> leaseGrant(LeaseCommand.decode(body));
-            case LEASE_REVOKE ->
-                leaseRevoke(parse(LeaseRevokeRequest.parser(), body).getID(), permissions);
-            case LEASE_EXPIRE -> leaseExpire(LeaseCommand.decode(body));
+            case LEASE_GRANT, LEASE_REVOKE, LEASE_EXPIRE, AUTH -> changeRows(index, millis, command, permissions);
             case LEASE_RENEW -> leaseRenew(LeaseRenewals.decode(body));
             case LEASE_CLOCK -> {
                 lessor.applyTimestamp(LeaseCommand.decode(body).millis());
                 yield new Result.Leased(store.currentRevision(), 0);
             }
-            case AUTH -> auth(command.caller(), body, index);
             case ALARM -> alarm(parse(AlarmRequest.parser(), body));
             case MEMBER_SET -> {
                 registries.members().set(parse(Member.parser(), body));
@@ -236,6 +232,22 @@ public final class Applier {
                 yield new Result.Ok(store.currentRevision());
             }
         };
+    }
+
+    /** Applies a command whose rows belong into a backup. */
+    private Result changeRows(long index, long millis, Command command, RequestPermissions permissions)
+            throws IOException {
+        byte[] body = command.body();
+        store.setRowTime(millis);
+        Result result = switch (command.type()) {
+            case LEASE_GRANT -> leaseGrant(LeaseCommand.decode(body));
+            case LEASE_REVOKE ->
+                leaseRevoke(parse(LeaseRevokeRequest.parser(), body).getID(), permissions);
+            case LEASE_EXPIRE -> leaseExpire(LeaseCommand.decode(body));
+            default -> auth(command.caller(), body, index);
+        };
+        store.clearRowTime();
+        return result;
     }
 
     /** Keys are frozen while members may have diverged. Members and alarms can still be repaired and leases renewed. */

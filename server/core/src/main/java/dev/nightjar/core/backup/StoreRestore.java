@@ -18,6 +18,8 @@ import dev.nightjar.core.apply.Registries;
 import dev.nightjar.core.auth.AuthSnapshot;
 import dev.nightjar.core.bbolt.Database;
 import dev.nightjar.core.bbolt.MalformedDatabaseException;
+import dev.nightjar.core.cluster.EpochRegistry;
+import dev.nightjar.core.cluster.Timeline;
 import dev.nightjar.core.mvcc.EtcdRecord.RevisionKey;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.RevisionTimes;
@@ -35,15 +37,8 @@ import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Restores a store from an etcd database. Not thread-safe. The two steps run once, in order:
- *
- * <ol>
- *   <li>{@link #writeHistory} writes all changes into the files of a new store.
- *   <li>{@link #writeMetadata} adds leases, alarms and auth data after that store has been opened.
- * </ol>
- */
-public final class StoreRestore {
+/** Restores a store from an etcd database. Not thread-safe. */
+public final class StoreRestore implements RestoreSource {
 
     /** Buckets that are restored. The others are only checked for structure. */
     private static final Set<String> RESTORED_BUCKETS = Set.of(
@@ -57,7 +52,7 @@ public final class StoreRestore {
             Buckets.STAMPS);
 
     /** The largest revision that the index can represent. */
-    private static final long MAX_REVISION = (1L << 47) - 1;
+    static final long MAX_REVISION = (1L << 47) - 1;
 
     /** Null for an empty store. */
     private final @Nullable Database source;
@@ -130,13 +125,7 @@ public final class StoreRestore {
         }
     }
 
-    /**
-     * Writes all changes.
-     *
-     * @param target an empty store, which this method closes
-     * @param revisionBump if positive, the amount to add to the revision; all earlier revisions are then marked as
-     *     compacted
-     */
+    @Override
     public void writeHistory(RecordStore target, long revisionBump) throws IOException {
         try (HistoryWriter writer = new HistoryWriter(target)) {
             if (source != null) {
@@ -206,7 +195,8 @@ public final class StoreRestore {
                 "the file is damaged: the change of revision " + revision + " cannot be read");
     }
 
-    /** Writes everything but the history, and verifies the remaining pages of the database. */
+    /** Also verifies the remaining pages of the database. */
+    @Override
     public void writeMetadata(RestoredState target) throws IOException {
         try {
             writeRows(target);
@@ -223,7 +213,9 @@ public final class StoreRestore {
             return;
         }
         times.writeTo(target.store);
-        source.read(Buckets.LEASE, (id, lease) -> target.restoreLease(Buckets.copyValue(Buckets.LEASE, lease)));
+        source.read(
+                Buckets.LEASE,
+                (id, lease) -> target.restoreLease(StoredLease.parse(Buckets.copyValue(Buckets.LEASE, lease))));
         source.read(Buckets.ALARM, (alarm, _) -> target.restoreAlarm(alarm));
         target.registries.auth().restore(readAuth(source));
         for (String bucket : source.buckets()) {
@@ -281,8 +273,8 @@ public final class StoreRestore {
          */
         private static final long CLOCK_SECONDS = 10_000_000_000L;
 
-        private final MvccStore store;
-        private final Registries registries;
+        final MvccStore store;
+        final Registries registries;
         private final long index;
         private final long term;
 
@@ -294,8 +286,7 @@ public final class StoreRestore {
             this.term = term;
         }
 
-        void restoreLease(byte[] lease) throws IOException {
-            StoredLease stored = StoredLease.parse(lease);
+        void restoreLease(StoredLease stored) throws IOException {
             long id = stored.id();
             long ttl = stored.ttlSeconds();
             if (id == 0 || ttl <= 0 || ttl > CLOCK_SECONDS) {
@@ -319,6 +310,11 @@ public final class StoreRestore {
                             .setMemberID(raised.getMemberID())
                             .setAlarm(raised.getAlarm())
                             .build());
+        }
+
+        /** See {@link EpochRegistry#restore}. */
+        public void continueHistory(List<Timeline.Start> epochs) {
+            registries.epochs().restore(epochs);
         }
 
         /** Adds a member of the new cluster. The members in the backup are not restored. */

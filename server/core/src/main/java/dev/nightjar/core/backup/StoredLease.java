@@ -42,6 +42,10 @@ record StoredLease(long id, long ttlSeconds, long remainingSeconds) {
     }
 
     Pair toPair() {
+        return Pair.of(ByteBuffer.allocate(Long.BYTES).putLong(id).array(), encode());
+    }
+
+    byte[] encode() {
         boolean fullTtl = remainingSeconds == ttlSeconds;
         int length = CodedOutputStream.computeInt64Size(ID, id)
                 + CodedOutputStream.computeInt64Size(TTL, ttlSeconds)
@@ -58,6 +62,6 @@ record StoredLease(long id, long ttlSeconds, long remainingSeconds) {
         } catch (IOException e) {
             throw new UncheckedIOException("failed to encode a lease", e);
         }
-        return Pair.of(ByteBuffer.allocate(Long.BYTES).putLong(id).array(), value);
+        return value;
     }
 }

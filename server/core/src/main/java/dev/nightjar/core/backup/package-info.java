@@ -15,6 +15,7 @@
  * </pre>
  *
  * <p>Start with {@link dev.nightjar.core.backup.StoreBackup} and {@link dev.nightjar.core.backup.StoreRestore}.
+ * A continuous backup uses a stream of {@link dev.nightjar.core.backup.BackupRecord}s instead.
  */
 @org.jspecify.annotations.NullMarked
 package dev.nightjar.core.backup;

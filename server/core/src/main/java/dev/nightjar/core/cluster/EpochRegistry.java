@@ -42,6 +42,9 @@ public final class EpochRegistry {
     /** The epoch that the current entry would start. */
     private Epoch candidate = new Epoch(0, 0, Timeline.UNKNOWN, 0);
 
+    /** The index of the last entry, which may not be published yet. */
+    private long lastIndex;
+
     public EpochRegistry(MvccStore store) {
         this.store = store;
         this.timeline = read(store);
@@ -73,7 +76,9 @@ public final class EpochRegistry {
      */
     public void beginEntry(long index, long term, long nonce) {
         long id = nonce == 0 ? Timeline.UNKNOWN : nonce + term * TERM_MULTIPLIER;
-        candidate = new Epoch(index, term, id, store.currentRevision());
+        // Raft's own entries come first in a term. Another history may have commands at their indexes.
+        candidate = new Epoch(Math.max(lastIndex, store.appliedIndex()) + 1, term, id, store.currentRevision());
+        lastIndex = index;
         List<Epoch> epochs = timeline.epochs();
         if (!hasOpenEpoch(epochs) || epochs.getLast().term() != term) {
             startEpoch();
@@ -92,13 +97,26 @@ public final class EpochRegistry {
         } else if (epochs.size() >= MAX_EPOCHS) {
             store.removeRow(RowTypes.EPOCH, rowId(epochs.removeFirst()));
         }
-        ByteBuffer body = ByteBuffer.allocate(3 * Long.BYTES)
-                .putLong(candidate.term())
-                .putLong(candidate.id())
-                .putLong(candidate.startRevision());
-        store.putRow(RowTypes.EPOCH, rowId(candidate), body.array());
+        putRow(candidate);
         epochs.add(candidate);
         timeline.setEpochs(epochs);
+    }
+
+    private void putRow(Epoch epoch) {
+        ByteBuffer body = ByteBuffer.allocate(3 * Long.BYTES)
+                .putLong(epoch.term())
+                .putLong(epoch.id())
+                .putLong(epoch.startRevision());
+        store.putRow(RowTypes.EPOCH, rowId(epoch), body.array());
+    }
+
+    /**
+     * Makes a restored store continue the history of its backup. The epochs cover no revision, so subscriptions are
+     * reset, and the next entry starts a new one.
+     */
+    public void restore(List<Timeline.Start> starts) {
+        starts.subList(Math.max(0, starts.size() - MAX_EPOCHS), starts.size())
+                .forEach(start -> putRow(new Epoch(start.index(), 0, start.id(), 0)));
     }
 
     /** Invalidates all positions before the current entry. */

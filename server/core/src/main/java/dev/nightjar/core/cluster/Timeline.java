@@ -13,13 +13,19 @@ import java.util.List;
  */
 public final class Timeline {
     /** The ID of an epoch that cannot be told from those of other histories. No timeline contains it. */
-    static final long UNKNOWN = 0;
+    public static final long UNKNOWN = 0;
 
     private volatile List<Epoch> epochs;
     private volatile boolean abandoned;
 
-    /** @param startRevision the revision before the Raft entry with this index and term was applied */
+    /**
+     * @param index the Raft index after the last command of the previous epoch
+     * @param startRevision the revision after that command
+     */
     record Epoch(long index, long term, long id, long startRevision) {}
+
+    /** The ID of an epoch and its first Raft index. */
+    public record Start(long id, long index) {}
 
     Timeline(List<Epoch> epochs) {
         this.epochs = List.copyOf(epochs);
@@ -62,6 +68,13 @@ public final class Timeline {
     /** Returns whether the store has moved to a history that is not known to continue this one. */
     public boolean isAbandoned() {
         return abandoned;
+    }
+
+    /** Returns the epochs, oldest first. */
+    public List<Start> starts() {
+        return epochs.stream()
+                .map(epoch -> new Start(epoch.id(), epoch.index()))
+                .toList();
     }
 
     void abandon() {

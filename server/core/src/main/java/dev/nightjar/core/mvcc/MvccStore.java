@@ -11,8 +11,11 @@ import dev.nightjar.core.mvcc.rows.Row;
 import dev.nightjar.core.mvcc.rows.RowTable;
 import dev.nightjar.core.mvcc.rows.RowTypes;
 import dev.nightjar.core.mvcc.rows.Rows;
+import dev.nightjar.core.stamp.Author;
 import dev.nightjar.core.stamp.Stamp;
+import dev.nightjar.core.storage.Backlog;
 import dev.nightjar.core.storage.CorruptStoreException;
+import dev.nightjar.core.storage.FrameInfo;
 import dev.nightjar.core.storage.RecordStore;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -330,6 +333,31 @@ public final class MvccStore implements AutoCloseable {
         }
     }
 
+    /** Returns the backlog of the current state. Fetch it again for each use, because {@link #install} replaces it. */
+    public Backlog backlog() {
+        return state.records.backlog();
+    }
+
+    /** Opens the published frames after a Raft index; see {@link Backlog#open}. The caller must close the result. */
+    public Backlog.@Nullable Frames openFrames(long afterIndex) {
+        ReadScope scope = openScope();
+        Backlog.Frames frames = null;
+        try {
+            frames =
+                    scope.factory().backlog().open(afterIndex, scope.published().frame(), scope::close);
+            return frames;
+        } finally {
+            if (frames == null) {
+                scope.close();
+            }
+        }
+    }
+
+    /** Returns the revisions and the Raft position of the published state. */
+    public FrameInfo published() {
+        return state.published.frame();
+    }
+
     /** Returns the history that watchers read. */
     public ChangeSource changes() {
         return changes;
@@ -384,6 +412,18 @@ public final class MvccStore implements AutoCloseable {
     /** Gives the current revision a time, and all later ones a stamp. Has no effect the second time. */
     public void startTimes(long millis) {
         writeState.times.start(writeState.batch, millis);
+    }
+
+    /**
+     * Gives a time to the rows that one command changes, until {@link #clearRowTime}. A backup tells them from renewals
+     * and rewrites by it. Has no effect before {@link #startTimes}.
+     */
+    public void setRowTime(long millis) {
+        writeState.batch.stampRows(writeState.times.next(new Stamp(millis, Author.UNKNOWN)));
+    }
+
+    public void clearRowTime() {
+        writeState.batch.stampRows(Stamp.NONE);
     }
 
     /** Adds or replaces a metadata row as part of the current batch. */
@@ -563,6 +603,7 @@ public final class MvccStore implements AutoCloseable {
 
     /** Frees a state that new reads can no longer reach, once its last reader has finished. */
     private void retire(StoreState old) {
+        old.rows.releaseTables(); // the heap has room for two sets of leases, and the next snapshot needs it
         retired.add(old);
         old.scopes.retire(() -> {
             try {

@@ -7,6 +7,7 @@ package dev.nightjar.core.mvcc;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.nightjar.core.mvcc.index.KeyIndex;
 import dev.nightjar.core.mvcc.rows.Rows;
+import dev.nightjar.core.storage.Backlog;
 import dev.nightjar.core.storage.RecordStore;
 import dev.nightjar.core.storage.RefCount;
 import dev.nightjar.core.storage.StoredRecord;
@@ -190,6 +191,10 @@ final class ReadScope implements RangeReader.Source, AutoCloseable {
             this.index = index;
             this.rows = rows;
             this.published = published;
+        }
+
+        Backlog backlog() {
+            return records.backlog();
         }
 
         RevisionTimes times() {

@@ -6,6 +6,7 @@ package dev.nightjar.core.mvcc;
 
 import dev.nightjar.core.mvcc.index.IndexSnapshot;
 import dev.nightjar.core.mvcc.rows.Rows;
+import dev.nightjar.core.stamp.Stamp;
 import dev.nightjar.core.storage.Frame;
 import dev.nightjar.core.storage.Frame.RecordFields;
 import dev.nightjar.core.storage.FrameInfo;
@@ -43,6 +44,11 @@ final class WriteBatch implements IndexSnapshot.FrameCounter {
     private long listedBytes;
     /** Changes up to this revision are omitted from the list; 0 if none are. */
     private long omittedRevision;
+
+    /** The encoded stamp of the rows that are written now, and the revision when it was set. */
+    private byte[] rowStamp = Stamp.NONE.encode();
+
+    private long rowStampRevision;
 
     private FrameInfo current;
     private volatile long framesStarted;
@@ -126,14 +132,24 @@ final class WriteBatch implements IndexSnapshot.FrameCounter {
         return frame == null ? 0 : frame.length();
     }
 
+    void stampRows(Stamp stamp) {
+        rowStamp = stamp.encode();
+        rowStampRevision = current.revision();
+    }
+
+    private void writeRow(int type, byte[] id, byte @Nullable [] body) {
+        boolean endsRevision = rowStamp.length > 0 && current.revision() > rowStampRevision;
+        frame().row(type, id, body, rowStamp, endsRevision ? current.revision() : 0);
+    }
+
     void putRow(int type, byte[] id, byte[] body) {
-        frame().row(type, id, body);
+        writeRow(type, id, body);
         rows.put(type, id, body);
     }
 
     void removeRow(int type, byte[] id) {
         if (rows.get(type, id) != null) {
-            frame().row(type, id, null);
+            writeRow(type, id, null);
             rows.remove(type, id);
         }
     }

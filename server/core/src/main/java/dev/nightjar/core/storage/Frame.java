@@ -123,7 +123,7 @@ public final class Frame {
         hasStamps = true;
     }
 
-    /** Returns whether a put or tombstone with a {@link Stamp} was added. */
+    /** Returns whether a record with a {@link Stamp} was added. */
     public boolean hasStamps() {
         return hasStamps;
     }
@@ -234,17 +234,28 @@ public final class Frame {
 
     /** Adds a metadata row, or its removal if {@code content} is null. */
     public void row(int rowType, byte[] id, byte @Nullable [] content) {
+        row(rowType, id, content, Stamp.NONE.encode(), 0);
+    }
+
+    /**
+     * Adds a row or its removal with an encoded {@link Stamp}.
+     *
+     * @param revision the revision that the same command has created, or 0
+     */
+    public void row(int rowType, byte[] id, byte @Nullable [] content, byte[] stamp, long revision) {
         int contentLength = content == null ? 0 : content.length;
         int body = Math.addExact(id.length, contentLength);
         RecordType type = content == null ? RecordType.ROW_REMOVED : RecordType.ROW;
-        int pos = writeHeader(type, id.length, id.length, body);
+        ensureCapacity(StoredRecord.HEADER_BYTES + (long) stamp.length + body);
+        int pos = writeStamp(writeHeader(type, id.length, id.length, body), stamp);
+        buffer.putLong(length + StoredRecord.REVISION, revision);
         buffer.putShort(length + StoredRecord.ROW_TYPE, (short) rowType);
         buffer.put(pos, id);
         if (content != null) {
             buffer.put(pos + id.length, content);
         }
         advance(body);
-        rowBytes += StoredRecord.HEADER_BYTES + body;
+        rowBytes += StoredRecord.HEADER_BYTES + stamp.length + body;
     }
 
     /** Marks the start of a rewrite of all rows. */
@@ -312,8 +323,13 @@ public final class Frame {
         buffer.putInt(length + StoredRecord.SUB, fields.sub);
         buffer.putLong(length + StoredRecord.REVISION, fields.revision);
         buffer.putLong(length + StoredRecord.PREVIOUS_REVISION, fields.previousRevision);
-        buffer.put(length + StoredRecord.STAMP_LENGTH, (byte) stamp.length);
         buffer.putLong(length + StoredRecord.PREVIOUS_ADDRESS, fields.previousAddress);
+        return writeStamp(pos, stamp);
+    }
+
+    /** Writes the stamp after the header, and returns the offset of the body. */
+    private int writeStamp(int pos, byte[] stamp) {
+        buffer.put(length + StoredRecord.STAMP_LENGTH, (byte) stamp.length);
         buffer.put(pos, stamp);
         hasStamps |= stamp.length > 0;
         return pos + stamp.length;

@@ -33,6 +33,9 @@ public interface RecordStore extends AutoCloseable {
     /** Returns the size of deleted files that still occupy disk space because readers have them mapped. */
     long deletedBytes();
 
+    /** Returns the frames as they were appended, for a continuous backup. */
+    Backlog backlog();
+
     /** Makes all appended frames durable and returns their applied index. */
     long sync() throws IOException;
 

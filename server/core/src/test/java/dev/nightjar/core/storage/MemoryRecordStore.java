@@ -128,6 +128,11 @@ public final class MemoryRecordStore implements RecordStore {
     }
 
     @Override
+    public Backlog backlog() {
+        throw new UnsupportedOperationException();
+    }
+
+    @Override
     public synchronized long sizeBytes() {
         return end - FIRST_ADDRESS;
     }

@@ -121,6 +121,9 @@ public final class Logging {
         context.getLogger("com.alipay.sofa.jraft.core.Replicator").setLevel(Level.ERROR);
         // Repeatedly logs errors about an unreachable collector, which the trace exporter already reports.
         context.getLogger("io.opentelemetry").setLevel(Level.OFF);
+        // These log the credentials and signatures of S3 requests. The backup reports its failures itself.
+        context.getLogger("software.amazon.awssdk").setLevel(Level.OFF);
+        context.getLogger("sun.net.www").setLevel(Level.OFF);
         for (String output : config.outputs()) {
             root.addAppender(appender(context, config, output));
         }

@@ -138,6 +138,15 @@ class LoggingTest {
     }
 
     @Test
+    void libraries_that_log_s3_credentials_are_silent() throws IOException {
+        logger(LogLevel.DEBUG, LogFormat.JSON).debug("server");
+        context.getLogger("software.amazon.awssdk.request").warn("error response");
+        context.getLogger("sun.net.www.protocol.http.HttpURLConnection").debug("request headers");
+
+        assertThat(lines()).hasSize(1);
+    }
+
+    @Test
     void library_threshold_is_one_level_higher() throws IOException {
         Logger log = logger(LogLevel.DEBUG, LogFormat.JSON);
         Logger library = context.getLogger("io.netty.channel");

@@ -22,8 +22,11 @@ public final class CommandLine {
             "loaded server configuration, other configuration command line flags and"
                     + " environment variables will be ignored if provided";
 
-    /** Flags whose values are redacted. The user flag is included because it accepts {@code user:password}. */
-    private static final Set<String> SECRET_FLAGS = Set.of("discovery-password", "discovery-user");
+    /**
+     * Flags whose values are redacted. The user flag accepts {@code user:password}, and the URL can contain credentials
+     * until it has been validated, which an overridden one never is.
+     */
+    static final Set<String> SECRET_FLAGS = Set.of("discovery-password", "discovery-user", "backup-url");
 
     private final FlagValues values = new FlagValues();
     private @Nullable String positionalArgument;
@@ -45,7 +48,7 @@ public final class CommandLine {
         }
         if (commandLine.positionalArgument != null) {
             return new StartRequest.Invalid(
-                    List.of(failure("\"" + commandLine.positionalArgument + "\" is not a valid flag")));
+                    List.of(failure("\"" + redactUrl(commandLine.positionalArgument) + "\" is not a valid flag")));
         }
         if (commandLine.values.get(Flags.VERSION)) {
             return new StartRequest.Version();
@@ -75,6 +78,11 @@ public final class CommandLine {
             secretFollows = !secretFollows && secret && equals < 0;
         }
         return redacted;
+    }
+
+    /** Hides the user information of a URL in the text. It ends at the last {@code @}: a secret can contain slashes. */
+    static String redactUrl(String text) {
+        return text.replaceFirst("(?s)://.*@", "://***@");
     }
 
     /** Builds the configuration from the configuration file if there is one, otherwise from flags and environment. */
@@ -128,7 +136,7 @@ public final class CommandLine {
     private int flag(String argument, @Nullable String following) throws ConfigException {
         String body = argument.substring(argument.startsWith("--") ? 2 : 1);
         if (body.isEmpty() || body.startsWith("-") || body.startsWith("=")) {
-            throw new ConfigException("bad flag syntax: " + argument);
+            throw new ConfigException("bad flag syntax: " + redactUrl(argument));
         }
         int equals = body.indexOf('=');
         String name = equals < 0 ? body : body.substring(0, equals);

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.config;
 
+import dev.nightjar.backup.BackupConfig;
 import dev.nightjar.common.GoDuration;
 import dev.nightjar.server.budget.ResourceBudget;
 import dev.nightjar.server.config.ServerConfig.CompactionMode;
@@ -73,14 +74,17 @@ final class ConfigReader {
             throw new ConfigException(
                     "--advertise-client-urls is required when --listen-client-urls is set explicitly");
         }
+        ServerConfig.Member member = member();
+        ServerConfig.Cluster cluster = cluster();
         return new ServerConfig(
-                member(),
-                cluster(),
+                member,
+                cluster,
                 peer,
                 client,
                 http,
                 raft(),
                 storage(),
+                backup(member, cluster),
                 requests(),
                 budget(),
                 log,
@@ -326,6 +330,19 @@ final class ConfigReader {
                 flags.get(Flags.MAX_SNAPSHOTS),
                 flags.get(Flags.MAX_WALS),
                 flags.get(Flags.SCRUB_INTERVAL));
+    }
+
+    private @Nullable BackupConfig backup(ServerConfig.Member member, ServerConfig.Cluster cluster)
+            throws ConfigException {
+        if (!flags.get(Flags.BACKUP_URL).isEmpty()) {
+            return new BackupConfigReader(flags).read(member, cluster);
+        }
+        for (Flag<?> flag : Flags.ALL) {
+            if (flag.section() == Flag.Section.BACKUP && flags.isSet(flag) && !"".equals(flags.get(flag))) {
+                throw new ConfigException("--" + flag.name() + " requires --backup-url");
+            }
+        }
+        return null;
     }
 
     private static CompactionMode compactionMode(String text) throws ConfigException {

@@ -59,7 +59,7 @@ final class EnvironmentVariables {
                     return false;
                 } else {
                     set(flag, variable, value, values);
-                    notices.add(usedNotice(variable, value));
+                    notices.add(usedNotice(variable, CommandLine.SECRET_FLAGS.contains(flag.name()) ? "***" : value));
                 }
                 remaining.remove(variable);
             }
@@ -92,7 +92,7 @@ final class EnvironmentVariables {
 
     private static StartRequest.Notice unrecognizedNotice(String variable, String value) {
         Map<String, String> fields = new LinkedHashMap<>();
-        fields.put("environment-variable", variable + "=" + value);
+        fields.put("environment-variable", variable + "=" + CommandLine.redactUrl(value));
         String advice = RemovedFlags.adviceForVariable(variable);
         if (advice != null) {
             fields.put("remedy", advice);

@@ -24,6 +24,7 @@ record Flag<T>(Section section, String name, FlagType<T> type, String defaultTex
         RAFT("Raft"),
         STORAGE("Storage"),
         COMPACTION("Compaction"),
+        BACKUP("Continuous backup"),
         TLS("TLS"),
         HTTP("HTTP"),
         LIMITS("Limits and timeouts"),

@@ -5,6 +5,7 @@
 package dev.nightjar.server.config;
 
 import static dev.nightjar.server.config.Flag.Section.AUTH;
+import static dev.nightjar.server.config.Flag.Section.BACKUP;
 import static dev.nightjar.server.config.Flag.Section.CLUSTERING;
 import static dev.nightjar.server.config.Flag.Section.COMPACTION;
 import static dev.nightjar.server.config.Flag.Section.DISCOVERY;
@@ -224,6 +225,26 @@ final class Flags {
     static final Flag<Duration> COMPACTION_SLEEP_INTERVAL = define(
                     COMPACTION, "compaction-sleep-interval", DURATION, "0s")
             .help("Delay between compaction batches. 0 means 1ms, which is also the minimum.");
+
+    static final Flag<String> BACKUP_URL = define(BACKUP, "backup-url", STRING, "")
+            .help("Archive to back up to continuously: file:///path or s3://bucket/prefix, with ?endpoint=URL for"
+                    + " other S3 servers. Must not contain credentials. Members with the same URL choose one"
+                    + " uploader. Not an etcd flag, nor are the other backup flags, which require this one.");
+    static final Flag<Duration> BACKUP_INTERVAL = define(BACKUP, "backup-interval", DURATION, "5s")
+            .help("Interval between uploads of changes; at least 100ms.");
+    static final Flag<Duration> BACKUP_BASE_INTERVAL = define(BACKUP, "backup-base-interval", DURATION, "24h0m0s")
+            .help("Interval between bases (full backups). A new base is also taken when the changes outgrow the last"
+                    + " one, and at least once per retention period.");
+    static final Flag<String> BACKUP_RETENTION = define(BACKUP, "backup-retention", STRING, "7d")
+            .help("How far back a restore must remain possible, as whole days (7d) or a duration (168h).");
+    static final Flag<String> BACKUP_KEY_FILE = define(BACKUP, "backup-key-file", STRING, "")
+            .help("File with the key that encrypts the archive. A restore needs the same key.");
+    static final Flag<String> BACKUP_RESTORE = define(
+                    BACKUP, "backup-restore", FlagType.choice("never", "if-exists", "always"), "never")
+            .help("Whether a sole member with an empty data directory restores the newest state at startup. If the"
+                    + " archive holds no backup, 'always' fails, and 'if-exists' starts empty provided that the"
+                    + " directory or bucket exists. Both fail if the archive cannot be read. Remove this flag before"
+                    + " adding members.");
 
     static final Flag<String> CERT_FILE = define(TLS, "cert-file", STRING, "")
             .fileKey("client-transport-security.cert-file")

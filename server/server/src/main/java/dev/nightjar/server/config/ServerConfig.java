@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.config;
 
+import dev.nightjar.backup.BackupConfig;
 import dev.nightjar.server.budget.ResourceBudget;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -16,6 +17,7 @@ import org.jspecify.annotations.Nullable;
  * The validated, immutable configuration of a server, created by {@link CommandLine#read} or {@link #of}. The help
  * texts in {@link Flags} describe the settings; the comments here cover only what differs from the flags.
  *
+ * @param backup null without {@code --backup-url}
  * @param reusePort whether listeners set {@code SO_REUSEPORT}
  * @param maxThrottleDelay maximum delay between slices of deferrable work; zero disables throttling
  */
@@ -27,6 +29,7 @@ public record ServerConfig(
         Http http,
         Raft raft,
         Storage storage,
+        @Nullable BackupConfig backup,
         Requests requests,
         ResourceBudget budget,
         Log log,

@@ -243,6 +243,15 @@ public final class Metrics {
     public final CallbackMetric auditDropped = registry.callbackCounter(
             "nightjar_audit_dropped_total",
             "Audit log lines dropped because of a slow or full disk, or a flood of denials.");
+    public final CallbackMetric backupLag = registry.callbackGauge(
+            "nightjar_backup_lag_seconds",
+            "Age of the oldest change that is not backed up; 0 if there is none, or without --backup-url.");
+    public final CallbackMetric backupRevision = registry.callbackGauge(
+            "nightjar_backup_revision", "Newest revision that can be restored from the backup; 0 if none is known.");
+    public final CallbackMetric backupUploadedBytes = registry.callbackCounter(
+            "nightjar_backup_uploaded_bytes_total", "Bytes that this member has uploaded to the backup archive.");
+    public final CallbackMetric backupFailures =
+            registry.callbackCounter("nightjar_backup_failures_total", "Failed backup attempts of this member.");
     private final Counter clientRequests = registry.counter(
             "etcd_server_client_requests_total", "Accepted calls by client version.", "client_api_version", "type");
     private final Map<String, ClientRequests> requestsByVersion = new ConcurrentHashMap<>();

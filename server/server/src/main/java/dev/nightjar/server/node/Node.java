@@ -7,6 +7,7 @@ package dev.nightjar.server.node;
 import static dev.nightjar.server.node.NodeThreads.repeat;
 
 import dev.nightjar.api.etcdserverpb.Member;
+import dev.nightjar.api.v1.BackupStatus;
 import dev.nightjar.api.v1.MemberStatus;
 import dev.nightjar.common.Supervisor;
 import dev.nightjar.common.TaskRunner;
@@ -87,6 +88,7 @@ import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -149,6 +151,7 @@ public final class Node implements WritePath, RaftStatus, ClusterAdmin, MemberAd
     private final ReplicaRole replicaRole;
     private final MemberStatusCollector memberStatuses;
     private volatile boolean closing;
+    private volatile @Nullable Supplier<BackupStatus> backupStatus;
 
     /** The receivers of a node's metrics. */
     public record Observers(
@@ -234,7 +237,7 @@ public final class Node implements WritePath, RaftStatus, ClusterAdmin, MemberAd
         Proposer.Timeouts timeouts = new Proposer.Timeouts(election, settings.requestTimeout());
 
         // The state machine.
-        registries = new Registries(store, files.leases(), observers.logins());
+        registries = new Registries(store, files.takeLeases(), observers.logins());
         Lessor lessor = registries.lessor();
         MemberRegistry members = registries.members();
         maintenance = newMaintenance();
@@ -624,9 +627,18 @@ public final class Node implements WritePath, RaftStatus, ClusterAdmin, MemberAd
         return memberStatuses.collect();
     }
 
+    /** Adds the state of the continuous backup to this member's status. */
+    public void setBackupStatus(Supplier<BackupStatus> status) {
+        backupStatus = status;
+    }
+
     private MemberStatus localStatus() {
-        return MemberStatus.newBuilder()
-                .setRevision(store().publishedRevision())
+        MemberStatus.Builder status = MemberStatus.newBuilder();
+        Supplier<BackupStatus> backup = backupStatus;
+        if (backup != null) {
+            status.setBackup(backup.get());
+        }
+        return status.setRevision(store().publishedRevision())
                 .setAppliedIndex(status().appliedIndex())
                 .setDbSize(store().sizeBytes())
                 .setDbSizeQuota(reportedQuotaBytes())
@@ -664,6 +676,11 @@ public final class Node implements WritePath, RaftStatus, ClusterAdmin, MemberAd
     /** Returns whether the disk of the store or of the log is full. */
     public boolean isDiskFull() {
         return files.reserve().isFull();
+    }
+
+    /** Returns a recent sample of the free disk space. */
+    public long usableDiskBytes() {
+        return files.reserve().sampledUsableBytes();
     }
 
     /** Returns why this member cannot write, or null if it can. */

@@ -54,7 +54,6 @@ class ProceduresTest {
             strings = {
                 "replace_member_directory nightjar",
                 "restore_into_data_directory etcd nightjar 3",
-                "restore_into_data_directory nightjar etcd 1",
                 "remove_and_add_member nightjar",
                 "set_image_to_etcd nightjar",
                 "test_for_member_wal nightjar",
@@ -71,6 +70,7 @@ class ProceduresTest {
             strings = {
                 "replace_member_directory etcd",
                 "restore_into_data_directory etcd etcd 1",
+                "restore_into_data_directory nightjar etcd 1",
                 "restore_into_data_directory nightjar etcd 3",
                 "restore_into_data_directory nightjar nightjar 1",
                 "restore_into_data_directory nightjar nightjar 3",

@@ -2,7 +2,10 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-/** Snapshot save and restore, including migration between etcd and Nightjar. Start reading at {@code RoundTripTest}. */
+/**
+ * Snapshot save and restore, including migration between etcd and Nightjar, and the continuous backup. Start reading at
+ * {@code RoundTripTest} or {@code BackupRound}.
+ */
 @NullMarked
 package dev.nightjar.verify.backup;
 

@@ -13,6 +13,7 @@ import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.EnabledOnOs;
@@ -43,16 +44,19 @@ class DecoderFuzzTest {
         fuzz("grpc", "io.netty.handler.codec.http2.DefaultHttp2FrameReader");
     }
 
+    @Tag("soak")
     @Test
     void json() throws IOException {
         fuzz("json", "dev.nightjar.server.gateway.Gateway");
     }
 
+    @Tag("soak")
     @Test
     void websocket() throws IOException {
         fuzz("websocket", "io.netty.handler.codec.http.websocketx.WebSocket08FrameDecoder");
     }
 
+    @Tag("soak")
     @Test
     void peer() throws IOException {
         fuzz("peer", "dev.nightjar.consensus.jraft.rpc.PeerMessages");

@@ -9,9 +9,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.gson.JsonParser;
 import com.google.protobuf.ByteString;
+import dev.nightjar.cli.Moment;
 import dev.nightjar.ctl.Ctl;
 import dev.nightjar.ctl.command.Console;
-import dev.nightjar.ctl.command.Moment;
 import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.Await;
 import dev.nightjar.verify.driver.ServerKind;

@@ -317,7 +317,7 @@ class RevertTest {
     }
 
     /** Returns input that runs an action when it is read, which is between the plan and the first write. */
-    private static InputStream typed(String text, Runnable whileAsked) {
+    static InputStream typed(String text, Runnable whileAsked) {
         return new ByteArrayInputStream(text.getBytes(UTF_8)) {
             @Override
             public synchronized int read(byte[] target, int offset, int length) {
@@ -349,7 +349,8 @@ class RevertTest {
                 _ -> {},
                 () -> null,
                 _ -> {});
-        String options = " --command-timeout=60s --dial-timeout=60s --endpoints=" + target.endpoint();
+        String options = (command.contains("--command-timeout") ? "" : " --command-timeout=60s")
+                + " --dial-timeout=60s --endpoints=" + target.endpoint();
         int code = Ctl.run((command + options).split(" "), console);
         return new Run(code, out.toString(UTF_8), err.toString(UTF_8));
     }

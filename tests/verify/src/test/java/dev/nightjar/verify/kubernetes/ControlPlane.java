@@ -12,6 +12,7 @@ import dev.nightjar.verify.driver.CertificateFiles;
 import dev.nightjar.verify.driver.ServerKind;
 import dev.nightjar.verify.driver.ServerUnderTest;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 
 /** The server under test and a kube-apiserver on top of it, with the client TLS and watch settings of kubeadm. */
@@ -26,18 +27,18 @@ record ControlPlane(ServerUnderTest storage, KubeApiServer apiServer, Certificat
     /**
      * Starts both processes, with their files and logs in {@code directory}, and waits until the API server is ready.
      */
-    static ControlPlane start(ServerKind kind, Path directory) {
+    static ControlPlane start(ServerKind kind, Path directory, String... storageFlags) {
         CertificateFiles certificates = new CertificateFiles(directory);
-        ServerUnderTest storage = kind.newServer(
-                directory,
-                List.of(
-                        "--cert-file=" + certificates.certificate("server"),
-                        "--key-file=" + certificates.key("server"),
-                        "--trusted-ca-file=" + certificates.authority(),
-                        "--client-cert-auth=true",
-                        "--feature-gates=InitialCorruptCheck=true",
-                        "--snapshot-count=10000",
-                        "--watch-progress-notify-interval=5s"));
+        List<String> flags = new ArrayList<>(List.of(
+                "--cert-file=" + certificates.certificate("server"),
+                "--key-file=" + certificates.key("server"),
+                "--trusted-ca-file=" + certificates.authority(),
+                "--client-cert-auth=true",
+                "--feature-gates=InitialCorruptCheck=true",
+                "--snapshot-count=10000",
+                "--watch-progress-notify-interval=5s"));
+        flags.addAll(List.of(storageFlags));
+        ServerUnderTest storage = kind.newServer(directory, flags);
         try {
             storage.start();
             KubeApiServer apiServer =

@@ -48,6 +48,7 @@ class LayeringTest {
             "wire",
             "consensus",
             "core",
+            "backup",
             "server",
             "cli",
             "launcher",
@@ -72,18 +73,19 @@ class LayeringTest {
 
     @ParameterizedTest
     @CsvSource({
-        "api, common wire consensus core server launcher testkit ctl",
-        "common, api wire consensus core server launcher testkit ctl",
-        "wire, api consensus core server launcher testkit ctl",
-        "consensus, api wire core server launcher testkit ctl",
-        "core, wire consensus server launcher testkit ctl",
+        "api, common wire consensus core backup server launcher testkit ctl",
+        "common, api wire consensus core backup server launcher testkit ctl",
+        "wire, api consensus core backup server launcher testkit ctl",
+        "consensus, api wire core backup server launcher testkit ctl",
+        "core, wire consensus backup server launcher testkit ctl",
+        "backup, wire consensus server launcher testkit ctl rpc client",
         "server, launcher testkit ctl rpc client",
-        "cli, api common wire consensus core server launcher testkit ctl",
+        "cli, api common wire consensus core backup server launcher testkit ctl",
         "launcher, testkit ctl",
         "testkit, launcher ctl",
-        "ctl, wire consensus core server launcher testkit",
-        "rpc, wire consensus core server launcher testkit ctl client embedded",
-        "client, wire consensus core server launcher testkit ctl embedded"
+        "ctl, wire consensus core backup server launcher testkit",
+        "rpc, wire consensus core backup server launcher testkit ctl client embedded",
+        "client, wire consensus core backup server launcher testkit ctl embedded"
     })
     void module_does_not_depend_on_forbidden_modules(String module, String others) {
         String[] forbidden = Arrays.stream(others.split(" "))
@@ -104,6 +106,8 @@ class LayeringTest {
         "common, javax.security.auth.x500.. org.slf4j.. com.google.errorprone.annotations..",
         "wire, jdk.net.. io.netty.. io.grpc.. org.slf4j.. com.google.errorprone.annotations..",
         "consensus, com.alipay.sofa.jraft.. com.google.protobuf.. org.slf4j.. com.google.errorprone.annotations..",
+        "backup, com.google.protobuf.. com.google.gson.. com.google.crypto.tink.. software.amazon.awssdk.. javax.crypto.."
+                + " org.slf4j.. dev.nightjar.api.. dev.nightjar.core.. com.google.errorprone.annotations..",
         "core, com.google.protobuf.. com.google.gson.. org.slf4j.. dev.nightjar.api.. com.google.errorprone.annotations.."
     })
     void module_uses_only_allowed_libraries(String module, String libraries) {
@@ -143,6 +147,18 @@ class LayeringTest {
                 .check(ALL);
     }
 
+    /** The embedded jar leaves this class out. */
+    @Test
+    void only_the_s3_bucket_depends_on_the_aws_sdk() {
+        noClasses()
+                .that()
+                .doNotHaveSimpleName("S3Bucket")
+                .should()
+                .dependOnClassesThat()
+                .resideInAnyPackage("software.amazon..")
+                .check(ALL);
+    }
+
     /** Each row lists a module, one of its packages, and the allowed dependencies within that module. */
     @ParameterizedTest
     @CsvSource({
@@ -164,6 +180,7 @@ class LayeringTest {
         "core, core.apply, core core.mvcc core.watch core.cluster core.lease core.auth core.stamp",
         "core, core.lease, core core.mvcc",
         "core, core.auth, core core.mvcc core.range core.stamp",
+        "backup, backup.storage, ''",
         "consensus, consensus.log, consensus",
         "server, server.budget, ''",
         "server, server.config, server.budget",
@@ -303,7 +320,7 @@ class LayeringTest {
 
     /**
      * The threads of the JVM-wide schedulers would outlive an embedded server. Profiling is exempt, because Flight
-     * Recorder starts such threads anyway.
+     * Recorder starts such threads anyway, and so is S3, which an embedded server does not support.
      */
     @Test
     void server_uses_no_jvm_wide_schedulers() {
@@ -314,8 +331,11 @@ class LayeringTest {
                         "dev.nightjar.wire..",
                         "dev.nightjar.consensus..",
                         "dev.nightjar.core..",
+                        "dev.nightjar.backup..",
                         "dev.nightjar.server..",
                         "dev.nightjar.embedded..")
+                .and()
+                .doNotHaveSimpleName("S3Store")
                 .and()
                 .doNotHaveSimpleName("ProfileHandler")
                 .should()

@@ -90,6 +90,30 @@ class ShadedServerTest {
     }
 
     @Test
+    void encrypted_backup_and_restore_work() throws IOException {
+        String[] flags = {
+            "--backup-url="
+                    + Files.createDirectory(directory.resolve("archive")).toUri(),
+            "--backup-key-file=" + Files.writeString(directory.resolve("key"), "k".repeat(32)),
+            "--backup-interval=100ms",
+            "--backup-restore=if-exists"
+        };
+        ServerUnderTest lost = newEmbeddedServer(flags);
+        lost.start();
+        try (ApiClient api = new ApiClient(lost.endpoint())) {
+            long revision = api.put("a", "1");
+            Await.until("the backup", TIMEOUT, () -> ServerHttp.metric(lost, "nightjar_backup_revision") == revision);
+        }
+        lost.kill();
+
+        ServerUnderTest restored = newEmbeddedServer(flags);
+        restored.start();
+        try (ApiClient api = new ApiClient(restored.endpoint())) {
+            assertThat(api.delete("a").getDeleted()).isEqualTo(1);
+        }
+    }
+
+    @Test
     void local_cache_works() {
         ServerUnderTest server = newEmbeddedServer("-Dhost.cache=true");
         server.start();

@@ -5,6 +5,7 @@
 package dev.nightjar.ctl.command;
 
 import dev.nightjar.cli.HelpLayout;
+import dev.nightjar.cli.Moment;
 import dev.nightjar.cli.UsageErrors;
 import dev.nightjar.common.GoDuration;
 import dev.nightjar.ctl.client.CtlException;

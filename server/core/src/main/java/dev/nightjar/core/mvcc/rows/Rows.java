@@ -136,6 +136,12 @@ public final class Rows {
         return row == null ? 0 : ByteBuffer.wrap(row).getLong();
     }
 
+    /** Drops all tables except that of {@link #raisedRevision}, which reads of a replaced state may still need. */
+    public void releaseTables() {
+        types.keySet().removeIf(type -> type != RowTypes.RAISED_REVISION);
+        pendingRewrite = null;
+    }
+
     /** Lowers the rewrite thresholds, for tests with little data. */
     public void setRewriteThresholds(long obsoleteThreshold, int chunkBytes) {
         minObsoleteBytes = obsoleteThreshold;

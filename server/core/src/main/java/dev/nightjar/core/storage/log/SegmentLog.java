@@ -7,6 +7,7 @@ package dev.nightjar.core.storage.log;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.nightjar.common.fs.FileErrors;
 import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.core.storage.Backlog;
 import dev.nightjar.core.storage.CorruptStoreException;
 import dev.nightjar.core.storage.Frame;
 import dev.nightjar.core.storage.FrameInfo;
@@ -263,6 +264,11 @@ public final class SegmentLog implements RecordStore {
     @Override
     public long deletedBytes() {
         return segments.deletedBytes();
+    }
+
+    @Override
+    public Backlog backlog() {
+        return segments.backlog();
     }
 
     @Override

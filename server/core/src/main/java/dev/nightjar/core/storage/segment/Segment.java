@@ -573,6 +573,22 @@ public final class Segment implements StoredRecord.Source {
         return Math.max(SegmentHeader.BYTES, frameIndex.seek(revision));
     }
 
+    /** Returns the offset of a frame that only frames up to a Raft index precede. */
+    long seekIndex(long appliedIndex) {
+        long found = SegmentHeader.BYTES;
+        for (long low = found, high = end; high - low > 1; ) {
+            long middle = (low + high) >>> 1;
+            long frame = frameIndex.floor(middle);
+            if (frame <= found || frameHeaderWithoutReadahead(frame).info().appliedIndex() <= appliedIndex) {
+                found = Math.max(found, frame);
+                low = middle;
+            } else {
+                high = frame;
+            }
+        }
+        return found;
+    }
+
     /** Visits every record from the frame at {@code from} on. */
     public void replay(long from, RecordStore.ReplayVisitor visitor) {
         MemorySegment source = memory;

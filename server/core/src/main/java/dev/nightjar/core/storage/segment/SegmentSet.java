@@ -7,6 +7,7 @@ package dev.nightjar.core.storage.segment;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.common.fs.PageCache;
+import dev.nightjar.core.storage.Backlog;
 import dev.nightjar.core.storage.CorruptStoreException;
 import java.io.IOException;
 import java.lang.foreign.Arena;
@@ -36,6 +37,7 @@ public final class SegmentSet {
     private final FileSystem files;
     private final Path dataDirectory;
     private final Unmapper unmapper;
+    private final SegmentBacklog backlog = new SegmentBacklog(this::acquire, this::retain);
     private volatile SegmentTable table;
 
     /** Earlier tables that may still have readers. */
@@ -81,6 +83,17 @@ public final class SegmentSet {
             current = table;
         }
         return current;
+    }
+
+    public Backlog backlog() {
+        return backlog;
+    }
+
+    /** Returns a table that keeps only one of the current segments mapped. */
+    private synchronized SegmentTable retain(Segment segment) {
+        SegmentTable single = new SegmentTable(List.of(segment), List.of(), unmapper::onTableReleased);
+        earlier.add(single);
+        return single;
     }
 
     public int allocateFileId() {
@@ -174,6 +187,7 @@ public final class SegmentSet {
         merged.finish(files);
         merged.onCorruption(corruptionListener);
         syncDirectory();
+        backlog.beforeMerge(sources);
         publish(before -> before.replace(sources, merged)).close();
     }
 

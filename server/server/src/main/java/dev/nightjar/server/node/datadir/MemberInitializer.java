@@ -19,7 +19,7 @@ import dev.nightjar.core.apply.MemberChange;
 import dev.nightjar.core.apply.Registries;
 import dev.nightjar.core.auth.Caller;
 import dev.nightjar.core.auth.LoginListener;
-import dev.nightjar.core.backup.StoreRestore;
+import dev.nightjar.core.backup.RestoreSource;
 import dev.nightjar.core.backup.StoreRestore.RestoredState;
 import dev.nightjar.core.lease.LeaseTable;
 import dev.nightjar.core.mvcc.MvccStore;
@@ -87,17 +87,24 @@ public final class MemberInitializer {
      */
     public void bootstrap() throws UnusableFilesException {
         try {
-            DataDirectory.create(dataDir);
-            try (DirectoryLock _ = DataDirectory.lock(root)) {
-                beginBootstrap();
-                Ownership.requireUnused(root, logDirectory);
-                var _ = writeInitialState(null, 0, RaftFiles.Origin.FIRST);
-                Placeholders.write(root, wal());
-                DataDirectory.writeFormat(root, identity);
-                Files.delete(root.resolve(DataDirectory.BOOTSTRAP_MARKER));
-            }
+            var _ = restoreAtStart(null, RaftFiles.Origin.FIRST);
         } catch (IOException e) {
             throw UnusableFilesException.of(dataDir, e);
+        }
+    }
+
+    /** Like {@link #bootstrap}, with the content of a backup if there is one. */
+    public Restored restoreAtStart(@Nullable RestoreSource backup, RaftFiles.Origin origin)
+            throws IOException, UnusableFilesException {
+        DataDirectory.create(dataDir);
+        try (DirectoryLock _ = DataDirectory.lock(root)) {
+            beginBootstrap();
+            Ownership.requireUnused(root, logDirectory);
+            Restored restored = writeInitialState(backup, 0, origin);
+            Placeholders.write(root, wal());
+            DataDirectory.writeFormat(root, identity);
+            Files.delete(root.resolve(DataDirectory.BOOTSTRAP_MARKER));
+            return restored;
         }
     }
 
@@ -117,10 +124,10 @@ public final class MemberInitializer {
     /**
      * Creates the member's files from a backup. If that fails, the files created so far are deleted.
      *
-     * @param revisionBump see {@link StoreRestore#writeHistory}
+     * @param revisionBump see {@link RestoreSource#writeHistory}
      * @throws UnusableFilesException if the data directory or the log directory already holds data
      */
-    public Restored restore(StoreRestore backup, long revisionBump) throws IOException, UnusableFilesException {
+    public Restored restore(RestoreSource backup, long revisionBump) throws IOException, UnusableFilesException {
         requireEmpty();
         List<Path> created = Stream.concat(DataDirectory.SUBDIRECTORIES.stream().map(root::resolve), Stream.of(root))
                 .filter(Files::notExists)
@@ -152,7 +159,7 @@ public final class MemberInitializer {
     }
 
     /** Accepts foreign files, and also etcd's WAL in {@code --wal-dir}, so that a migration can keep that flag. */
-    private void requireEmpty() throws UnusableFilesException {
+    public void requireEmpty() throws UnusableFilesException {
         String message = "data-dir \"" + dataDir + "\" not empty or could not be read";
         try {
             List<String> found = DataDirectory.memberFiles(dataDir);
@@ -168,7 +175,7 @@ public final class MemberInitializer {
     }
 
     /** Writes the store, the log and a Raft snapshot. Their content is the same on all initial members. */
-    Restored writeInitialState(@Nullable StoreRestore backup, long revisionBump, RaftFiles.Origin origin)
+    Restored writeInitialState(@Nullable RestoreSource backup, long revisionBump, RaftFiles.Origin origin)
             throws IOException, UnusableFilesException {
         guard.add(root.resolve(DataDirectory.LOCK));
         FileSystem files = guard.wrap(FileSystem.real());

@@ -54,8 +54,8 @@ public final class NodeFiles implements AutoCloseable {
     private final DirectoryGuard guard = new DirectoryGuard(Supervisor.current()::fail);
     private final DiskReserve reserve;
     private final LogLoader log;
-    private final LeaseTable leases = new LeaseTable();
     private final MvccStore store;
+    private @Nullable LeaseTable leases = new LeaseTable();
     private @Nullable PeerIdentities peerIdentities;
 
     /** The disk space and the memory that the store may use. */
@@ -132,7 +132,7 @@ public final class NodeFiles implements AutoCloseable {
                 limits.budget().nativeFrameBytes()));
         long checkedNanos = System.nanoTime();
         MvccStore opened =
-                MvccStore.open(segments, syncExecutor, limits.budget().historyBytes(), leases);
+                MvccStore.open(segments, syncExecutor, limits.budget().historyBytes(), Objects.requireNonNull(leases));
         LOG.atInfo()
                 .addKeyValue("path", directory.store().toString())
                 .addKeyValue("keys", opened.keyCount())
@@ -165,8 +165,11 @@ public final class NodeFiles implements AutoCloseable {
         return store;
     }
 
-    public LeaseTable leases() {
-        return leases;
+    /** Hands over the table that the store was opened with, once. It is not kept, because a snapshot replaces it. */
+    public LeaseTable takeLeases() {
+        LeaseTable taken = Objects.requireNonNull(leases, "the leases have been taken");
+        leases = null;
+        return taken;
     }
 
     public DiskReserve reserve() {

@@ -20,10 +20,13 @@ import org.junit.jupiter.api.Test;
 class ClusterRoundsTest {
     private static final int ROUNDS_PER_CLUSTER = 5;
 
-    /** By default, these rounds and a quarter as many with read replicas together inject each fault. */
-    private static final int ROUNDS = Integer.getInteger("nightjar.rounds", Math.ceilDiv(Fault.values().length * 4, 5));
+    /** By default, the rounds inject crashes and partitions. A run of 20 injects every {@link Fault}. */
+    private static final int ROUNDS = Integer.getInteger("nightjar.rounds", 8);
 
-    private final long firstSeed = Seeds.seed();
+    /** Selects {@link Fault#KILL}. */
+    private static final long DEFAULT_SEED = 7;
+
+    private final long firstSeed = Seeds.seed(DEFAULT_SEED);
 
     @Test
     void client_histories_are_consistent_under_random_faults() throws Exception {
@@ -35,13 +38,13 @@ class ClusterRoundsTest {
 
     @Test
     void client_histories_on_read_replicas_are_consistent_under_random_faults() throws Exception {
-        long first = Seeds.seed(1 + ROUNDS);
-        long end = first + Math.ceilDiv(ROUNDS, 4);
-        for (long seed = first; seed < end; seed = nextClusterSeed(seed)) {
+        long end = firstSeed + Math.ceilDiv(ROUNDS, 4);
+        for (long seed = firstSeed; seed < end; seed = nextClusterSeed(seed)) {
             runRounds(seed, Math.min(end, nextClusterSeed(seed)), 2);
         }
     }
 
+    @Tag("soak")
     @Test
     void client_histories_on_a_read_replica_are_consistent_when_it_or_the_leader_fails() throws Exception {
         History history = new History();

@@ -30,7 +30,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** A cluster whose members run in the test's JVM. Only {@link #endpoint} is thread-safe. */
-final class InProcessCluster implements TestedCluster, AutoCloseable {
+public final class InProcessCluster implements TestedCluster, AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(InProcessCluster.class);
     private static final Duration RECOVERY_TIMEOUT = Duration.ofMinutes(3);
 
@@ -42,7 +42,7 @@ final class InProcessCluster implements TestedCluster, AutoCloseable {
     private final Set<Integer> stale = new HashSet<>();
     private MemberPorts nextAddress = MemberPorts.free();
 
-    InProcessCluster(LocalCluster cluster) {
+    public InProcessCluster(LocalCluster cluster) {
         this.cluster = cluster;
     }
 

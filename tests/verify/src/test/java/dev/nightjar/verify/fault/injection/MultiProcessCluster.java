@@ -31,7 +31,7 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /** A cluster whose members run as separate processes. Only {@link #endpoint} is thread-safe. */
-final class MultiProcessCluster implements TestedCluster {
+public final class MultiProcessCluster implements TestedCluster {
     /** Short, because a healthy member responds to a status request immediately. */
     private static final long STATUS_TIMEOUT_MILLIS = 500;
 
@@ -39,7 +39,7 @@ final class MultiProcessCluster implements TestedCluster {
     private final Cluster cluster;
     private final Set<Integer> paused = new HashSet<>();
 
-    MultiProcessCluster(ServerKind kind, Cluster cluster) {
+    public MultiProcessCluster(ServerKind kind, Cluster cluster) {
         this.kind = kind;
         this.cluster = cluster;
     }

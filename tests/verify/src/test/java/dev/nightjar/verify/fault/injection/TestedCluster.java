@@ -15,7 +15,7 @@ import java.util.concurrent.Future;
  * A cluster under fault injection, in this JVM or as processes. Members are numbered from 0 in the order in which they
  * joined. Only {@link #endpoint} is thread-safe.
  */
-interface TestedCluster {
+public interface TestedCluster {
     /** Returns all members except those that exited after being removed. */
     List<Integer> members();
 

@@ -8,11 +8,12 @@ import com.google.protobuf.ByteString;
 import dev.nightjar.api.etcdserverpb.WatchResponse;
 import dev.nightjar.api.mvccpb.Event;
 import dev.nightjar.api.mvccpb.KeyValue;
+import dev.nightjar.cli.Moment;
 import dev.nightjar.ctl.client.Connection;
 import dev.nightjar.ctl.command.Arguments;
 import dev.nightjar.ctl.command.CommandContext;
 import dev.nightjar.ctl.command.CtlCommand;
-import dev.nightjar.ctl.command.Moment;
+import dev.nightjar.ctl.command.Moments;
 import dev.nightjar.ctl.print.OutputFormat;
 import dev.nightjar.ctl.print.Printer;
 import dev.nightjar.ctl.print.Quoted;
@@ -22,6 +23,7 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -40,8 +42,9 @@ public final class DiffCommand extends CtlCommand {
     @Option(
             names = "--from",
             paramLabel = "REV|TIME",
-            description = "The revision, or a time such as 14:05 or 10m, to start from. Required.")
-    private Moment from = Moment.UNSET;
+            description = "The revision, or a time such as 14:05 or 10m, to start from. Required without"
+                    + " --from-endpoints; with it, this refers to the copy and defaults to its latest state.")
+    private @Nullable Moment from;
 
     @Option(
             names = "--to",
@@ -49,20 +52,22 @@ public final class DiffCommand extends CtlCommand {
             description = "The revision or time to compare with. Default: the current one.")
     private @Nullable Moment to;
 
+    @Mixin
+    private final CopyOptions copy = new CopyOptions();
+
     @Override
     protected void run(CommandContext context) {
         String prefix = Arguments.single(arguments, "diff command needs one argument as prefix");
-        PrefixHistory.requireRevision("--from", from);
+        copy.validate("--from", from);
         if (to != null) {
             PrefixHistory.requireRevision("--to", to);
         }
         Consumer<Difference> printer = printer(context);
-        try (Connection connection = context.connect()) {
+        try (Connection connection = context.connect();
+                OldState old = copy.open(context, connection, prefix, from)) {
             PrefixHistory history = new PrefixHistory(connection, prefix);
-            history.diff(
-                    from.resolve(connection, context.console()),
-                    to == null ? history.currentRevision() : to.resolve(connection, context.console()),
-                    printer);
+            long revision = to == null ? history.currentRevision() : Moments.resolve(to, connection, context.console());
+            PrefixHistory.diff(old.keys(), history.keysAt(revision), printer);
         }
     }
 

@@ -6,6 +6,7 @@ package dev.nightjar.ctl.command.history;
 
 import dev.nightjar.api.v1.LogEntry;
 import dev.nightjar.api.v1.SubscribeRequest;
+import dev.nightjar.cli.Moment;
 import dev.nightjar.ctl.client.Connection;
 import dev.nightjar.ctl.client.ConnectionOptions;
 import dev.nightjar.ctl.client.CtlException;
@@ -16,7 +17,6 @@ import dev.nightjar.ctl.command.Arguments;
 import dev.nightjar.ctl.command.CommandContext;
 import dev.nightjar.ctl.command.Console;
 import dev.nightjar.ctl.command.CtlCommand;
-import dev.nightjar.ctl.command.Moment;
 import dev.nightjar.ctl.print.LogPrinter;
 import dev.nightjar.ctl.print.Times;
 import java.io.IOException;

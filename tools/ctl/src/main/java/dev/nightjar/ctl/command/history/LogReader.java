@@ -11,9 +11,10 @@ import dev.nightjar.api.v1.FindRevisionResponse;
 import dev.nightjar.api.v1.LogEntry;
 import dev.nightjar.api.v1.LogRequest;
 import dev.nightjar.api.v1.LogResponse;
+import dev.nightjar.cli.Moment;
 import dev.nightjar.ctl.client.Connection;
 import dev.nightjar.ctl.command.Console;
-import dev.nightjar.ctl.command.Moment;
+import dev.nightjar.ctl.command.Moments;
 import dev.nightjar.ctl.print.ValueDiff;
 import dev.nightjar.rpc.Errors;
 import io.grpc.StatusRuntimeException;
@@ -50,11 +51,11 @@ final class LogReader {
         request.setMinRevision(since.revision()).setMaxRevision(until.revision());
         if (since.time() != null) {
             sinceMillis = since.time().toEpochMilli();
-            request.setMinRevision(Moment.findBefore(connection, since.time()).getRevision() + 1);
+            request.setMinRevision(Moments.findBefore(connection, since.time()).getRevision() + 1);
         }
         if (until.time() != null) {
             untilMillis = until.time().toEpochMilli();
-            FindRevisionResponse found = Moment.findBefore(connection, until.time());
+            FindRevisionResponse found = Moments.findBefore(connection, until.time());
             request.setMaxRevision(Math.max(found.getRevision(), found.getOldestRevision()));
         }
     }

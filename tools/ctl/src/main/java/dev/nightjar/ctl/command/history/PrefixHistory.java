@@ -8,16 +8,17 @@ import com.google.protobuf.ByteString;
 import dev.nightjar.api.etcdserverpb.RangeRequest;
 import dev.nightjar.api.etcdserverpb.RangeResponse;
 import dev.nightjar.api.mvccpb.KeyValue;
+import dev.nightjar.cli.Moment;
 import dev.nightjar.ctl.client.Connection;
 import dev.nightjar.ctl.client.CtlException;
 import dev.nightjar.ctl.client.ExitCode;
 import dev.nightjar.ctl.client.KeyRange;
 import dev.nightjar.ctl.client.RangeScanner;
-import dev.nightjar.ctl.command.Moment;
 import dev.nightjar.rpc.Errors;
 import io.grpc.StatusRuntimeException;
 import java.util.Objects;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Compares revisions of the keys with a prefix, in constant memory. All reads stay within the prefix, so permissions for
@@ -33,8 +34,8 @@ final class PrefixHistory {
     }
 
     /** Rejects 0, which the server would take for the current revision. */
-    static void requireRevision(String option, Moment moment) {
-        if (moment.time() == null && moment.revision() < 1) {
+    static void requireRevision(String option, @Nullable Moment moment) {
+        if (moment == null || (moment.time() == null && moment.revision() < 1)) {
             throw CtlException.badArguments(option + " needs a revision of at least 1, or a time");
         }
     }
@@ -43,14 +44,23 @@ final class PrefixHistory {
         return probe(0).getHeader().getRevision();
     }
 
-    /**
-     * Passes on the differences between two revisions, in key order.
-     *
-     * @throws CtlException if a revision has been compacted, also midway
-     */
-    void diff(long fromRevision, long toRevision, Consumer<Difference> action) {
-        RangeScanner fromKeys = new RangeScanner(this::read, range, fromRevision);
-        RangeScanner toKeys = new RangeScanner(this::read, range, toRevision);
+    /** The keys at one revision, in key order. Not thread-safe. */
+    interface Keys {
+        /**
+         * Returns null at the end.
+         *
+         * @throws CtlException if the revision has been compacted, also midway
+         */
+        @Nullable
+        KeyValue next();
+    }
+
+    Keys keysAt(long revision) {
+        return new RangeScanner(this::read, range, revision)::next;
+    }
+
+    /** Passes on the differences in key order. It ignores revisions, because the sides may be from different clusters. */
+    static void diff(Keys fromKeys, Keys toKeys, Consumer<Difference> action) {
         KeyValue from = fromKeys.next();
         KeyValue to = toKeys.next();
         while (from != null || to != null) {

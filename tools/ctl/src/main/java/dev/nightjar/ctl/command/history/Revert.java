@@ -73,6 +73,7 @@ final class Revert implements Closeable {
 
     private long batchBytes;
     private long base;
+    private String undoTarget = "";
     private long puts;
     private long deletes;
     private long leased;
@@ -91,13 +92,22 @@ final class Revert implements Closeable {
     }
 
     /** Makes and prints the plan, and returns whether it changes anything. Call this once, before {@link #apply}. */
-    boolean plan(long target) {
+    boolean plan(OldState target) {
         PrefixHistory history = new PrefixHistory(connection, prefix);
         base = history.currentRevision();
-        history.diff(base, target, this::add);
+        boolean fromCopy = target.copy() != null;
+        undoTarget = "revision " + base + (fromCopy ? " without the --from-* flags" : "");
+        PrefixHistory.diff(history.keysAt(base), target.keys(), this::add);
         endBatch();
         if (puts + deletes > MAX_LISTED_KEYS || skipped > MAX_LISTED_KEYS) {
-            print("... for all keys, run: diff %s --from %d --to %d", Quoted.of(RawText.bytes(prefix)), base, target);
+            String diff = "diff " + Quoted.of(RawText.bytes(prefix));
+            if (fromCopy) {
+                print(
+                        "... for all keys, with + and - swapped, run %s with the same --from-* flags and --from %d",
+                        diff, target.revision());
+            } else {
+                print("... for all keys, run: %s --from %d --to %d", diff, base, target.revision());
+            }
         }
         if (skipped > 0) {
             print("Keys that are not reverted, because their lease has ended: %d.", skipped);
@@ -107,7 +117,8 @@ final class Revert implements Closeable {
             requireComplete();
             return false;
         }
-        print("From revision %d back to %d: %d to put, %d to delete.", base, target, puts, deletes);
+        String old = fromCopy ? "revision " + target.revision() + " of the copy" : Long.toString(target.revision());
+        print("From revision %d back to %s: %d to put, %d to delete.", base, old, puts, deletes);
         if (leased > 0) {
             print("Warning: keys with a lease: %d. Reverting those of a lock or an election breaks it.", leased);
         }
@@ -188,7 +199,7 @@ final class Revert implements Closeable {
             }
         }
         requireComplete();
-        print("Reverted at revision %d. To undo this run, revert to revision %d.", revision, base);
+        print("Reverted at revision %d. To undo this run, revert to %s.", revision, undoTarget);
     }
 
     private void requireComplete() {
@@ -201,7 +212,7 @@ final class Revert implements Closeable {
 
     private String incomplete(String reason, String retry, boolean mayHaveWritten) {
         out.flush(); // so that the list of keys precedes the error
-        String undo = mayHaveWritten ? ", or undo this run by reverting to revision " + base : "";
+        String undo = mayHaveWritten ? ", or undo this run by reverting to " + undoTarget : "";
         return "%s; %d of %d keys are known to be reverted.\nRun the command again %s%s."
                 .formatted(reason, written, puts + deletes + skipped, retry, undo);
     }

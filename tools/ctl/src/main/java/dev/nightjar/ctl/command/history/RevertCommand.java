@@ -4,6 +4,7 @@
  */
 package dev.nightjar.ctl.command.history;
 
+import dev.nightjar.cli.Moment;
 import dev.nightjar.ctl.client.Connection;
 import dev.nightjar.ctl.client.CtlException;
 import dev.nightjar.ctl.client.ExitCode;
@@ -13,12 +14,13 @@ import dev.nightjar.ctl.command.CommandContext;
 import dev.nightjar.ctl.command.Console;
 import dev.nightjar.ctl.command.CtlCommand;
 import dev.nightjar.ctl.command.LineReader;
-import dev.nightjar.ctl.command.Moment;
 import dev.nightjar.ctl.print.OutputFormat;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -37,8 +39,9 @@ public final class RevertCommand extends CtlCommand {
     @Option(
             names = "--to",
             paramLabel = "REV|TIME",
-            description = "The revision, or a time such as 14:05 or 10m, whose state to restore. Required.")
-    private Moment to = Moment.UNSET;
+            description = "The revision, or a time such as 14:05 or 10m, whose state to restore. Required without"
+                    + " --from-endpoints; with it, this refers to the copy and defaults to its latest state.")
+    private @Nullable Moment to;
 
     @Option(
             names = {"-y", "--yes"},
@@ -70,10 +73,13 @@ public final class RevertCommand extends CtlCommand {
             description = "The server's limit on the size of a request. Default: ${DEFAULT-VALUE}.")
     private int maxRequestBytes;
 
+    @Mixin
+    private final CopyOptions copy = new CopyOptions();
+
     @Override
     protected void run(CommandContext context) {
         String prefix = Arguments.single(arguments, "revert command needs one argument as prefix");
-        PrefixHistory.requireRevision("--to", to);
+        copy.validate("--to", to);
         if (maxTxnOps < 1 || maxRequestBytes < 1) {
             throw CtlException.badArguments("--max-txn-ops and --max-request-bytes must be positive");
         }
@@ -92,8 +98,9 @@ public final class RevertCommand extends CtlCommand {
                 overwrite);
         Console console = context.console();
         try (Connection connection = context.connect();
+                OldState old = copy.open(context, connection, prefix, to);
                 Revert revert = new Revert(connection, prefix, options, console.out())) {
-            if (revert.plan(to.resolve(connection, console))) {
+            if (revert.plan(old)) {
                 context.output().flush();
                 confirm(console);
                 revert.apply();

@@ -5,12 +5,13 @@
 package dev.nightjar.ctl.command.kv;
 
 import dev.nightjar.api.etcdserverpb.CompactionRequest;
+import dev.nightjar.cli.Moment;
 import dev.nightjar.ctl.client.Connection;
 import dev.nightjar.ctl.client.CtlException;
 import dev.nightjar.ctl.client.ExitCode;
 import dev.nightjar.ctl.command.CommandContext;
 import dev.nightjar.ctl.command.CtlCommand;
-import dev.nightjar.ctl.command.Moment;
+import dev.nightjar.ctl.command.Moments;
 import java.util.List;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -34,7 +35,7 @@ public final class CompactionCommand extends CtlCommand {
         Moment moment = moment(arguments.getFirst());
         long revision;
         try (Connection connection = context.connect()) {
-            revision = moment.resolve(connection, context.console());
+            revision = Moments.resolve(moment, connection, context.console());
             connection
                     .kv()
                     .compact(CompactionRequest.newBuilder()

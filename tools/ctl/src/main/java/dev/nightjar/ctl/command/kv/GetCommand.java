@@ -8,6 +8,7 @@ import dev.nightjar.api.etcdserverpb.RangeRequest;
 import dev.nightjar.api.etcdserverpb.RangeRequest.SortOrder;
 import dev.nightjar.api.etcdserverpb.RangeRequest.SortTarget;
 import dev.nightjar.api.etcdserverpb.RangeResponse;
+import dev.nightjar.cli.Moment;
 import dev.nightjar.ctl.client.Connection;
 import dev.nightjar.ctl.client.CtlException;
 import dev.nightjar.ctl.client.ExitCode;
@@ -15,7 +16,7 @@ import dev.nightjar.ctl.client.KeyRange;
 import dev.nightjar.ctl.command.Arguments;
 import dev.nightjar.ctl.command.CommandContext;
 import dev.nightjar.ctl.command.CtlCommand;
-import dev.nightjar.ctl.command.Moment;
+import dev.nightjar.ctl.command.Moments;
 import dev.nightjar.ctl.print.OutputFormat;
 import dev.nightjar.ctl.print.Printer;
 import dev.nightjar.ctl.print.SimplePrinter;
@@ -95,7 +96,7 @@ public final class GetCommand extends CtlCommand {
         try (Connection connection = context.connect()) {
             if (revision.time() != null) {
                 request = request.toBuilder()
-                        .setRevision(revision.resolve(connection, context.console()))
+                        .setRevision(Moments.resolve(revision, connection, context.console()))
                         .build();
             }
             printer.range(

@@ -5,6 +5,7 @@
 package dev.nightjar.ctl.command.watch;
 
 import dev.nightjar.api.etcdserverpb.WatchCreateRequest;
+import dev.nightjar.cli.Moment;
 import dev.nightjar.ctl.client.Connection;
 import dev.nightjar.ctl.client.CtlException;
 import dev.nightjar.ctl.client.KeyRange;
@@ -12,7 +13,7 @@ import dev.nightjar.ctl.command.CommandContext;
 import dev.nightjar.ctl.command.Console;
 import dev.nightjar.ctl.command.CtlCommand;
 import dev.nightjar.ctl.command.LineReader;
-import dev.nightjar.ctl.command.Moment;
+import dev.nightjar.ctl.command.Moments;
 import dev.nightjar.ctl.command.watch.WatchRunner.WatchTarget;
 import dev.nightjar.ctl.print.Printer;
 import java.util.List;
@@ -80,7 +81,7 @@ public final class WatchCommand extends CtlCommand {
         if (revision.time() == null) {
             return target;
         }
-        long start = revision.resolve(connection, console) + 1;
+        long start = Moments.resolve(revision, connection, console) + 1;
         return new WatchTarget(
                 target.request().toBuilder().setStartRevision(start).build(), target.program());
     }

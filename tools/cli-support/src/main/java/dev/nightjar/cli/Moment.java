@@ -2,14 +2,9 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.ctl.command;
+package dev.nightjar.cli;
 
-import dev.nightjar.api.v1.FindRevisionResponse;
-import dev.nightjar.common.GoDuration;
-import dev.nightjar.ctl.client.Connection;
-import dev.nightjar.ctl.client.CtlException;
-import dev.nightjar.ctl.client.ExitCode;
-import dev.nightjar.ctl.print.Times;
+import java.math.BigDecimal;
 import java.time.DateTimeException;
 import java.time.Duration;
 import java.time.Instant;
@@ -19,6 +14,7 @@ import java.time.OffsetDateTime;
 import java.time.ZoneId;
 import java.time.ZonedDateTime;
 import java.util.Locale;
+import java.util.concurrent.TimeUnit;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -40,7 +36,8 @@ public record Moment(long revision, @Nullable Instant time) {
     public static final String FORMS = "a revision, an age (10m, 2d), a local time (14:05, 2026-12-29T14:05)"
             + " or RFC 3339 (2026-12-29T13:05:00Z)";
 
-    private static final Pattern AGE = Pattern.compile("(?:(\\d{1,5})d)?(\\d.*[hms])?");
+    private static final Pattern AGE_PART = Pattern.compile("(\\d+(?:\\.\\d+)?)(ms|[dhms])");
+    private static final Pattern AGE = Pattern.compile("(?:" + AGE_PART.pattern() + ")+");
 
     /**
      * Parses an integer as a revision, and anything else as a time.
@@ -57,14 +54,11 @@ public record Moment(long revision, @Nullable Instant time) {
 
     /** A local time that occurs twice, at the end of daylight saving time, means the first occurrence. */
     static Instant parseTime(String text, ZonedDateTime now) {
-        Matcher age = AGE.matcher(text);
-        if (!text.isEmpty() && age.matches()) {
-            return now.toInstant()
-                    .minus(Duration.ofDays(age.group(1) == null ? 0 : Long.parseLong(age.group(1))))
-                    .minus(age.group(2) == null ? Duration.ZERO : GoDuration.parse(age.group(2)));
-        }
         String iso = text.replace(' ', 'T').toUpperCase(Locale.ROOT);
         try {
+            if (AGE.matcher(text).matches()) {
+                return now.toInstant().minus(parseAge(text));
+            }
             if (!iso.matches("\\d{4}-.*")) {
                 LocalTime time = LocalTime.parse(iso.indexOf(':') == 1 ? "0" + iso : iso);
                 LocalDateTime today = now.toLocalDate().atTime(time);
@@ -77,47 +71,23 @@ public record Moment(long revision, @Nullable Instant time) {
             return LocalDateTime.parse(iso.contains("T") ? iso : iso + "T00:00")
                     .atZone(now.getZone())
                     .toInstant();
-        } catch (DateTimeException e) {
+        } catch (DateTimeException | ArithmeticException e) {
             throw new IllegalArgumentException(e);
         }
     }
 
-    /**
-     * Returns the revision. For a time, it asks the server and reports the choice on standard error.
-     *
-     * @throws CtlException if the server has no revision for the time
-     */
-    public long resolve(Connection connection, Console console) {
-        if (time == null) {
-            return revision;
+    private static Duration parseAge(String text) {
+        BigDecimal nanos = BigDecimal.ZERO;
+        for (Matcher part = AGE_PART.matcher(text); part.find(); ) {
+            TimeUnit unit = switch (part.group(2)) {
+                case "d" -> TimeUnit.DAYS;
+                case "h" -> TimeUnit.HOURS;
+                case "m" -> TimeUnit.MINUTES;
+                case "s" -> TimeUnit.SECONDS;
+                default -> TimeUnit.MILLISECONDS;
+            };
+            nanos = nanos.add(new BigDecimal(part.group(1)).multiply(BigDecimal.valueOf(unit.toNanos(1))));
         }
-        FindRevisionResponse found = findBefore(connection, time);
-        if (found.getRevision() == 0) {
-            long oldestUsable = found.getOldestTimeMs() + 1000; // it is printed rounded down to the second
-            throw new CtlException(
-                    ExitCode.ERROR,
-                    "%s %s; the oldest available time is %s, and the oldest revision with a time is %d"
-                            .formatted(
-                                    Times.local(time.toEpochMilli()),
-                                    found.getCompacted() ? "has been compacted" : "is before the first recorded time",
-                                    Times.rfc3339(oldestUsable),
-                                    found.getOldestRevision()));
-        }
-        console.notice("Using revision " + found.getRevision() + " of " + Times.local(found.getTimeMs()) + ".");
-        return found.getRevision();
-    }
-
-    /**
-     * Finds the last revision before a time; it is 0 if that is too old.
-     *
-     * @throws CtlException if the cluster records no times
-     */
-    public static FindRevisionResponse findBefore(Connection connection, Instant time) {
-        FindRevisionResponse found = connection.findRevision(time.toEpochMilli() - 1);
-        if (found.getOldestRevision() == 0) {
-            throw new CtlException(
-                    ExitCode.ERROR, "the cluster records no times until all members are upgraded; use a revision");
-        }
-        return found;
+        return Duration.ofNanos(nanos.toBigInteger().longValueExact());
     }
 }

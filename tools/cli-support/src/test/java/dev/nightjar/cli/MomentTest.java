@@ -2,7 +2,7 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.ctl.command;
+package dev.nightjar.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
@@ -23,6 +23,7 @@ class MomentTest {
         1h30m                         | 2026-10-25T23:45:00Z
         2d                            | 2026-10-24T01:15:00Z
         1d1.5s                        | 2026-10-25T01:14:58.500Z
+        1m250ms                       | 2026-10-26T01:13:59.750Z
         2:15                          | 2026-10-26T01:15:00Z
         14:05:11                      | 2026-10-25T13:05:11Z
         02:30                         | 2026-10-25T00:30:00Z
@@ -43,7 +44,9 @@ class MomentTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"", "five", "-10m", "1d2", "1w2h", "25:00", "2026-02-30", "1.5", "9223372036854775808"})
+    @ValueSource(
+            strings = {"", "five", "-10m", "1d2", "1w2h", "999999d", "25:00", "2026-02-30", "1.5", "9223372036854775808"
+            })
     void anything_else_is_rejected(String text) {
         assertThatIllegalArgumentException().isThrownBy(() -> Moment.parse(text));
     }

@@ -1,0 +1,268 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.backup;
+
+import dev.nightjar.backup.Upload.Part;
+import dev.nightjar.backup.storage.ArchiveUrl;
+import dev.nightjar.backup.storage.ObjectStore;
+import dev.nightjar.core.backup.BackupRecord;
+import dev.nightjar.core.backup.BackupRecord.Kind;
+import dev.nightjar.core.cluster.Timeline;
+import dev.nightjar.core.mvcc.KvHash;
+import dev.nightjar.core.stamp.Stamp;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.SequenceInputStream;
+import java.nio.BufferUnderflowException;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Objects;
+import java.util.stream.Stream;
+import java.util.zip.CRC32C;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Reads and writes the files of an archive. Their format is described in {@code docs/reference/backup.md}; later
+ * releases must read it. Thread-safe.
+ */
+public final class Archive implements AutoCloseable {
+    private static final byte[] MAGIC = "NJBACKUP".getBytes(StandardCharsets.US_ASCII);
+    private static final byte VERSION = 1;
+
+    /** Kind, revision, sub-revision and three lengths. */
+    private static final int RECORD_HEADER_BYTES = 1 + Long.BYTES + Integer.BYTES + 1 + 2 * Integer.BYTES;
+
+    private static final int HEADER_BYTES = 3 * Long.BYTES + 2 * Integer.BYTES;
+
+    /** In the order of their codes. */
+    private static final List<Kind> KINDS =
+            List.of(Kind.PUT, Kind.DELETE, Kind.RAISE, Kind.LEASE, Kind.USER, Kind.ROLE, Kind.AUTH);
+
+    private final ArchiveUrl url;
+    private final ObjectStore store;
+    private final @Nullable ArchiveKey key;
+
+    /**
+     * What each part says about its upload.
+     *
+     * @param compactedRevision at the end of the upload, or -1
+     * @param hash the uploader's hash of its store at the end of the upload, if it has computed one
+     * @param epochs all that the uploader knew, oldest first
+     */
+    record Header(long compactedRevision, @Nullable KvHash hash, List<Timeline.Start> epochs) {}
+
+    /** A verified file. */
+    record Content(Part part, Header header, byte[] headerBytes, ByteBuffer body) {}
+
+    /** Stores the file of a part. */
+    @FunctionalInterface
+    interface Sink {
+        void put(String name, byte[] content) throws IOException;
+    }
+
+    /** Thrown for a file that is missing or does not hold what its name says. */
+    static final class DamagedFileException extends IOException {
+        private static final long serialVersionUID = 1L;
+
+        final transient Upload upload;
+
+        DamagedFileException(Part part, String problem) {
+            super("the file " + part.name() + " " + problem);
+            upload = part.upload();
+        }
+    }
+
+    Archive(ArchiveUrl url, ObjectStore store, @Nullable Path keyFile) throws IOException {
+        this.url = url;
+        this.store = store;
+        this.key = keyFile == null ? null : ArchiveKey.read(keyFile);
+    }
+
+    /** Reads the key file, if there is one, but does not access the archive yet. */
+    public static Archive open(ArchiveUrl url, @Nullable Path keyFile) throws IOException {
+        return new Archive(url, url.open(), keyFile);
+    }
+
+    ArchiveUrl url() {
+        return url;
+    }
+
+    ObjectStore store() {
+        return store;
+    }
+
+    int keyId() {
+        return key == null ? 0 : key.id();
+    }
+
+    /** Writes the records in parts of about {@code partBytes}, so that neither memory nor local disk limits their size. */
+    void write(Upload upload, Header header, BackupRecord.Cursor records, int partBytes, Sink sink) throws IOException {
+        ByteBuffer body = ByteBuffer.allocate(0);
+        int number = 0;
+        for (BackupRecord record = records.next(); record != null; record = records.next()) {
+            byte[] stamp = record.stamp().encode();
+            int bytes = RECORD_HEADER_BYTES + stamp.length + record.key().length + record.value().length;
+            if (body.position() > 0 && bytes > partBytes - body.position()) {
+                Part part = new Part(upload, number++, false);
+                sink.put(part.name(), encode(part, header, body.flip()));
+                body.clear();
+            }
+            if (bytes > body.remaining()) {
+                body = ByteBuffer.allocate(Math.max(body.position() + bytes, Math.min(partBytes, 4 * body.capacity())))
+                        .put(body.flip());
+            }
+            body.put((byte) KINDS.indexOf(record.kind()))
+                    .putLong(record.revision())
+                    .putInt(record.sub());
+            body.put((byte) stamp.length).put(stamp);
+            body.putInt(record.key().length)
+                    .put(record.key())
+                    .putInt(record.value().length)
+                    .put(record.value());
+        }
+        Part part = new Part(upload, number, true);
+        sink.put(part.name(), encode(part, header, body.flip()));
+    }
+
+    /** Returns the bytes that a file must start with. */
+    private static byte[] prefix(Part part) {
+        byte[] name = part.name().getBytes(StandardCharsets.US_ASCII);
+        return ByteBuffer.allocate(MAGIC.length + 2 + name.length)
+                .put(MAGIC)
+                .put(VERSION)
+                .put((byte) name.length)
+                .put(name)
+                .array();
+    }
+
+    private byte[] encode(Part part, Header header, ByteBuffer records) throws IOException {
+        byte[] prefix = prefix(part);
+        KvHash hash = header.hash == null ? new KvHash(0, 0, 0) : header.hash;
+        ByteBuffer head = ByteBuffer.allocate(prefix.length + HEADER_BYTES + 2 * Long.BYTES * header.epochs.size());
+        head.put(prefix).putLong(header.compactedRevision);
+        head.putLong(hash.revision())
+                .putLong(hash.compactedRevision())
+                .putInt(hash.hash())
+                .putInt(header.epochs.size());
+        header.epochs.forEach(epoch -> head.putLong(epoch.id()).putLong(epoch.index()));
+        ByteBuffer body = records;
+        if (key != null) {
+            ByteArrayOutputStream encrypted =
+                    new ByteArrayOutputStream(records.remaining() + records.remaining() / 512 + 128);
+            key.encrypt(head.array(), records, encrypted);
+            body = ByteBuffer.wrap(encrypted.toByteArray());
+        }
+        ByteBuffer file = ByteBuffer.allocate(head.capacity() + body.remaining() + Integer.BYTES)
+                .put(head.array())
+                .put(body);
+        return file.putInt(checksum(file.array())).array();
+    }
+
+    /** Covers all but the last four bytes, which hold it. */
+    private static int checksum(byte[] file) {
+        CRC32C crc = new CRC32C();
+        crc.update(file, 0, file.length - Integer.BYTES);
+        return (int) crc.getValue();
+    }
+
+    /** Downloads a file and verifies its checksum, which needs no key. */
+    Content read(Part part) throws IOException {
+        byte[] prefix = prefix(part);
+        byte[] file;
+        try (InputStream in = store.open(part.name())) {
+            checkPrefix(part, prefix, in.readNBytes(prefix.length)); // first, because another file may have any size
+            file = new SequenceInputStream(new ByteArrayInputStream(prefix), in).readAllBytes();
+        } catch (NoSuchFileException e) {
+            throw (IOException) new DamagedFileException(part, "is missing").initCause(e);
+        }
+        ByteBuffer in = ByteBuffer.wrap(file, prefix.length, file.length - prefix.length);
+        if (in.remaining() < HEADER_BYTES + Integer.BYTES || checksum(file) != in.getInt(file.length - Integer.BYTES)) {
+            throw new DamagedFileException(part, "is truncated or altered: its checksum does not match");
+        }
+        long compactedRevision = in.limit(file.length - Integer.BYTES).getLong();
+        long hashRevision = in.getLong();
+        long hashCompactedRevision = in.getLong();
+        KvHash hash = new KvHash(in.getInt(), hashCompactedRevision, hashRevision);
+        int count = in.getInt();
+        if (count < 1 || count > in.remaining() / (2 * Long.BYTES)) {
+            throw new DamagedFileException(part, "is malformed");
+        }
+        List<Timeline.Start> epochs = Stream.generate(() -> new Timeline.Start(in.getLong(), in.getLong()))
+                .limit(count)
+                .toList();
+        Header header = new Header(compactedRevision, hashRevision == 0 ? null : hash, epochs);
+        return new Content(part, header, Arrays.copyOf(file, in.position()), in);
+    }
+
+    private static void checkPrefix(Part part, byte[] expected, byte[] found) throws DamagedFileException {
+        int offset = Arrays.mismatch(expected, found);
+        if (offset == found.length) {
+            throw new DamagedFileException(part, "is truncated");
+        } else if (offset == MAGIC.length) {
+            throw new DamagedFileException(
+                    part, "is altered, or from a newer release: it has format " + Byte.toUnsignedInt(found[offset]));
+        } else if (offset >= 0) {
+            throw new DamagedFileException(
+                    part,
+                    offset < MAGIC.length ? "is not a backup file" : "is altered, or the copy of another backup file");
+        }
+    }
+
+    /** Also refuses a file without encryption if there is a key, because anybody could have written it. */
+    void requireKey(Upload upload) throws IOException {
+        if (upload.keyId() != keyId()) {
+            String problem = key == null
+                    ? "is encrypted; pass its key with --backup-key-file"
+                    : upload.keyId() == 0
+                            ? "is not encrypted; omit --backup-key-file"
+                            : "is encrypted with another key: its ID is %08x, not %08x"
+                                    .formatted(upload.keyId(), keyId());
+            throw new IOException("the backup of " + upload.describe() + " " + problem);
+        }
+    }
+
+    /** Decrypts a file and returns its records. */
+    BackupRecord.Cursor records(Content content) throws IOException {
+        requireKey(content.part.upload());
+        ByteBuffer body = key == null ? content.body : key.decrypt(content.headerBytes, content.body);
+        if (body == null) {
+            throw new DamagedFileException(content.part, "is altered: it cannot be decrypted");
+        }
+        return () -> {
+            try {
+                return body.hasRemaining() ? readRecord(body) : null;
+            } catch (BufferUnderflowException | IndexOutOfBoundsException | IllegalArgumentException _) {
+                throw new DamagedFileException(content.part, "is malformed");
+            }
+        };
+    }
+
+    private static BackupRecord readRecord(ByteBuffer in) {
+        return new BackupRecord(
+                KINDS.get(in.get()),
+                in.getLong(),
+                in.getInt(),
+                Stamp.decode(bytes(in, Byte.toUnsignedInt(in.get()))),
+                bytes(in, in.getInt()),
+                bytes(in, in.getInt()));
+    }
+
+    private static byte[] bytes(ByteBuffer in, int length) {
+        byte[] bytes = new byte[Objects.checkIndex(length, in.remaining() + 1)];
+        in.get(bytes);
+        return bytes;
+    }
+
+    @Override
+    public void close() {
+        store.close();
+    }
+}

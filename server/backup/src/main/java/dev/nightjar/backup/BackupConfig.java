@@ -1,0 +1,36 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.backup;
+
+import dev.nightjar.backup.storage.ArchiveUrl;
+import java.nio.file.Path;
+import java.time.Duration;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The settings of a member's continuous backup.
+ *
+ * @param keyFile null if files are not encrypted
+ * @param interval between uploads of changes
+ * @param baseInterval the age at which a base is replaced
+ * @param retention how far back a restore must remain possible
+ */
+public record BackupConfig(
+        ArchiveUrl url,
+        @Nullable Path keyFile,
+        Duration interval,
+        Duration baseInterval,
+        Duration retention,
+        Restore restore) {
+
+    /** Whether a sole member without data restores itself when it starts. */
+    public enum Restore {
+        NEVER,
+        /** It starts empty only if the location exists and holds no backup. */
+        IF_EXISTS,
+        /** It never starts empty. */
+        ALWAYS
+    }
+}

@@ -1,0 +1,179 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.backup;
+
+import dev.nightjar.backup.Catalog.Entry;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+
+/** The finished uploads of one lineage, and the points that they can restore. Immutable. */
+public final class Branch {
+    private final String name;
+    private final Lineage lineage;
+
+    /** Sorted by their end. */
+    private final List<Entry> entries;
+
+    /** Sorted by their start. */
+    private final List<Entry> deltas;
+
+    /** A base and the deltas that follow it without a gap. */
+    public record Chain(Entry base, List<Entry> deltas) {
+        public Upload end() {
+            return (deltas.isEmpty() ? base : deltas.getLast()).upload();
+        }
+
+        List<Entry> entries() {
+            return Stream.concat(Stream.of(base), deltas.stream()).toList();
+        }
+
+        public long bytes() {
+            return entries().stream().mapToLong(Entry::bytes).sum();
+        }
+    }
+
+    Branch(String name, Lineage lineage, List<Entry> entries) {
+        this.name = name;
+        this.lineage = lineage;
+        this.entries = entries;
+        this.deltas = entries.stream()
+                .filter(entry -> !entry.upload().isBase())
+                .sorted(Comparator.comparingLong(entry -> entry.upload().from()))
+                .toList();
+    }
+
+    /** Returns the history's directory, followed by the newest epoch if the history has forked. */
+    public String name() {
+        return name;
+    }
+
+    Lineage lineage() {
+        return lineage;
+    }
+
+    public List<Entry> entries() {
+        return entries;
+    }
+
+    /** Returns the last upload, which a gap may keep from being restored. */
+    public Upload newest() {
+        return entries.getLast().upload();
+    }
+
+    /** Returns the periods that can be restored, oldest first, as far as the file names show. */
+    public List<Chain> periods() {
+        List<Chain> periods = new ArrayList<>();
+        for (Entry base : bases(Entry::isComplete)) {
+            Upload end = periods.isEmpty() ? null : periods.getLast().end();
+            if (end == null || base.upload().to() > end.to() || base.upload().keyId() != end.keyId()) {
+                periods.add(chain(base, Long.MAX_VALUE, Entry::isComplete));
+            }
+        }
+        return periods;
+    }
+
+    List<Entry> bases(Predicate<Entry> usable) {
+        return entries.stream()
+                .filter(entry -> entry.upload().isBase() && usable.test(entry))
+                .toList();
+    }
+
+    /** Follows a base until an index or a gap, in few deltas. They may overlap, but all have the key of the base. */
+    Chain chain(Entry base, long index, Predicate<Entry> usable) {
+        List<Entry> chain = new ArrayList<>();
+        int next = 0;
+        for (Entry end = base; end.upload().to() < index; chain.add(end)) {
+            long reached = end.upload().to();
+            for (; next < deltas.size() && deltas.get(next).upload().from() <= reached; next++) {
+                Entry delta = deltas.get(next);
+                if (delta.upload().to() > end.upload().to()
+                        && delta.upload().keyId() == base.upload().keyId()
+                        && usable.test(delta)) {
+                    end = delta;
+                }
+            }
+            if (end.upload().to() == reached) {
+                break;
+            }
+        }
+        return new Chain(base, chain);
+    }
+
+    /** Returns the end of the last upload that is wholly before a target, or -1 if there is none. */
+    long indexBefore(Target target) {
+        return entries.stream()
+                .map(Entry::upload)
+                .filter(target::isAfter)
+                .mapToLong(Upload::to)
+                .max()
+                .orElse(-1);
+    }
+
+    /**
+     * Returns the end of the first upload after an index that has a new revision. A chain reaches that far if it can,
+     * because an empty delta has the time of its upload, which the changes after it may precede.
+     */
+    private long indexOfNextRevision(long index) {
+        long revision = 0;
+        for (Entry entry : entries) {
+            if (entry.upload().to() <= index) {
+                revision = entry.upload().revision();
+            } else if (entry.upload().revision() > revision) {
+                return entry.upload().to();
+            }
+        }
+        return newest().to();
+    }
+
+    /**
+     * Returns a short chain that contains a target.
+     *
+     * @throws IOException if there is none
+     */
+    Chain plan(Target target, Predicate<Entry> usable) throws IOException {
+        if (target.revision() > newest().revision()) {
+            throw new IOException(
+                    "revision " + target.revision() + " is not backed up; the backup ends at " + newest().describe());
+        }
+        long before = indexBefore(target);
+        long needed = Math.min(before + 1, newest().to()); // the target is in the next delta, if there is one
+        long wanted = indexOfNextRevision(before);
+        Upload lastGood = null;
+        List<Entry> bases = bases(usable);
+        for (Entry base : bases.reversed()) {
+            if (target.isAfter(base.upload())) {
+                Chain chain = chain(base, wanted, usable);
+                if (chain.end().to() >= needed) {
+                    return chain;
+                }
+                lastGood = lastGood == null || chain.end().to() > lastGood.to() ? chain.end() : lastGood;
+            }
+        }
+        for (Entry base : bases) {
+            if (base.upload().revision() == target.revision()) {
+                return new Chain(base, List.of());
+            }
+        }
+        String next = bases.stream()
+                .map(Entry::upload)
+                .filter(base -> !target.isAfter(base))
+                .findFirst()
+                .map(Upload::describe)
+                .orElse(null);
+        if (lastGood != null) {
+            throw new IOException("the backup has a gap before " + target + "; the last good point is "
+                    + lastGood.describe() + ", which --at=" + lastGood.revision() + " restores"
+                    + (next == null ? "" : ", and the next one is " + next));
+        }
+        throw new IOException(
+                next == null
+                        ? "the backup has no intact base before " + target
+                        : "the backup does not reach back to " + target + "; it starts at " + next);
+    }
+}

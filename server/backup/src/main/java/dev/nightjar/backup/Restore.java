@@ -1,0 +1,252 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.backup;
+
+import dev.nightjar.backup.Archive.DamagedFileException;
+import dev.nightjar.backup.Branch.Chain;
+import dev.nightjar.backup.Catalog.Entry;
+import dev.nightjar.core.backup.BackupRecord;
+import dev.nightjar.core.backup.RecordRestore;
+import dev.nightjar.core.backup.RestoreSource;
+import dev.nightjar.core.backup.StoreRestore.RestoredState;
+import dev.nightjar.core.cluster.Timeline;
+import dev.nightjar.core.mvcc.KvHash;
+import dev.nightjar.core.stamp.Author;
+import dev.nightjar.core.stamp.Stamp;
+import dev.nightjar.core.storage.RecordStore;
+import java.io.IOException;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.security.SecureRandom;
+import java.util.ArrayList;
+import java.util.Iterator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/** Restores one point of a branch. Not thread-safe. */
+public final class Restore {
+    private final Archive archive;
+    private final Branch branch;
+    private final Target target;
+    private final Listener listener;
+    private final Map<Upload, String> damaged = new LinkedHashMap<>();
+
+    /** Follows the progress. */
+    public interface Listener {
+        /** A chain is about to be read. If one of its files is damaged, another chain may follow. */
+        void onStart(Chain chain);
+
+        void onRead(long bytes);
+
+        /** Reports a problem that does not stop the restore. */
+        void onWarning(String message);
+    }
+
+    /** Writes a store. If it fails, it must leave nothing behind that prevents another attempt. */
+    @FunctionalInterface
+    public interface Destination<T, E extends Exception> {
+        T write(RestoreSource source) throws IOException, E;
+    }
+
+    /**
+     * @param revision the restored revision, before it was raised
+     * @param millis the time of the last restored change, or 0 if it is unknown
+     */
+    public record Result<T>(T written, long revision, long millis) {
+        public String describe() {
+            return "revision " + revision + (millis == 0 ? "" : " (" + Upload.formatTime(millis) + ")");
+        }
+    }
+
+    /**
+     * The outcome of {@link #verify}.
+     *
+     * @param hash the newest hash that the server has recorded, which the restored store has too; null if there is none
+     */
+    public record Verified(long keys, @Nullable KvHash hash) {}
+
+    public Restore(Archive archive, Branch branch, Target target, Listener listener) {
+        this.archive = archive;
+        this.branch = branch;
+        this.target = target;
+        this.listener = listener;
+    }
+
+    /**
+     * Returns the files to read.
+     *
+     * @throws IOException if the target cannot be restored, or needs another key
+     */
+    public Chain plan() throws IOException {
+        Chain chain;
+        try {
+            chain = branch.plan(target, entry -> !damaged.containsKey(entry.upload()));
+        } catch (IOException e) {
+            throw damaged.isEmpty()
+                    ? e
+                    : new IOException(String.join("; ", damaged.values()) + ", so " + e.getMessage(), e);
+        }
+        archive.requireKey(chain.base().upload());
+        return chain;
+    }
+
+    /**
+     * Restores the target.
+     *
+     * @param raisedRevision the revision of the new store, whose history is then compacted; 0 to keep both
+     */
+    public <T, E extends Exception> Result<T> run(long raisedRevision, Destination<T, E> destination)
+            throws IOException, E {
+        return read(reader ->
+                destination.write(new RecordRestore(raised(reader, raisedRevision), reader::compactedRevision)));
+    }
+
+    @FunctionalInterface
+    private interface Attempt<T, E extends Exception> {
+        T run(ChainReader reader) throws IOException, E;
+    }
+
+    /** Avoids a damaged file if an older base or an overlapping delta can replace it. */
+    private <T, E extends Exception> Result<T> read(Attempt<T, E> attempt) throws IOException, E {
+        while (true) {
+            Chain chain = plan();
+            damaged.values().forEach(problem -> listener.onWarning(problem + "; using other files"));
+            listener.onStart(chain);
+            try (ChainReader reader =
+                    new ChainReader(archive, chain, target, branch.indexBefore(target), listener::onRead)) {
+                return new Result<>(attempt.run(reader), reader.revision(), reader.millis());
+            } catch (DamagedFileException e) {
+                damaged.put(e.upload, String.valueOf(e.getMessage()));
+            }
+        }
+    }
+
+    private static BackupRecord.Cursor raised(BackupRecord.Cursor records, long revision) {
+        boolean[] ended = {false};
+        return () -> {
+            BackupRecord record = ended[0] ? null : records.next();
+            if (record != null || ended[0] || revision == 0) {
+                return record;
+            }
+            ended[0] = true;
+            return BackupRecord.raise(revision, Stamp.NONE);
+        };
+    }
+
+    /** Returns the Raft index at which {@link #resume} expects the new member to start. */
+    public long resumeIndex() {
+        return Math.max(
+                        branch.newest().to(),
+                        branch.lineage().epochs().getLast().index())
+                + 1;
+    }
+
+    /**
+     * Restores the latest point for a member that takes over the branch. Before the member can start, the raised revision
+     * is added to the branch as a delta in an epoch of its own. The chain thus continues without a new base, and a later
+     * restore neither finds two histories nor uses a revision again.
+     */
+    public <T, E extends Exception> Result<T> resume(long raisedRevision, long nowMillis, Destination<T, E> destination)
+            throws IOException, E {
+        List<Timeline.Start> epochs = new ArrayList<>(branch.lineage().epochs());
+        long index = resumeIndex();
+        long millis = Math.max(nowMillis, branch.newest().millis());
+        SecureRandom random = new SecureRandom();
+        epochs.add(new Timeline.Start(random.nextLong() | 1, index));
+        Upload upload = new Upload(
+                branch.lineage().history(),
+                epochs.getLast().id(),
+                false,
+                branch.newest().to(),
+                index,
+                raisedRevision,
+                millis,
+                archive.keyId(),
+                random.nextInt());
+        Archive.Header header = new Archive.Header(raisedRevision, null, List.copyOf(epochs));
+        epochs.add(new Timeline.Start(Timeline.UNKNOWN, index + 1));
+        return run(
+                raisedRevision,
+                source -> destination.write(new RestoreSource() {
+                    @Override
+                    public void writeHistory(RecordStore store, long revisionBump) throws IOException {
+                        source.writeHistory(store, revisionBump);
+                    }
+
+                    @Override
+                    public void writeMetadata(RestoredState state) throws IOException {
+                        source.writeMetadata(state);
+                        state.continueHistory(epochs);
+                        Iterator<BackupRecord> raise = List.of(
+                                        BackupRecord.raise(raisedRevision, new Stamp(millis, Author.UNKNOWN)))
+                                .iterator();
+                        archive.write(
+                                upload,
+                                header,
+                                () -> raise.hasNext() ? raise.next() : null,
+                                Integer.MAX_VALUE,
+                                archive.store()::put);
+                    }
+                }));
+    }
+
+    /**
+     * Restores the target into a temporary directory and compares its hash with the server's. Then checks the files that
+     * this did not need.
+     *
+     * @throws IOException if the hashes differ or a file is damaged
+     */
+    public Result<Verified> verify(Path scratchDirectory) throws IOException {
+        Result<Verified> result = read(reader -> compareHash(reader, scratchDirectory));
+        Set<Entry> restored = Set.copyOf(plan().entries());
+        for (Entry entry : branch.entries()) {
+            try {
+                for (int i = 0; i < entry.parts() && !restored.contains(entry); i++) {
+                    Archive.Content content = archive.read(entry.part(i));
+                    if (entry.upload().keyId() == archive.keyId()) {
+                        var _ = archive.records(content);
+                    }
+                }
+            } catch (DamagedFileException e) {
+                boolean expiredSinceListing = entry.isComplete() && e.getCause() instanceof NoSuchFileException;
+                if (!expiredSinceListing) {
+                    damaged.put(e.upload, String.valueOf(e.getMessage()));
+                }
+            }
+        }
+        if (!damaged.isEmpty()) {
+            throw new IOException(result.describe() + " can be restored, but not all earlier points: "
+                    + String.join("; ", damaged.values()));
+        }
+        return result;
+    }
+
+    private static Verified compareHash(ChainReader reader, Path scratchDirectory) throws IOException {
+        // The hash depends on the compacted revision.
+        LongSupplier compacted = () -> {
+            KvHash hash = reader.hash();
+            return hash == null ? reader.compactedRevision() : hash.compactedRevision();
+        };
+        try (ScratchStore scratch = ScratchStore.restore(scratchDirectory, new RecordRestore(reader, compacted), 0)) {
+            KvHash expected = reader.hash();
+            KvHash found = expected == null ? null : scratch.store().computeHash(expected.revision(), () -> false);
+            if (!Objects.equals(expected, found)) {
+                throw new IOException(
+                        "the restored store differs from the server's: it has " + found + " instead of " + expected);
+            }
+            return new Verified(scratch.store().keyCount(), expected);
+        }
+    }
+
+    /** Returns whether a file has been found damaged. */
+    public boolean hasFoundDamage() {
+        return !damaged.isEmpty();
+    }
+}

@@ -1,0 +1,636 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.backup;
+
+import dev.nightjar.api.v1.BackupStatus;
+import dev.nightjar.backup.Branch.Chain;
+import dev.nightjar.backup.Catalog.Entry;
+import dev.nightjar.backup.Progress.Position;
+import dev.nightjar.backup.Upload.Part;
+import dev.nightjar.core.apply.Registries;
+import dev.nightjar.core.backup.BaseRecords;
+import dev.nightjar.core.backup.ChangeRecords;
+import dev.nightjar.core.cluster.Timeline;
+import dev.nightjar.core.mvcc.KvHash;
+import dev.nightjar.core.mvcc.MvccStore;
+import dev.nightjar.core.mvcc.Retention;
+import dev.nightjar.core.mvcc.RevisionCompactedException;
+import dev.nightjar.core.storage.Backlog;
+import dev.nightjar.core.storage.FrameInfo;
+import java.io.IOException;
+import java.nio.file.NoSuchFileException;
+import java.security.SecureRandom;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
+import java.util.function.LongSupplier;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Keeps an archive up to date with a member's store while it is {@linkplain #activate active}. Only committed state is
+ * read and no file is overwritten, so any number of members may be active, however stale they are. Thread-safe.
+ *
+ * <p>One thread uploads deltas from the store's {@link Backlog}. Another lists the archive after some of them, uploads
+ * a base if the newest chain is broken, old or long, and deletes expired files. Neither makes a request while nothing
+ * changes.
+ */
+public final class Uploader implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(Uploader.class);
+
+    /** How often the age of the oldest change is updated. */
+    private static final long CHECK_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+    private static final Duration MAX_RETRY_DELAY = Duration.ofSeconds(5);
+
+    /** A base is given up after failing for this long, so that expired files can make space. */
+    private static final long BASE_TIMEOUT_NANOS = TimeUnit.MINUTES.toNanos(10);
+
+    private static final long STALL_NANOS = TimeUnit.SECONDS.toNanos(3);
+    private static final long MAX_LISTING_INTERVAL_NANOS = TimeUnit.HOURS.toNanos(1);
+
+    /** With 1,000 names on a page, listing adds about a fifth to the requests of a large archive. */
+    private static final int FILES_PER_DELTA_BETWEEN_LISTINGS = 100;
+
+    /** A store of this size is hashed in milliseconds, so that each delta can carry its hash. */
+    private static final long MAX_HASHED_BYTES = 8 << 20;
+
+    private final BackupConfig config;
+    private final Archive archive;
+    private final Source source;
+    private final Limits limits;
+    private final MvccStore store;
+    private final Progress progress;
+    private final Expiry expiry;
+    private final Worker deltas;
+    private final Worker bases;
+    private final SecureRandom random = new SecureRandom();
+    private final AtomicLong uploadedBytes = new AtomicLong();
+    private final AtomicInteger handovers = new AtomicInteger();
+
+    private volatile boolean active;
+    private volatile boolean flushing;
+    private volatile @Nullable BaseRecords base;
+    private volatile long baseProgressNanos;
+
+    /** The last position whose next changes the store no longer had. The next listing decides how to go on. */
+    private volatile @Nullable Position gap;
+
+    private volatile long activatedNanos;
+
+    /** The end of the newest base. A delta must reach it, or a restore could not tell an idle period from a gap. */
+    private volatile long baseIndex;
+
+    // What may be uploaded until the next listing.
+    private final AtomicLong deltasUntilListing = new AtomicLong();
+    private final AtomicLong bytesUntilListing = new AtomicLong();
+    private volatile long listedNanos;
+
+    /** Confined to the delta thread. */
+    private long nextDeltaNanos = System.nanoTime();
+
+    /**
+     * The member whose state is backed up.
+     *
+     * @param clock the time that a new revision would get, in milliseconds since the Unix epoch
+     * @param partBytes the size of a file; the uploader holds up to six in memory
+     */
+    public record Source(MvccStore store, Registries registries, LongSupplier clock, int partBytes) {}
+
+    /**
+     * The limits of a chain bound the time of a restore.
+     *
+     * @param handover how long a member fails before it lets another one try
+     * @param chainBytes a chain ends when its deltas exceed both this size and its base
+     * @param chainDeltas it also ends with this number of deltas
+     */
+    record Limits(Duration handover, long chainBytes, int chainDeltas) {
+        static final Limits DEFAULT = new Limits(Duration.ofSeconds(15), 128 << 20, 20_000);
+    }
+
+    /** Starts to retain the backlog, and takes ownership of the archive. */
+    public Uploader(BackupConfig config, Archive archive, Source source) {
+        this(config, archive, source, Limits.DEFAULT);
+    }
+
+    Uploader(BackupConfig config, Archive archive, Source source, Limits limits) {
+        this.limits = limits;
+        this.config = config;
+        this.archive = archive;
+        this.source = source;
+        store = source.store;
+        progress = new Progress(now());
+        expiry = new Expiry(archive);
+        Duration retryDelay = Collections.min(List.of(config.interval(), MAX_RETRY_DELAY));
+        deltas = new Worker("nightjar-backup-deltas", retryDelay, this::uploadChanges);
+        bases = new Worker("nightjar-backup-bases", retryDelay, this::maintain);
+        retainBacklog();
+        deltas.start();
+        bases.start();
+    }
+
+    private long now() {
+        return source.clock.getAsLong();
+    }
+
+    /** Returns a time that no revision exceeds, even if the clock has been set back. */
+    private long uploadMillis() {
+        return Math.max(now(), store.times().lastMillis());
+    }
+
+    // ---- Coordination
+
+    /** Makes this member the uploader. Must be repeated while it remains so, which updates its rank. */
+    public void activate() {
+        if (!active) {
+            LOG.atInfo().addKeyValue("backup-url", config.url().toString()).log("this member uploads the backup");
+            activatedNanos = System.nanoTime();
+            active = true;
+            bases.wake();
+            deltas.wake();
+        } else if (failingNanos() > limits.handover.toNanos()) {
+            activatedNanos = System.nanoTime();
+            handovers.incrementAndGet();
+        } else if (error().isEmpty() && progress.isBackedUp(0)) {
+            handovers.set(0);
+        }
+    }
+
+    /** Returns how long attempts have been failing since the last activation or handover. */
+    private long failingNanos() {
+        return Math.min(Math.max(deltas.failingNanos(), bases.failingNanos()), System.nanoTime() - activatedNanos);
+    }
+
+    /** Leaves the backup to another member. A base in progress is finished. */
+    public void deactivate() {
+        active = false;
+    }
+
+    /** Takes over the progress of the active member, unless this one is active too. */
+    public void follow(BackupStatus uploader) {
+        if (!active) {
+            progress.follow(uploader, now());
+        }
+    }
+
+    /** Returns the status, with a rank that grows while this member fails. */
+    public BackupStatus status() {
+        return progress.status(now())
+                .setUrl(config.url().toString())
+                .setUploading(active)
+                .setError(error().isEmpty() ? expiry.error() : error())
+                .setRank(handovers.get())
+                .build();
+    }
+
+    private String error() {
+        String error = deltas.error();
+        return error.isEmpty() ? bases.error() : error;
+    }
+
+    public long uploadedBytes() {
+        return uploadedBytes.get();
+    }
+
+    public long failures() {
+        return deltas.failures() + bases.failures() + expiry.failures();
+    }
+
+    // ---- Giving way
+
+    private void retainBacklog() {
+        Position position = progress.position();
+        store.backlog().retainAfter(position == null ? 0 : position.checkedIndex());
+    }
+
+    /** Returns the deleted files that are kept for changes that are not uploaded yet. */
+    public Retention backlogRetention() {
+        return new Retention(0, store.backlog().deletedBytes());
+    }
+
+    /** Frees those files, which leaves a gap in the archive. */
+    public void dropBacklog() {
+        store.backlog().retainAfter(store.appliedIndex());
+    }
+
+    /** Returns what the base in progress keeps from being reclaimed. */
+    public Retention baseRetention() {
+        BaseRecords records = base;
+        return records == null ? Retention.NONE : records.retention();
+    }
+
+    /** Returns whether the base in progress has been waiting for the archive for some seconds. */
+    public boolean isBaseStalled() {
+        return base != null && System.nanoTime() - baseProgressNanos > STALL_NANOS;
+    }
+
+    /** Ends the base in progress, if there is one. Another is started later. */
+    public void abandonBase() {
+        BaseRecords records = base;
+        if (records != null) {
+            records.close();
+        }
+    }
+
+    // ---- Deltas
+
+    private long uploadChanges() throws IOException {
+        long headIndex = store.appliedIndex();
+        long startNanos = System.nanoTime();
+        boolean due =
+                flushing || startNanos - nextDeltaNanos >= 0 || store.backlog().deletedBytes() > 0;
+        do {
+            retainBacklog();
+        } while (active && step(headIndex, due, startNanos));
+        long untilDue = nextDeltaNanos - System.nanoTime();
+        return Math.min(
+                CHECK_NANOS, untilDue > 0 || !due ? untilDue : config.interval().toNanos());
+    }
+
+    /**
+     * Looks at the changes after the position, and uploads the next delta if it is due.
+     *
+     * @return whether the position has advanced
+     */
+    private boolean step(long headIndex, boolean due, long startNanos) throws IOException {
+        Position from = progress.position();
+        if (from == null) {
+            return false;
+        }
+        boolean behindBase = from.index() < baseIndex;
+        if (from.checkedIndex() > headIndex || (from.checkedIndex() == headIndex && !behindBase)) {
+            return false;
+        }
+        try (ChangeRecords changes =
+                ChangeRecords.open(store, from.checkedIndex(), from.revision(), due ? source.partBytes / 2 : 1)) {
+            if (changes == null) {
+                progress.markPending(now());
+                gap = from;
+                bases.wake();
+                throw new IOException("this member no longer has the changes after revision " + from.revision());
+            }
+            ChangeRecords.Range range = changes.range();
+            if (range.isEmpty() && !behindBase) {
+                progress.advance(new Position(
+                        from.history(),
+                        from.index(),
+                        from.revision(),
+                        range.end().appliedIndex()));
+                return true;
+            }
+            // A change has a time in the future if the clock has been set back.
+            progress.markPending(range.isEmpty() ? now() : Math.min(range.firstMillis(), now()));
+            if (due) {
+                uploadDelta(from, changes);
+                nextDeltaNanos = startNanos + config.interval().toNanos();
+            }
+            return due;
+        }
+    }
+
+    /** Continues at the published state, unless another member has uploaded the changes that this one lacks. */
+    private void skipGap(Position from) {
+        if (!from.equals(progress.position())) {
+            return;
+        }
+        FrameInfo head = store.published();
+        LOG.atWarn()
+                .addKeyValue("after-revision", from.revision())
+                .addKeyValue("revision", head.revision())
+                .log("the changes since the last upload are gone; the backup continues with a new base");
+        progress.skip(positionAt(from.history(), head), now());
+    }
+
+    private static Position positionAt(long history, FrameInfo state) {
+        return new Position(history, state.appliedIndex(), state.revision(), state.appliedIndex());
+    }
+
+    private static Position positionAfter(Upload upload) {
+        return new Position(upload.history(), upload.to(), upload.revision(), upload.to());
+    }
+
+    private void uploadDelta(Position from, ChangeRecords changes) throws IOException {
+        if (System.nanoTime() - listedNanos > MAX_LISTING_INTERVAL_NANOS) {
+            bases.wake(); // also if this upload fails, because expired files may have filled the archive
+        }
+        ChangeRecords.Range range = changes.range();
+        FrameInfo end = range.end();
+        Lineage lineage = lineage(from.history()).upTo(end.appliedIndex());
+        Upload upload = new Upload(
+                from.history(),
+                lineage.epoch(),
+                false,
+                from.index(),
+                end.appliedIndex(),
+                end.revision(),
+                range.isEmpty() ? uploadMillis() : range.lastMillis(),
+                archive.keyId(),
+                random.nextInt());
+        KvHash hash = store.sizeBytes() <= MAX_HASHED_BYTES ? hash(end.revision(), deltas::isStopped) : null;
+        archive.write(
+                upload,
+                new Archive.Header(end.compactedRevision(), hash, lineage.epochs()),
+                changes,
+                source.partBytes,
+                (name, content) -> {
+                    put(name, content);
+                    deltas.onSuccess();
+                    bytesUntilListing.addAndGet(-content.length);
+                });
+        progress.advance(positionAt(from.history(), end));
+        if (!range.isEmpty() && (deltasUntilListing.decrementAndGet() <= 0 || bytesUntilListing.get() <= 0)) {
+            bases.wake();
+        }
+    }
+
+    private void put(String name, byte[] content) throws IOException {
+        archive.store().put(name, content);
+        uploadedBytes.addAndGet(content.length);
+    }
+
+    /** Returns null if the revision has just been compacted. */
+    private @Nullable KvHash hash(long revision, BooleanSupplier canceled) {
+        try {
+            return store.computeHash(revision, canceled);
+        } catch (RevisionCompactedException _) {
+            return null;
+        }
+    }
+
+    /** Returns the lineage of everything that has been published. */
+    private Lineage lineage(long history) throws IOException {
+        List<Timeline.Start> epochs = source.registries.epochs().timeline().starts();
+        if (!store.times().isStarted() || epochs.isEmpty() || epochs.getLast().id() == Timeline.UNKNOWN) {
+            throw new IOException(
+                    "the backup starts when all members are connected and run a release that supports it");
+        }
+        return new Lineage(history, epochs);
+    }
+
+    // ---- Bases and retention
+
+    private long maintain() throws IOException {
+        boolean again = true;
+        while (again && active && !bases.isStopped()) {
+            again = inspect();
+        }
+        return Long.MAX_VALUE;
+    }
+
+    /**
+     * Lists the archive twice, first for its bases and then for the deltas of the newest chain, so that memory does not
+     * depend on the retention.
+     *
+     * @return whether another round is needed, as after a base
+     */
+    private boolean inspect() throws IOException {
+        listedNanos = System.nanoTime();
+        Position before = progress.position();
+        boolean atGap = before != null && before.equals(gap);
+        Catalog catalog = list(part -> part.upload().isBase());
+        Lineage lineage = lineage(before == null ? findHistory(catalog) : before.history());
+        Predicate<Part> isExpired =
+                expiry.select(catalog, lineage, now() - config.retention().toMillis());
+        List<String> expired = new ArrayList<>();
+        AtomicReference<@Nullable Upload> lastDelta = new AtomicReference<>();
+        Chain chain = listChain(findBase(catalog, lineage), lineage, part -> {
+            if (expired.size() < Expiry.MAX_DELETIONS && isExpired.test(part)) {
+                expired.add(part.name());
+            }
+            Upload upload = part.upload();
+            Upload last = lastDelta.get();
+            if (part.isLast()
+                    && !upload.isBase()
+                    && lineage.contains(upload)
+                    && (last == null || last.to() < upload.to())) {
+                lastDelta.set(upload);
+            }
+        });
+        Upload end = chain == null ? null : chain.end();
+        if (end != null && (before == null || atGap)) {
+            Upload last = lastDelta.get();
+            if (before == null && last != null && canContinue(last, end)) {
+                baseIndex = end.to();
+                progress.advance(positionAfter(last));
+            } else {
+                progress.advance(positionAfter(end));
+            }
+        } else if (before == null) {
+            progress.advance(positionAt(lineage.history(), store.published()));
+        }
+        if (before != null && atGap) {
+            skipGap(before);
+        }
+        deltas.wake();
+        boolean unbroken = progress.onListed(end, before == null ? 0 : before.index(), now());
+        boolean needsBase = chain == null || !unbroken || isFull(chain);
+        if (needsBase && Objects.requireNonNull(progress.position()).index() > store.appliedIndex()) {
+            // Its base could not close the gap.
+            throw new IOException("this member has not yet applied what the previous uploader had reached");
+        }
+        bases.onSuccess();
+        boolean again = expiry.delete(expired, progress::isBroken, bases::isStopped);
+        if (needsBase) {
+            if (archive.keyId() == 0
+                    && catalog.entries().stream()
+                            .anyMatch(entry -> entry.upload().keyId() != 0)) {
+                LOG.warn(
+                        "the archive has encrypted files, but this member has no --backup-key-file and uploads plaintext");
+            }
+            uploadBase(lineage.history());
+        }
+        return needsBase || again;
+    }
+
+    /** Returns whether a base has overtaken the last delta, and this member still has the changes between them. */
+    private boolean canContinue(Upload delta, Upload base) {
+        if (delta.to() >= base.to() || base.to() > store.appliedIndex() || delta.keyId() != archive.keyId()) {
+            return false;
+        }
+        try (ChangeRecords changes = ChangeRecords.open(store, delta.to(), delta.revision(), 1)) {
+            return changes != null;
+        }
+    }
+
+    /** Returns the base that this member's deltas continue, or null if it must upload one. */
+    private @Nullable Entry findBase(Catalog catalog, Lineage lineage) {
+        Entry newest = null;
+        for (Entry entry : catalog.entries()) {
+            Upload upload = entry.upload();
+            // Not Lineage.contains: epochs are also forgotten after a CORRUPT alarm, when a base may have diverged.
+            boolean own = upload.history() == lineage.history() && lineage.includes(upload.epoch(), upload.to());
+            if (!own || !upload.isBase() || !expiry.isUsable(entry)) {
+                continue;
+            }
+            if (upload.keyId() == archive.keyId()) {
+                newest = entry;
+            } else if (newest != null && newest.upload().to() < upload.to() && upload.to() <= store.appliedIndex()) {
+                newest = null; // it will expire in favor of this base, which deltas with another key cannot continue
+            }
+        }
+        return newest;
+    }
+
+    private Catalog list(Predicate<Part> filter) throws IOException {
+        try {
+            return Catalog.list(archive, filter);
+        } catch (NoSuchFileException _) {
+            return Catalog.empty(archive); // the first upload creates a directory, or reports a missing bucket
+        }
+    }
+
+    /** Returns the history that has an upload from this cluster, or else the name that all members give a new one. */
+    private long findHistory(Catalog catalog) throws IOException {
+        Lineage own = lineage(0);
+        return catalog.entries().reversed().stream()
+                .map(Entry::upload)
+                .filter(upload -> own.includes(upload.epoch(), 0))
+                .mapToLong(Upload::history)
+                .findFirst()
+                .orElse(own.epochs().getFirst().id());
+    }
+
+    /** Returns the chain of a base, and passes every file to the visitor. */
+    private @Nullable Chain listChain(@Nullable Entry base, Lineage lineage, Consumer<Part> visitor)
+            throws IOException {
+        long[] files = {0};
+        Catalog catalog = list(part -> {
+            visitor.accept(part);
+            files[0]++;
+            return base != null
+                    && !part.upload().isBase()
+                    && part.upload().to() > base.upload().to();
+        });
+        deltasUntilListing.set(1 + files[0] / FILES_PER_DELTA_BETWEEN_LISTINGS);
+        if (base == null) {
+            return null;
+        }
+        List<Entry> own = catalog.entries().stream()
+                .filter(entry -> lineage.contains(entry.upload()))
+                .toList();
+        Chain chain = new Branch("", lineage, own).chain(base, Long.MAX_VALUE, Entry::isComplete);
+        bytesUntilListing.set(base.bytes() + Math.max(limits.chainBytes, base.bytes()) - chain.bytes());
+        return chain;
+    }
+
+    /** Returns whether this member should replace a chain. One that is behind its end leaves that to the others. */
+    private boolean isFull(Chain chain) {
+        if (chain.deltas().isEmpty() || chain.end().to() > store.appliedIndex()) {
+            return false;
+        }
+        long ageMillis = Math.abs(uploadMillis() - chain.base().upload().millis());
+        return bytesUntilListing.get() <= 0
+                || chain.deltas().size() >= limits.chainDeltas
+                || ageMillis >= config.baseInterval().toMillis()
+                || ageMillis >= config.retention().toMillis();
+    }
+
+    private void uploadBase(long history) throws IOException {
+        long startNanos = System.nanoTime();
+        try (BaseRecords records = BaseRecords.take(store, source.registries)) {
+            baseProgressNanos = startNanos;
+            base = records;
+            FrameInfo end = records.position();
+            Lineage lineage = lineage(history).upTo(end.appliedIndex());
+            Upload upload = new Upload(
+                    history,
+                    lineage.epoch(),
+                    true,
+                    end.appliedIndex(),
+                    end.appliedIndex(),
+                    end.revision(),
+                    uploadMillis(),
+                    archive.keyId(),
+                    random.nextInt());
+            KvHash hash = hash(end.revision(), () -> {
+                baseProgressNanos = System.nanoTime();
+                return records.isClosed() || bases.isStopped();
+            });
+            try {
+                archive.write(
+                        upload,
+                        new Archive.Header(end.compactedRevision(), hash, lineage.epochs()),
+                        records,
+                        source.partBytes,
+                        (name, content) -> putBasePart(records, name, content));
+            } catch (IOException | RuntimeException e) {
+                expiry.abandon(upload);
+                throw e;
+            }
+            baseIndex = end.appliedIndex();
+            LOG.atInfo()
+                    .addKeyValue("revision", end.revision())
+                    .addKeyValue("history", "%016x".formatted(history))
+                    .addKeyValue("took", Duration.ofNanos(System.nanoTime() - startNanos))
+                    .log("uploaded a base of the backup");
+        } finally {
+            base = null;
+        }
+    }
+
+    /** Repeats a part that fails, so that the earlier ones are not lost. */
+    private void putBasePart(BaseRecords records, String name, byte[] content) throws IOException {
+        while (true) {
+            try {
+                put(name, content);
+                baseProgressNanos = System.nanoTime();
+                bases.onSuccess();
+                return;
+            } catch (IOException e) {
+                if (!active || records.isClosed() || bases.failingNanos() > BASE_TIMEOUT_NANOS) {
+                    throw e;
+                }
+                bases.backOff(e);
+            }
+        }
+    }
+
+    // ---- Shutdown
+
+    /** Waits until everything is backed up, an attempt fails or the timeout has passed. Does nothing unless active. */
+    public void flush(Duration timeout) {
+        long index = store.appliedIndex();
+        long failures = deltas.failures() + bases.failures();
+        long deadlineNanos = System.nanoTime() + timeout.toNanos();
+        flushing = true;
+        while (active && !progress.isBackedUp(index)) {
+            if (deltas.failures() + bases.failures() > failures || System.nanoTime() - deadlineNanos > 0) {
+                LOG.atWarn()
+                        .addKeyValue("backup-revision", status().getRevision())
+                        .addKeyValue("revision", store.publishedRevision())
+                        .log("stopping before all changes are backed up");
+                return;
+            }
+            deltas.wake();
+            deltas.pause(TimeUnit.MILLISECONDS.toNanos(10));
+        }
+    }
+
+    /** Stops uploading. Must be called before the store is closed. */
+    @Override
+    public void close() {
+        active = false;
+        deltas.stop();
+        bases.stop();
+        abandonBase();
+        try {
+            deltas.join();
+            bases.join();
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+        archive.close();
+    }
+}

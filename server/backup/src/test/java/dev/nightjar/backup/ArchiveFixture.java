@@ -1,0 +1,275 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.backup;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.nightjar.api.v1.BackupStatus;
+import dev.nightjar.backup.storage.ArchiveUrl;
+import dev.nightjar.core.mvcc.MvccStore;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+import org.assertj.core.api.AbstractThrowableAssert;
+import org.awaitility.Awaitility;
+import org.awaitility.core.ThrowingRunnable;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.io.TempDir;
+
+/** An archive in a directory, a member to back up, and a clock that only commands and the test advance. */
+@SuppressWarnings("NullAway.Init") // set before each test
+abstract class ArchiveFixture implements Restore.Listener {
+    static final int PART_BYTES = 4096;
+    static final Duration BASE_INTERVAL = Duration.ofHours(1);
+    static final Duration RETENTION = Duration.ofHours(10);
+
+    @TempDir
+    Path directory;
+
+    final AtomicLong clock =
+            new AtomicLong(Instant.parse("2027-01-01T00:00:00Z").toEpochMilli());
+    final List<String> warnings = new ArrayList<>();
+    Path root;
+    TestMember member;
+
+    /** Only uploaders use it. */
+    FaultyStore faults;
+
+    @Nullable
+    Path keyFile;
+
+    Uploader.Limits limits = Uploader.Limits.DEFAULT;
+
+    private final Deque<AutoCloseable> resources = new ArrayDeque<>();
+    private ArchiveUrl url;
+
+    @BeforeEach
+    final void createArchive() throws IOException {
+        root = directory.resolve("archive");
+        url = ArchiveUrl.parse(root.toUri().toString());
+        faults = new FaultyStore(url.open());
+        member = newMember("member");
+    }
+
+    @AfterEach
+    final void closeResources() throws Exception {
+        faults.heal();
+        for (AutoCloseable resource : resources) {
+            resource.close();
+        }
+    }
+
+    final <T extends AutoCloseable> T closeLater(T resource) {
+        resources.push(resource);
+        return resource;
+    }
+
+    final TestMember newMember(String name) throws IOException {
+        return closeLater(new TestMember(directory.resolve(name), clock));
+    }
+
+    /** Encrypts with a key that is derived from a word. */
+    final void useKey(String secret) throws IOException {
+        keyFile = Files.writeString(directory.resolve(secret + ".key"), secret.repeat(32) + "\n");
+    }
+
+    final void advanceClock(Duration duration) {
+        clock.addAndGet(duration.toMillis());
+    }
+
+    static void await(ThrowingRunnable assertion) {
+        Awaitility.await()
+                .atMost(Duration.ofSeconds(30))
+                .pollInSameThread()
+                .pollInterval(Duration.ofMillis(2))
+                .untilAsserted(assertion);
+    }
+
+    // ---- Uploads
+
+    /** Returns an uploader that is not active yet. */
+    final Uploader newUploader(TestMember source, Duration interval) throws IOException {
+        var config = new BackupConfig(url, keyFile, interval, BASE_INTERVAL, RETENTION, BackupConfig.Restore.NEVER);
+        return closeLater(new Uploader(
+                config,
+                new Archive(url, faults, keyFile),
+                new Uploader.Source(source.store(), source.registries(), clock::get, PART_BYTES),
+                limits));
+    }
+
+    final Uploader newUploader(TestMember source) throws IOException {
+        return newUploader(source, Duration.ofMillis(5));
+    }
+
+    /** Returns an active uploader that has caught up. */
+    final Uploader start(TestMember source) throws IOException {
+        Uploader uploader = newUploader(source);
+        uploader.activate();
+        awaitBackup(uploader, source);
+        return uploader;
+    }
+
+    static void awaitBackup(Uploader uploader, TestMember source) {
+        await(() -> {
+            BackupStatus status = uploader.status();
+            assertThat(status.getCheckedIndex())
+                    .as("%s", status)
+                    .isGreaterThanOrEqualTo(source.store().appliedIndex());
+            assertThat(status.getLagMs()).as("%s", status).isZero();
+        });
+    }
+
+    /** Uploads a base the first time, and later what has changed: one delta, unless that is large. */
+    final void backUp(TestMember source) throws IOException {
+        start(source).close();
+    }
+
+    /** Runs an uploader until it has deleted what has expired, and has uploaded a base if one is due. */
+    final void inspect(TestMember source) throws IOException {
+        try (Uploader uploader = start(source)) {
+            inspect(uploader);
+        }
+    }
+
+    final void inspect(Uploader uploader) {
+        // Each activation causes a round of two listings, which starts when the previous round has ended.
+        long listings = listings();
+        await(() -> {
+            uploader.deactivate();
+            uploader.activate();
+            assertThat(listings()).isGreaterThan(listings + 4);
+        });
+    }
+
+    private long listings() {
+        return faults.requests().stream().filter("list"::equals).count();
+    }
+
+    /** Puts a value and backs it up. Returns the revision. */
+    final long putAndBackUp(TestMember source, String value) throws IOException {
+        long revision = source.put("key", value);
+        backUp(source);
+        return revision;
+    }
+
+    /** Adds a delta, and then a base at the same revision when one is due. Returns that base. */
+    final Catalog.Entry addBase(TestMember source) throws IOException {
+        long revision = putAndBackUp(source, "before a base");
+        advanceClock(BASE_INTERVAL);
+        Predicate<Catalog.Entry> isNew =
+                base -> base.isComplete() && base.upload().millis() == clock.get();
+        try (Uploader _ = start(source)) {
+            await(() -> assertThat(bases()).as("a base at %d", revision).anyMatch(isNew));
+        }
+        return bases().stream().filter(isNew).findFirst().orElseThrow();
+    }
+
+    // ---- Files
+
+    final Archive archive() throws IOException {
+        return Archive.open(url, keyFile);
+    }
+
+    final Catalog catalog() throws IOException {
+        return Catalog.list(archive());
+    }
+
+    final List<Catalog.Entry> bases() throws IOException {
+        return catalog().entries().stream()
+                .filter(entry -> entry.upload().isBase())
+                .toList();
+    }
+
+    final List<Catalog.Entry> deltas() throws IOException {
+        return catalog().entries().stream()
+                .filter(entry -> !entry.upload().isBase())
+                .toList();
+    }
+
+    /** Returns the first file of an upload. */
+    final Path file(Catalog.Entry entry) {
+        return root.resolve(entry.part(0).name());
+    }
+
+    final List<Path> files() throws IOException {
+        try (Stream<Path> paths = Files.walk(root)) {
+            return paths.filter(Files::isRegularFile).sorted().toList();
+        }
+    }
+
+    // ---- Restores
+
+    final Restore restore(Target target) throws IOException {
+        return new Restore(archive(), catalog().select(null), target, this);
+    }
+
+    /** Restores a target with its revision and history. The caller closes the result. */
+    final ScratchStore run(Restore restore) throws IOException {
+        return restore.run(0, source -> ScratchStore.restore(directory, source, 0))
+                .written();
+    }
+
+    final void assertRestores(Target target) throws IOException {
+        assertRestores(member, catalog().select(null), target);
+    }
+
+    final void assertRestores(TestMember source, Branch branch, Target target) throws IOException {
+        try (ScratchStore restored = run(new Restore(archive(), branch, target, this))) {
+            MvccStore store = restored.store();
+            assertThat(TestMember.state(store, restored.registries()))
+                    .as("%s", target)
+                    .isEqualTo(source.expected(target).state());
+            long from = Math.max(1, store.compactedRevision()) + 1;
+            assertThat(TestMember.history(store, from))
+                    .as("%s", target)
+                    .isEqualTo(source.expectedHistory(from, store.publishedRevision()));
+        }
+    }
+
+    /** Checks each revision from the given one on, and the latest point, also against the uploader's hash. */
+    final void assertRestoresFrom(long revision) throws IOException {
+        Branch branch = catalog().select(null);
+        for (long next = revision; next <= member.revision(); next++) {
+            assertRestores(member, branch, Target.ofRevision(next));
+        }
+        assertRestores(member, branch, Target.LATEST);
+        assertThat(restore(Target.LATEST).verify(directory).written().hash()).isNotNull();
+    }
+
+    final AbstractThrowableAssert<?, ?> assertRestoreFails(Target target) {
+        return assertThatThrownBy(() -> run(restore(target)).close()).isInstanceOf(IOException.class);
+    }
+
+    /** Checks that a restore fails and names the last good point, and that this point can be restored. */
+    final void assertLastGoodPoint(Target target, long revision) throws IOException {
+        assertRestoreFails(target)
+                .hasMessageContaining("the last good point is revision " + revision + " ")
+                .hasMessageContaining("--at=" + revision + " ");
+        assertRestores(Target.ofRevision(revision));
+    }
+
+    @Override
+    public final void onStart(Branch.Chain chain) {}
+
+    @Override
+    public final void onRead(long bytes) {}
+
+    @Override
+    public final void onWarning(String message) {
+        warnings.add(message);
+    }
+}

@@ -1,0 +1,205 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.backup;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Tests which files the retention removes. */
+class ExpiryTest extends ArchiveFixture {
+    private void setClock(Catalog.Entry base, Duration age) {
+        clock.set(base.upload().millis() + age.toMillis());
+    }
+
+    @Test
+    void files_expire_once_a_later_base_is_as_old_as_the_retention() throws IOException {
+        long first = putAndBackUp(member, "1");
+        Catalog.Entry second = addBase(member);
+        Catalog.Entry third = addBase(member);
+        List<Path> all = files();
+
+        setClock(second, RETENTION.minusMillis(1));
+        inspect(member);
+        assertThat(files()).isEqualTo(all);
+        assertRestoresFrom(first);
+
+        setClock(second, RETENTION);
+        inspect(member);
+        assertThat(bases()).containsExactly(second, third);
+        assertThat(deltas()).hasSize(1);
+        assertRestoresFrom(second.upload().revision());
+        assertRestoreFails(Target.ofRevision(first)).hasMessageContaining("it starts at");
+
+        setClock(third, RETENTION.multipliedBy(100));
+        inspect(member);
+        assertThat(files()).containsExactly(file(third));
+        assertRestores(Target.LATEST);
+    }
+
+    @Test
+    void running_uploader_removes_files_as_the_clock_advances() throws IOException {
+        member.put("key", "0");
+        Uploader uploader = start(member);
+        Catalog.Entry first = bases().getFirst();
+
+        for (int i = 1; i <= 2; i++) {
+            advanceClock(RETENTION);
+            long revision = member.put("key", "value" + i);
+            await(() -> assertThat(bases().getLast().upload().revision()).isEqualTo(revision));
+        }
+
+        await(() -> assertThat(bases()).hasSize(2).doesNotContain(first));
+        awaitBackup(uploader, member);
+        assertRestores(new Target(0, clock.get() - RETENTION.toMillis()));
+    }
+
+    @Test
+    void last_chain_is_kept_while_its_successor_is_incomplete() throws IOException {
+        long first = member.putMany(80);
+        backUp(member);
+        putAndBackUp(member, "1");
+        List<Path> chain = files();
+        faults.fail("put .*\\.base");
+        for (int i = 0; i < 2; i++) {
+            advanceClock(RETENTION.multipliedBy(2));
+            int before = faults.faults();
+            try (Uploader _ = start(member)) {
+                await(() -> assertThat(faults.faults()).isGreaterThan(before));
+            }
+        }
+
+        assertThat(bases()).hasSize(3);
+        assertThat(files()).containsAll(chain);
+        assertRestoresFrom(first);
+
+        faults.heal();
+        member.put("key", "2");
+        inspect(member);
+        assertThat(bases()).filteredOn(base -> !base.isComplete()).isEmpty();
+        assertThat(files()).containsAll(chain);
+    }
+
+    @Test
+    void damaged_base_does_not_replace_older_files() throws IOException {
+        long first = putAndBackUp(member, "1");
+        Catalog.Entry intact = bases().getFirst();
+        Catalog.Entry damaged = addBase(member);
+        Catalog.Entry newest = addBase(member);
+        Files.write(file(damaged), new byte[] {1});
+
+        setClock(damaged, RETENTION);
+        inspect(member);
+
+        assertThat(bases()).containsExactly(intact, newest);
+        assertRestoresFrom(first);
+    }
+
+    @Test
+    void damaged_last_base_is_replaced() throws IOException {
+        putAndBackUp(member, "1");
+        Files.write(file(bases().getFirst()), new byte[] {1});
+
+        advanceClock(RETENTION);
+        inspect(member);
+
+        assertRestores(Target.LATEST);
+    }
+
+    @Test
+    void other_histories_and_unrelated_files_are_ignored_and_kept() throws IOException {
+        TestMember other = newMember("other");
+        putAndBackUp(other, "other");
+        addBase(other);
+        List<Path> kept = new ArrayList<>(files());
+        putAndBackUp(member, "1");
+        Path own = files().stream()
+                .filter(file -> !kept.contains(file))
+                .findFirst()
+                .orElseThrow();
+        for (Path file : List.of(root.resolve("README"), own.resolveSibling("notes"), Path.of(own + ".bak"))) {
+            kept.add(Files.copy(own, file));
+        }
+        kept.add(file(addBase(member)));
+
+        advanceClock(RETENTION.multipliedBy(2));
+        inspect(member);
+
+        assertThat(files()).containsExactlyInAnyOrderElementsOf(kept);
+        assertThat(catalog().foreignFiles()).isEqualTo(3);
+        assertRestores(member, catalog().branches().getLast(), Target.LATEST);
+    }
+
+    @Test
+    void shared_files_are_kept_until_no_branch_needs_them() throws IOException {
+        putAndBackUp(member, "1");
+        Catalog.Entry shared = bases().getFirst();
+        putAndBackUp(member, "2");
+        TestMember copy = closeLater(member.copy(directory.resolve("copy")));
+        putAndBackUp(copy, "copy");
+        addBase(member);
+
+        advanceClock(RETENTION);
+        inspect(member);
+        assertThat(bases()).contains(shared);
+        assertThat(deltas()).hasSize(2);
+        assertRestores(copy, catalog().branches().getFirst(), Target.LATEST);
+
+        inspect(copy); // takes a base
+        advanceClock(RETENTION);
+        inspect(member);
+        assertThat(bases()).hasSize(2).doesNotContain(shared);
+        assertRestores(member, catalog().branches().getFirst(), Target.LATEST);
+        assertRestores(copy, catalog().branches().getLast(), Target.LATEST);
+    }
+
+    @Test
+    void reading_a_base_back_does_not_delay_the_first_delta() throws IOException {
+        putAndBackUp(member, "1");
+        advanceClock(RETENTION);
+        faults.block("open .*");
+
+        member.put("key", "2");
+        start(member);
+
+        await(() -> assertThat(faults.faults()).isPositive());
+        assertRestores(Target.LATEST);
+    }
+
+    /** As with an object lock, or an old base in cold storage. */
+    @ParameterizedTest
+    @ValueSource(strings = {"delete .*", "open .*"})
+    void failing_retention_is_reported_but_does_not_stop_the_backup(String requests) throws IOException {
+        putAndBackUp(member, "1");
+        addBase(member);
+        List<Path> before = files();
+        advanceClock(RETENTION);
+        member.putMany(40);
+        member.putMany(40);
+        member.compactAndMerge();
+        member.restart(); // leaves a gap
+        faults.fail(requests);
+
+        Uploader uploader = start(member);
+        member.put("key", "2");
+        awaitBackup(uploader, member);
+
+        assertRestores(Target.LATEST);
+        await(() -> assertThat(uploader.status().getError()).isEqualTo("injected failure"));
+        assertThat(files()).containsAll(before);
+        faults.heal();
+        member.put("key", "3");
+        await(() -> assertThat(before.getFirst()).doesNotExist());
+        await(() -> assertThat(uploader.status().getError()).isEmpty());
+    }
+}

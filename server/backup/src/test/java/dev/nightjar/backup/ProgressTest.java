@@ -1,0 +1,24 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.backup;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.nightjar.backup.Progress.Position;
+import org.junit.jupiter.api.Test;
+
+class ProgressTest {
+    @Test
+    void restorable_revision_does_not_fall_while_deltas_catch_up_with_a_base() {
+        Progress progress = new Progress(1);
+        progress.advance(new Position(1, 10, 10, 10));
+        assertThat(progress.onListed(new Upload(1, 1, true, 30, 30, 30, 1, 0, 0), 10, 2))
+                .isTrue();
+
+        progress.advance(new Position(1, 20, 20, 20));
+
+        assertThat(progress.status(3).getRevision()).isEqualTo(30);
+    }
+}

@@ -1,0 +1,324 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.backup;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.nightjar.api.etcdserverpb.AuthEnableRequest;
+import dev.nightjar.api.etcdserverpb.AuthRoleDeleteRequest;
+import dev.nightjar.api.etcdserverpb.AuthUserDeleteRequest;
+import dev.nightjar.core.apply.AuthChange;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** Tests that a restore has exactly the state that the member had. */
+class RestoreTest extends ArchiveFixture {
+    /** Commands of every kind. */
+    private List<Runnable> commands() {
+        return List.of(
+                () -> member.grant(1, 60),
+                () -> member.put("a", "1", 1),
+                () -> member.put("b", "1", 1),
+                () -> member.addUser("alice"),
+                () -> member.grant(2, 30),
+                () -> member.put("c", "1", 2),
+                () -> member.renew(2),
+                () -> member.revoke(1),
+                () -> member.grant(1, 90),
+                member::startTerm,
+                () -> member.putMany(3),
+                () -> member.auth(
+                        AuthChange.ROLE_DELETE,
+                        AuthRoleDeleteRequest.newBuilder().setRole("alice")),
+                () -> member.delete("many1"),
+                () -> member.revoke(1),
+                () -> member.addUser("root"),
+                () -> member.auth(AuthChange.ENABLE, AuthEnableRequest.newBuilder()),
+                () -> member.expire(2),
+                () -> member.auth(
+                        AuthChange.USER_DELETE,
+                        AuthUserDeleteRequest.newBuilder().setName("alice")),
+                () -> member.put("a", "2"),
+                () -> member.grant(3, 10));
+    }
+
+    /** Checks the time of every n-th command after the first, which excludes that command. */
+    private void assertRestoresTimes(int step) throws IOException {
+        Branch branch = catalog().select(null);
+        for (int i = 1; i < member.points().size(); i += step) {
+            assertRestores(member, branch, new Target(0, member.points().get(i).millis()));
+        }
+    }
+
+    @ParameterizedTest
+    @CsvSource({"1, false", "100, true"})
+    void every_revision_and_time_is_exact(int commandsPerDelta, boolean encrypted) throws IOException {
+        if (encrypted) {
+            useKey("k");
+        }
+        List<Runnable> commands = commands();
+        for (int i = 0; i < commands.size(); i++) {
+            commands.get(i).run();
+            if (i % commandsPerDelta == 0) {
+                backUp(member);
+            }
+        }
+        backUp(member);
+
+        assertThat(bases()).hasSize(1);
+        assertRestoresFrom(1);
+        assertRestoresTimes(commandsPerDelta == 1 ? 3 : 1);
+    }
+
+    @Test
+    void base_has_history_leases_users_and_roles() throws IOException {
+        commands().forEach(Runnable::run);
+        backUp(member);
+
+        assertThat(deltas()).isEmpty();
+        assertRestores(Target.LATEST);
+        try (ScratchStore restored = run(restore(Target.LATEST))) {
+            assertThat(restored.store().compactedRevision()).isNegative();
+        }
+    }
+
+    @Test
+    void deltas_of_members_with_different_frames_continue_each_other() throws IOException {
+        List<TestMember> followers = List.of(newMember("three"), newMember("seven"));
+        List<Runnable> commands = commands();
+        commands.getFirst().run();
+        backUp(member);
+        for (int i = 1; i < commands.size(); i++) {
+            commands.get(i).run();
+            if (i % 6 == 2) {
+                backUp(member);
+            } else if (i % 6 == 4) {
+                TestMember follower = followers.get(i / 6 % 2);
+                follower.replicate(member, member.store().appliedIndex(), i / 6 % 2 == 0 ? 3 : 7);
+                backUp(follower);
+            }
+        }
+        backUp(member);
+
+        assertThat(bases()).hasSize(1);
+        assertRestoresFrom(2);
+        assertRestoresTimes(3);
+    }
+
+    @Test
+    void overlapping_deltas_of_two_uploaders_are_harmless() throws IOException {
+        TestMember follower = newMember("follower");
+        List<Runnable> commands = commands();
+        commands.getFirst().run();
+        follower.replicate(member, 1, 1);
+        try (Uploader first = start(member);
+                Uploader second = start(follower)) {
+            for (int i = 1; i < commands.size(); i++) {
+                commands.get(i).run();
+                if (i % 2 == 1) {
+                    awaitBackup(first, member);
+                }
+                if (i % 3 == 1) {
+                    follower.replicate(member, member.store().appliedIndex(), 100);
+                    awaitBackup(second, follower);
+                }
+            }
+        }
+
+        assertThat(bases()).hasSize(1);
+        assertRestoresFrom(2);
+        assertRestoresTimes(3);
+        assertThat(faults.requests())
+                .filteredOn(request -> request.startsWith("put "))
+                .doesNotHaveDuplicates();
+    }
+
+    @Test
+    void stale_uploader_neither_forks_nor_rewinds_the_archive() throws IOException {
+        TestMember stale = newMember("stale");
+        long first = putAndBackUp(member, "1");
+        member.put("key", "2");
+        stale.replicate(member, member.store().appliedIndex(), 1);
+        member.put("key", "3");
+        member.startTerm();
+        putAndBackUp(member, "4");
+        advanceClock(BASE_INTERVAL);
+
+        try (Uploader _ = start(stale)) {
+            await(() ->
+                    assertThat(bases()).filteredOn(Catalog.Entry::isComplete).hasSize(2));
+        }
+
+        assertRestoresFrom(first);
+        assertRestores(new Target(0, clock.get() + 1));
+    }
+
+    @Test
+    void revision_that_is_larger_than_a_part_is_restored_as_a_whole() throws IOException {
+        long first = member.putMany(80);
+        backUp(member);
+        member.put("large", "x".repeat(2 * PART_BYTES));
+        member.putMany(80);
+        putAndBackUp(member, "after");
+
+        assertThat(bases().getFirst().parts()).isGreaterThan(2);
+        assertThat(deltas()).anyMatch(delta -> delta.parts() > 2);
+        assertRestoresFrom(first);
+        assertRestoresTimes(2);
+    }
+
+    @Test
+    void history_that_is_compacted_and_merged_before_the_upload_is_restored() throws IOException {
+        List<Runnable> commands = commands();
+        commands.getFirst().run();
+        try (Uploader uploader = start(member)) {
+            faults.fail(".*");
+            commands.stream().skip(1).forEach(Runnable::run);
+            member.putMany(40);
+            member.putMany(40);
+            member.compactAndMerge();
+            member.put("a", "3");
+            assertThat(uploader.backlogRetention().deletedBytes()).isPositive();
+
+            faults.heal();
+            awaitBackup(uploader, member);
+            await(() -> assertThat(member.store().deletedBytes()).isZero());
+        }
+
+        assertThat(bases()).hasSize(1);
+        assertRestoresFrom(2);
+    }
+
+    @Test
+    void base_of_a_compacted_store_is_exact() throws IOException {
+        member.putMany(5);
+        member.putMany(3);
+        member.delete("many1");
+        member.compactAndMerge();
+        backUp(member);
+        long compacted = member.revision();
+        assertRestores(Target.LATEST);
+        putAndBackUp(member, "1");
+
+        assertRestoresFrom(compacted);
+    }
+
+    @Test
+    void restarted_member_uploads_what_it_had_left_without_a_new_base() throws IOException {
+        long first = putAndBackUp(member, "1");
+        member.grant(1, 60);
+        member.putMany(40);
+        member.restart();
+        member.put("key", "2", 1);
+        backUp(member);
+
+        assertThat(bases()).hasSize(1);
+        assertRestoresFrom(first);
+    }
+
+    @Test
+    void idle_time_before_a_base_is_not_a_gap() throws IOException {
+        member.grant(1, 60);
+        backUp(member);
+        putAndBackUp(member, "1");
+        long idleMillis = clock.get() + 1000;
+        member.renew(1);
+        advanceClock(BASE_INTERVAL);
+        try (Uploader _ = start(member)) {
+            await(() -> assertThat(deltas()).hasSize(2));
+        }
+
+        assertThat(bases()).hasSize(2);
+        assertThat(catalog().select(null).periods()).hasSize(1);
+        assertRestores(new Target(0, idleMillis));
+    }
+
+    @Test
+    void points_outside_the_backup_are_refused() throws IOException {
+        member.put("key", "1");
+        long revision = putAndBackUp(member, "2");
+
+        assertRestoreFails(Target.ofRevision(revision + 1))
+                .hasMessageContaining("is not backed up; the backup ends at revision " + revision);
+        assertRestoreFails(Target.ofRevision(revision - 1)).hasMessageContaining("it starts at revision " + revision);
+        assertRestoreFails(new Target(0, clock.get() - 1)).hasMessageContaining("it starts at revision " + revision);
+    }
+
+    @Test
+    void time_at_which_the_backup_is_said_to_start_can_be_restored() throws IOException {
+        putAndBackUp(member, "1");
+        String start = bases().getFirst().upload().describe().replaceAll(".*\\(|\\)", "");
+
+        assertRestores(Target.ofTime(Instant.parse(start)));
+    }
+
+    @Test
+    void raised_revision_keeps_the_keys_and_compacts_the_history() throws IOException {
+        commands().forEach(Runnable::run);
+        backUp(member);
+        long raised = catalog().nextRevision();
+
+        try (ScratchStore restored = restore(Target.LATEST)
+                .run(raised, source -> ScratchStore.restore(directory, source, 0))
+                .written()) {
+            List<String> expected =
+                    new ArrayList<>(member.expected(Target.LATEST).state());
+            expected.set(0, "revision 1000000000");
+            assertThat(TestMember.state(restored.store(), restored.registries()))
+                    .isEqualTo(expected);
+            assertThat(restored.store().compactedRevision()).isEqualTo(raised);
+        }
+    }
+
+    @Test
+    void empty_delta_of_a_lagging_member_hides_no_earlier_change() throws IOException {
+        TestMember lagging = newMember("lagging");
+        member.grant(1, 60);
+        backUp(member);
+        putAndBackUp(member, "1");
+        member.renew(1);
+        lagging.replicate(member, member.store().appliedIndex(), 1);
+        member.put("key", "2");
+        member.put("key", "3");
+        Target beforeLast = new Target(0, clock.get());
+        advanceClock(BASE_INTERVAL);
+
+        try (Uploader uploader = start(lagging)) {
+            await(() -> assertThat(deltas()).hasSize(2));
+            lagging.replicate(member, member.store().appliedIndex(), 100);
+            awaitBackup(uploader, lagging);
+        }
+
+        assertRestores(beforeLast);
+    }
+
+    @Test
+    void empty_delta_after_the_clock_was_set_back_keeps_earlier_times_exact() throws IOException {
+        member.grant(1, 60);
+        backUp(member);
+        advanceClock(BASE_INTERVAL.multipliedBy(2));
+        member.put("key", "1");
+        member.put("key", "2");
+        Target beforeLast = new Target(0, clock.get());
+        advanceClock(BASE_INTERVAL.negated());
+        faults.fail("put .*base");
+        backUp(member);
+        faults.heal();
+        member.renew(1);
+
+        try (Uploader _ = start(member)) {
+            await(() -> assertThat(deltas()).hasSize(2));
+        }
+
+        try (ScratchStore restored = run(restore(beforeLast))) {
+            assertThat(restored.store().publishedRevision()).isEqualTo(member.revision() - 1);
+        }
+    }
+}

@@ -1,0 +1,374 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.launcher;
+
+import dev.nightjar.backup.Archive;
+import dev.nightjar.backup.Branch;
+import dev.nightjar.backup.Catalog;
+import dev.nightjar.backup.Restore;
+import dev.nightjar.backup.ScratchStore;
+import dev.nightjar.backup.Target;
+import dev.nightjar.backup.Upload;
+import dev.nightjar.backup.storage.ArchiveUrl;
+import dev.nightjar.cli.Moment;
+import dev.nightjar.cli.ProgressBar;
+import dev.nightjar.core.backup.RestoreSource;
+import dev.nightjar.core.mvcc.KvHash;
+import dev.nightjar.core.storage.StoreFailedException;
+import dev.nightjar.launcher.log.Logging;
+import dev.nightjar.server.bootstrap.Bootstrap;
+import dev.nightjar.server.config.LogLevel;
+import dev.nightjar.server.config.ServerConfig;
+import dev.nightjar.server.node.datadir.Identity;
+import dev.nightjar.server.node.datadir.MemberInitializer;
+import dev.nightjar.server.node.datadir.UnusableFilesException;
+import java.io.IOException;
+import java.io.PrintStream;
+import java.io.UncheckedIOException;
+import java.nio.file.FileAlreadyExistsException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code nightjar backup}: reads the archive of a continuous backup, without a server. */
+@Command(name = "backup", description = "Lists, verifies and restores the continuous backup of --backup-url.")
+final class BackupCommand extends Subcommand {
+    static CommandLine parser(PrintStream out, PrintStream err) {
+        return new CommandLine(new BackupCommand())
+                .addSubcommand(new ListCommand(out, err))
+                .addSubcommand(new VerifyCommand(out, err))
+                .addSubcommand(new RestorePointCommand(out, err));
+    }
+
+    @Override
+    public Integer call() {
+        return runAsGroup();
+    }
+
+    private abstract static class ArchiveCommand extends Subcommand implements Restore.Listener {
+        final PrintStream out;
+        final PrintStream err;
+        private @Nullable ProgressBar progress;
+        private volatile @Nullable Path scratch;
+
+        @Parameters(paramLabel = "URL", description = "The archive: file:///path or s3://bucket/prefix.")
+        private String url = "";
+
+        @Option(names = "--backup-key-file", paramLabel = "FILE", description = "The key of an encrypted backup.")
+        private @Nullable Path keyFile;
+
+        ArchiveCommand(PrintStream out, PrintStream err) {
+            this.out = out;
+            this.err = err;
+        }
+
+        abstract void run(Archive archive, Catalog catalog) throws IOException, UnusableFilesException;
+
+        @Override
+        public Integer call() throws IOException, UnusableFilesException {
+            ArchiveUrl location;
+            try {
+                location = ArchiveUrl.parse(url);
+            } catch (IllegalArgumentException e) {
+                throw usageError(String.valueOf(e.getMessage()));
+            }
+            Logging.startOnStderr(LogLevel.ERROR, ServerConfig.LogFormat.CONSOLE);
+            Runtime.getRuntime().addShutdownHook(new Thread(this::deleteScratch));
+            try (Archive archive = Archive.open(location, keyFile)) {
+                run(archive, Catalog.list(archive));
+            } finally {
+                endProgress();
+                deleteScratch();
+            }
+            return Main.EXIT_OK;
+        }
+
+        /** Creates a directory for decrypted data, which is deleted at the end of the command or on a signal. */
+        Path createScratch(Path parent) throws IOException {
+            deleteScratch(); // of an earlier attempt
+            Path directory = Files.createTempDirectory(parent, "nightjar-backup-");
+            scratch = directory;
+            return directory;
+        }
+
+        private synchronized void deleteScratch() {
+            Path directory = scratch;
+            scratch = null;
+            try {
+                if (directory != null) {
+                    ScratchStore.deleteTree(directory);
+                }
+            } catch (IOException | UncheckedIOException _) {
+                err.println("Warning: cannot delete " + directory + ", which holds restored data");
+            }
+        }
+
+        @Override
+        public void onStart(Branch.Chain chain) {
+            endProgress();
+            progress = ProgressBar.ofBytes(err, "Restoring", chain.bytes());
+        }
+
+        @Override
+        public void onRead(long bytes) {
+            Objects.requireNonNull(progress).add(bytes);
+        }
+
+        @Override
+        public void onWarning(String message) {
+            endProgress();
+            err.println("Warning: " + message);
+        }
+
+        void endProgress() {
+            if (progress != null) {
+                progress.close();
+                progress = null;
+            }
+        }
+    }
+
+    @Command(name = "list", description = "Prints the histories of an archive, and the periods that can be restored.")
+    private static final class ListCommand extends ArchiveCommand {
+        ListCommand(PrintStream out, PrintStream err) {
+            super(out, err);
+        }
+
+        @Override
+        void run(Archive archive, Catalog catalog) throws IOException {
+            for (Branch branch : catalog.nonEmptyBranches()) {
+                long bases = branch.entries().stream()
+                        .filter(entry -> entry.upload().isBase())
+                        .count();
+                long bytes = branch.entries().stream()
+                        .mapToLong(Catalog.Entry::bytes)
+                        .sum();
+                out.println("history " + branch.name() + ": " + count(bases, "base") + ", "
+                        + count(branch.entries().size() - bases, "delta") + ", " + SnapshotCommand.formatSize(bytes));
+                long end = -1;
+                for (Branch.Chain period : branch.periods()) {
+                    int key = period.end().keyId();
+                    out.println("  from " + period.base().upload().describe() + " to "
+                            + period.end().describe() + (key == 0 ? "" : ", key %08x".formatted(key)));
+                    end = Math.max(end, period.end().to());
+                }
+                if (end < branch.newest().to()) {
+                    out.println("  not restorable up to " + branch.newest().describe()
+                            + ": files are missing, or a base is still being uploaded");
+                }
+            }
+            if (catalog.foreignFiles() > 0) {
+                err.println("Ignored " + count(catalog.foreignFiles(), "other file") + ".");
+            }
+        }
+    }
+
+    private static String count(long number, String noun) {
+        return number + " " + noun + (number == 1 ? "" : "s");
+    }
+
+    @Command(
+            name = "verify",
+            description = {
+                "Restores the latest point to scratch space, and compares its hash with the server's.",
+                "Also reads all other files. Exits with code 1 if anything is damaged."
+            })
+    private static final class VerifyCommand extends ArchiveCommand {
+        @Option(names = "--history", paramLabel = "NAME", description = "The history to verify. Default: all.")
+        private @Nullable String history;
+
+        @Option(
+                names = "--scratch-dir",
+                paramLabel = "DIR",
+                description = "Where to restore; needs space for the store. Default: the temporary directory.")
+        private Path scratchDirectory = Path.of(System.getProperty("java.io.tmpdir"));
+
+        VerifyCommand(PrintStream out, PrintStream err) {
+            super(out, err);
+        }
+
+        @Override
+        void run(Archive archive, Catalog catalog) throws IOException {
+            Path directory = createScratch(scratchDirectory);
+            for (Branch branch : history == null ? catalog.nonEmptyBranches() : List.of(catalog.select(history))) {
+                Restore.Result<Restore.Verified> result =
+                        verify(new Restore(archive, branch, Target.LATEST, this), directory);
+                List<Branch.Chain> periods = branch.periods();
+                for (int i = 1; i < periods.size(); i++) {
+                    Upload end = periods.get(i - 1).end();
+                    Upload start = periods.get(i).base().upload();
+                    onWarning(
+                            end.keyId() != start.keyId()
+                                    ? "the files up to " + end.describe()
+                                            + " have another key, and only their checksums were verified"
+                                    : "no point between " + end.describe() + " and " + start.describe()
+                                            + " can be restored");
+                }
+                out.println("history " + branch.name() + ": restored "
+                        + count(result.written().keys(), "key") + " at " + result.describe());
+                KvHash hash = result.written().hash();
+                out.println(
+                        hash != null
+                                ? "  hash " + Integer.toUnsignedString(hash.hash()) + " at revision " + hash.revision()
+                                        + " matches the server's"
+                                : "  the server has recorded no hash since it restored itself");
+            }
+        }
+
+        private Restore.Result<Restore.Verified> verify(Restore restore, Path directory) throws IOException {
+            try {
+                return restore.verify(directory);
+            } catch (StoreFailedException e) {
+                throw new IOException(
+                        "cannot write to " + scratchDirectory + "; choose another --scratch-dir: " + e.getMessage(), e);
+            } catch (IOException e) {
+                String advice =
+                        "\nDelete the damaged files. If the newest backup needs them, the server then uploads a new base.";
+                throw restore.hasFoundDamage() ? new IOException(e.getMessage() + advice, e) : e;
+            } finally {
+                endProgress();
+            }
+        }
+    }
+
+    @Command(
+            name = "restore",
+            description =
+                    "Creates the data directory of a new member, or an etcd snapshot, from any point of a backup.")
+    private static final class RestorePointCommand extends ArchiveCommand {
+        @Option(
+                names = "--at",
+                paramLabel = "WHEN",
+                description = "The point to restore: " + Moment.FORMS + ". Default: the latest.")
+        private @Nullable String at;
+
+        @Option(names = "--history", paramLabel = "NAME", description = "The history to restore, if there are several.")
+        private @Nullable String history;
+
+        @Option(names = "--dry-run", description = "Print the plan, and write nothing.")
+        private boolean dryRun;
+
+        @Option(
+                names = "--snapshot",
+                paramLabel = "FILE",
+                description = "Write an etcd snapshot instead of a data directory.")
+        private @Nullable Path snapshot;
+
+        @Option(
+                names = "--bump-revision",
+                paramLabel = "N",
+                description =
+                        "Add N to the revision and compact, so that caches reload; 0 keeps the revision and the history. Default: up to the next billion.")
+        private @Nullable Long bump;
+
+        @Option(names = "--mark-compacted", hidden = true)
+        @SuppressWarnings("UnusedVariable") // Required by snapshot restore; implied here.
+        private boolean markCompacted;
+
+        @Mixin
+        private MemberOptions member = new MemberOptions();
+
+        RestorePointCommand(PrintStream out, PrintStream err) {
+            super(out, err);
+        }
+
+        @Override
+        void run(Archive archive, Catalog catalog) throws IOException, UnusableFilesException {
+            if (bump != null && bump < 0) {
+                throw usageError("--bump-revision must not be negative");
+            }
+            if (snapshot != null && spec().commandLine().getParseResult().hasMatchedOption("--data-dir")) {
+                throw usageError("--snapshot and --data-dir cannot be used together");
+            }
+            Bootstrap bootstrap = member.bootstrap(this);
+            Target target = target();
+            Branch branch = catalog.select(history);
+            Restore restore = new Restore(archive, branch, target, this);
+            Branch.Chain chain = restore.plan();
+            long raised = bump == null ? catalog.nextRevision() : 0;
+            long added = bump == null ? 0 : bump;
+            Path path = snapshot == null ? member.dataDir() : snapshot;
+            if (target.revision() == 0
+                    && at != null
+                    && target.millis() > branch.newest().millis()) {
+                onWarning("the backup has no change after " + branch.newest().describe());
+            }
+            if (snapshot == null) {
+                member.initializer(bootstrap.identity(), bootstrap.members()).requireEmpty();
+            } else if (Files.exists(snapshot)) {
+                throw new FileAlreadyExistsException(snapshot.toString());
+            }
+            if (dryRun) {
+                out.println("history:  " + branch.name());
+                out.println("target:   " + target);
+                out.println("base:     " + chain.base().upload().describe());
+                out.println("deltas:   " + chain.deltas().size() + ", up to "
+                        + chain.end().describe());
+                out.println("download: " + SnapshotCommand.formatSize(chain.bytes()));
+                out.println("revision: "
+                        + (raised > 0 ? "raised to " + raised : added > 0 ? "raised by " + added : "kept"));
+                out.println("output:   " + path);
+                return;
+            }
+            // Members that were restored to different points must not form a cluster.
+            long point = bootstrap.members().size() == 1
+                    ? 0
+                    : Objects.hash(
+                            chain.end().history(),
+                            target.millis(),
+                            target.revision(),
+                            target.equals(Target.LATEST) ? chain.end().to() : 0,
+                            raised,
+                            added);
+            Identity identity = new Identity(
+                    bootstrap.identity().clusterId() ^ point,
+                    bootstrap.identity().memberId());
+            Restore.Result<MemberInitializer.Restored> result = restore.run(
+                    raised,
+                    source -> snapshot == null
+                            ? member.initializer(identity, bootstrap.members()).restore(source, added)
+                            : saveSnapshot(source, added, path));
+            endProgress();
+            long revision = result.written().revision();
+            out.println("restored " + count(result.written().keys(), "key") + " at " + result.describe() + " into "
+                    + path + (revision == result.revision() ? "" : "; the revision is raised to " + revision));
+        }
+
+        private Target target() {
+            if (at == null) {
+                return Target.LATEST;
+            }
+            try {
+                Moment moment = Moment.parse(at);
+                if (moment.time() != null) {
+                    return Target.ofTime(moment.time());
+                } else if (moment.revision() > 0) {
+                    return Target.ofRevision(moment.revision());
+                }
+                throw new IllegalArgumentException("not a revision");
+            } catch (IllegalArgumentException _) {
+                throw usageError("--at must be " + Moment.FORMS);
+            }
+        }
+
+        private MemberInitializer.Restored saveSnapshot(RestoreSource source, long bump, Path file) throws IOException {
+            Path directory =
+                    createScratch(Objects.requireNonNull(file.toAbsolutePath().getParent()));
+
+            try (ScratchStore restored = ScratchStore.restore(directory, source, bump)) {
+                restored.saveSnapshot(file);
+                return new MemberInitializer.Restored(
+                        restored.store().publishedRevision(), restored.store().keyCount());
+            }
+        }
+    }
+}

@@ -1,0 +1,73 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.backup;
+
+import dev.nightjar.backup.Archive;
+import dev.nightjar.backup.BackupConfig;
+import dev.nightjar.backup.Branch;
+import dev.nightjar.backup.Catalog;
+import dev.nightjar.backup.Restore;
+import dev.nightjar.backup.Target;
+import dev.nightjar.consensus.jraft.RaftFiles;
+import dev.nightjar.server.node.datadir.MemberInitializer;
+import dev.nightjar.server.node.datadir.UnusableFilesException;
+import java.io.IOException;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Restores a sole member from its archive before it starts; see {@code --backup-restore}. */
+public final class StartupRestore implements Restore.Listener {
+    private static final Logger LOG = LoggerFactory.getLogger(StartupRestore.class);
+
+    private StartupRestore() {}
+
+    /**
+     * Fills an empty data directory, unless the configuration allows an empty archive and that is what it finds.
+     *
+     * @param nowMillis the wall clock
+     * @throws IOException if the archive cannot be read, restored or written
+     */
+    public static void run(BackupConfig config, Archive archive, MemberInitializer member, long nowMillis)
+            throws IOException, UnusableFilesException {
+        Catalog catalog = Catalog.list(archive);
+        int histories = catalog.branches().size();
+        if (histories > 1) {
+            throw new IOException(
+                    config.url()
+                            + " holds more than one history; restore one with 'nightjar backup restore --history', and back it up to a new URL");
+        }
+        if (config.restore() == BackupConfig.Restore.IF_EXISTS && histories == 0) {
+            LOG.atWarn()
+                    .addKeyValue("backup-url", config.url().toString())
+                    .log("found no backup to restore; starting empty");
+            return;
+        }
+        Restore restore = new Restore(archive, catalog.select(null), Target.LATEST, new StartupRestore());
+        RaftFiles.Origin origin = new RaftFiles.Origin(restore.resumeIndex(), 1);
+        var result = restore.resume(catalog.nextRevision(), nowMillis, source -> member.restoreAtStart(source, origin));
+        LOG.atInfo()
+                .addKeyValue("backup-url", config.url().toString())
+                .addKeyValue("restored", result.describe())
+                .addKeyValue("keys", result.written().keys())
+                .addKeyValue("revision", result.written().revision())
+                .log("restored the backup");
+    }
+
+    @Override
+    public void onStart(Branch.Chain chain) {
+        LOG.atInfo()
+                .addKeyValue("bytes", chain.bytes())
+                .addKeyValue("revision", chain.end().revision())
+                .log("restoring the backup");
+    }
+
+    @Override
+    public void onRead(long bytes) {}
+
+    @Override
+    public void onWarning(String message) {
+        LOG.atWarn().addKeyValue("error", message).log("found a damaged file in the backup");
+    }
+}

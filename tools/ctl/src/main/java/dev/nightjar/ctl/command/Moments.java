@@ -1,0 +1,58 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.ctl.command;
+
+import dev.nightjar.api.v1.FindRevisionResponse;
+import dev.nightjar.cli.Moment;
+import dev.nightjar.ctl.client.Connection;
+import dev.nightjar.ctl.client.CtlException;
+import dev.nightjar.ctl.client.ExitCode;
+import dev.nightjar.ctl.print.Times;
+import java.time.Instant;
+
+/** Asks a server for the revision of a {@link Moment}. */
+public final class Moments {
+    private Moments() {}
+
+    /**
+     * Returns the revision. For a time, it asks the server and reports the choice on standard error.
+     *
+     * @throws CtlException if the server has no revision for the time
+     */
+    public static long resolve(Moment moment, Connection connection, Console console) {
+        Instant time = moment.time();
+        if (time == null) {
+            return moment.revision();
+        }
+        FindRevisionResponse found = findBefore(connection, time);
+        if (found.getRevision() == 0) {
+            long oldestUsable = found.getOldestTimeMs() + 1000; // it is printed rounded down to the second
+            throw new CtlException(
+                    ExitCode.ERROR,
+                    "%s %s; the oldest available time is %s, and the oldest revision with a time is %d"
+                            .formatted(
+                                    Times.local(time.toEpochMilli()),
+                                    found.getCompacted() ? "has been compacted" : "is before the first recorded time",
+                                    Times.rfc3339(oldestUsable),
+                                    found.getOldestRevision()));
+        }
+        console.notice("Using revision " + found.getRevision() + " of " + Times.local(found.getTimeMs()) + ".");
+        return found.getRevision();
+    }
+
+    /**
+     * Finds the last revision before a time; it is 0 if that is too old.
+     *
+     * @throws CtlException if the cluster records no times
+     */
+    public static FindRevisionResponse findBefore(Connection connection, Instant time) {
+        FindRevisionResponse found = connection.findRevision(time.toEpochMilli() - 1);
+        if (found.getOldestRevision() == 0) {
+            throw new CtlException(
+                    ExitCode.ERROR, "the cluster records no times until all members are upgraded; use a revision");
+        }
+        return found;
+    }
+}
