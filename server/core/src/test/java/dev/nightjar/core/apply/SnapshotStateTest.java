@@ -16,7 +16,10 @@ import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.core.auth.AuthSnapshot;
 import dev.nightjar.core.lease.Lease;
 import dev.nightjar.core.lease.Lessor;
+import dev.nightjar.core.mvcc.RangeQuery;
+import dev.nightjar.core.mvcc.ReadView;
 import java.io.IOException;
+import java.lang.ref.WeakReference;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.List;
@@ -70,6 +73,25 @@ class SnapshotStateTest {
 
     private void install() throws IOException {
         follower.install(leader.save(directory.resolve("snapshot" + leader.index())));
+    }
+
+    @Test
+    void replaced_leases_are_freed_while_a_read_of_the_old_state_is_open() throws IOException {
+        for (TestStateMachine state : List.of(leader, follower)) {
+            grant(state, 1, 0);
+            put(state, "a", 1);
+        }
+        put(leader, "b", 1);
+        WeakReference<Lease> replaced = new WeakReference<>(follower.lessor.find(1));
+        byte[] key = "a".getBytes(StandardCharsets.UTF_8);
+
+        try (ReadView view = follower.store.view(0)) {
+            install();
+            System.gc();
+
+            assertThat(replaced.get()).isNull();
+            assertThat(view.range(RangeQuery.of(key)).count()).isOne();
+        }
     }
 
     @Test

@@ -131,6 +131,7 @@ final class LeafPages implements AutoCloseable {
     @Override
     public void close() {
         allocator.close();
+        longKeys.clear(); // cached changes may still refer to the index of a replaced state
     }
 
     // ---- page header
@@ -472,6 +473,12 @@ final class LeafPages implements AutoCloseable {
 
         int count() {
             return keys.size() - free.size();
+        }
+
+        private void clear() {
+            keys.clear();
+            free.clear();
+            bytes.set(0);
         }
     }
 }

@@ -7,6 +7,7 @@ package dev.nightjar.core.mvcc.index;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.lang.ref.WeakReference;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
@@ -53,6 +54,20 @@ class KeyIndexTest {
         putAll(30_000, i -> "/registry/pods/ns-%04d/app-%010d-x7f3a".formatted(i * 7919 % 200, i * 104_729L % 30_011));
         check();
         assertThat(index.pages().memoryBytes() / 30_000).isLessThan(110);
+    }
+
+    @Test
+    void closed_index_keeps_no_keys_on_the_heap() {
+        KeyIndex closed = new KeyIndex();
+        closed.put(new byte[KeyIndex.MAX_INLINE_KEY_BYTES + 1], ChangeWord.put(2, false), 1);
+        WeakReference<byte[]> key =
+                new WeakReference<>(closed.pages().longKeys().get(0));
+
+        closed.close();
+        System.gc();
+
+        assertThat(key.get()).isNull();
+        assertThat(closed.heapBytes()).isZero();
     }
 
     @Test

@@ -40,12 +40,13 @@ class StateLimitTest {
     }
 
     @Test
-    void follower_installs_a_snapshot_next_to_its_old_state() {
+    void follower_installs_a_snapshot_next_to_its_old_state_and_then_frees_that() {
         int leader = cluster.leader();
         ApiClient api = cluster.api(leader);
         ServerUnderTest follower = cluster.server((leader + 1) % 3);
         ManyKeys.writeUntilOutOfMemory(api, KEY_BYTES, api.grant(3600));
         cluster.awaitConvergence();
+        long oneStateBytes = follower.liveHeapBytes().orElseThrow();
 
         follower.kill();
         for (int i = 0; i < 200; i++) {
@@ -56,6 +57,10 @@ class StateLimitTest {
         cluster.awaitConvergence();
         assertThat(ServerHttp.metric(follower, "etcd_snap_db_save_total_duration_seconds_count"))
                 .isPositive();
+        Await.until(
+                "the old state is freed",
+                Duration.ofSeconds(30),
+                () -> follower.liveHeapBytes().orElseThrow() < oneStateBytes * 5 / 4);
     }
 
     @Test
