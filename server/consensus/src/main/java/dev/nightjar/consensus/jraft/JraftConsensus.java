@@ -34,7 +34,6 @@ import dev.nightjar.consensus.Transport;
 import dev.nightjar.consensus.jraft.JraftStateMachine.Role;
 import dev.nightjar.consensus.jraft.LogLoader.LoadedLog;
 import dev.nightjar.consensus.jraft.rpc.BarrierRpc;
-import dev.nightjar.consensus.jraft.rpc.PeerIds;
 import dev.nightjar.consensus.jraft.rpc.RequestReceiver;
 import dev.nightjar.consensus.jraft.rpc.RequestSender;
 import dev.nightjar.consensus.jraft.storage.LogStorageAdapter;
@@ -183,7 +182,7 @@ public final class JraftConsensus implements Consensus {
                 delegate, config.self(), vote.getTerm(), durableIndex, new StateMachineListener());
         node = new JraftNode(
                 "nightjar-" + LAST_GROUP_ID.incrementAndGet(),
-                PeerIds.peerOf(config.self()),
+                config,
                 stateMachine::lastSnapshot,
                 () -> delegate.lastApplied().index(),
                 vote);

@@ -22,6 +22,7 @@ import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteResponse;
 import com.alipay.sofa.jraft.util.RepeatedTimer;
 import com.google.protobuf.Message;
+import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.jraft.rpc.PeerIds;
 import dev.nightjar.consensus.jraft.storage.VoteStorage;
@@ -41,6 +42,7 @@ import org.jspecify.annotations.Nullable;
  * <ul>
  *   <li>JRaft rejects PreVotes from candidates outside the local configuration, which may be stale or still empty. See
  *       {@link #handlePreVoteRequest}.
+ *   <li>Members that time out within half a round trip of each other split the vote. See {@link #deferTo}.
  *   <li>A leader that loses its quorum while adding a second voter steps down, but never starts another election. See
  *       {@link #ensureElectionAfterStepDown}.
  *   <li>A node that starts as a learner has no election timer, even after its promotion. See
@@ -79,19 +81,34 @@ final class JraftNode extends NodeImpl {
     /** The voters of a configuration entry, which JRaft replaces instead of modifying. */
     record Voters(ConfigurationEntry entry, Set<MemberId> current, Set<MemberId> old) {}
 
+    /** The period in which this node starts no election after a PreVote of the given term. */
+    private record Deferral(long term, long endNanos) {}
+
+    private final MemberId self;
+    private final LongSupplier nanoClock;
+    private final long electionNanos;
     private final Supplier<LogId> lastSnapshot;
     private final LongSupplier storedIndex;
     private final VoteStorage vote;
 
     private volatile Runnable snapshotListener = () -> {};
     private volatile @Nullable Voters voters;
+    private volatile Deferral deferral = new Deferral(-1, 0);
 
     /**
      * @param lastSnapshot returns the ID of the last entry in the latest local snapshot
      * @param storedIndex returns the state machine's last applied index, which after a restart is ahead of JRaft's
      */
-    JraftNode(String groupId, PeerId self, Supplier<LogId> lastSnapshot, LongSupplier storedIndex, VoteStorage vote) {
-        super(groupId, self);
+    JraftNode(
+            String groupId,
+            ConsensusConfig config,
+            Supplier<LogId> lastSnapshot,
+            LongSupplier storedIndex,
+            VoteStorage vote) {
+        super(groupId, PeerIds.peerOf(config.self()));
+        this.self = config.self();
+        this.nanoClock = config.environment().nanoClock();
+        this.electionNanos = config.timing().election().toNanos();
         this.lastSnapshot = lastSnapshot;
         this.storedIndex = storedIndex;
         this.vote = vote;
@@ -170,7 +187,6 @@ final class JraftNode extends NodeImpl {
     /** Returns whether this node is a voter in the latest configuration, and in both halves of a joint one. */
     boolean isVoter() {
         Voters latest = voters();
-        MemberId self = PeerIds.memberOf(getServerId());
         return latest.current.contains(self) && (latest.old.isEmpty() || latest.old.contains(self));
     }
 
@@ -194,11 +210,28 @@ final class JraftNode extends NodeImpl {
         }
         List<PeerId> peers = configuration.listPeers();
         if (peers.stream().anyMatch(voter -> voter.toString().equals(request.getServerId()))) {
-            return super.handlePreVoteRequest(request);
+            Message response = super.handlePreVoteRequest(request);
+            if (response instanceof RequestVoteResponse result
+                    && result.getGranted()
+                    && result.getTerm() < request.getTerm()) { // a candidate that is a term behind only steps down
+                deferTo(PeerIds.memberOf(PeerId.parsePeer(request.getServerId())), result.getTerm());
+            }
+            return response;
         }
         // JRaft uses the candidate's ID only for the membership check, so any voter's ID can stand in.
         return super.handlePreVoteRequest(
                 request.toBuilder().setServerId(peers.getFirst().toString()).build());
+    }
+
+    /**
+     * Lets a candidate with a lower ID go first, after granting its PreVote. Members whose PreVotes cross would
+     * otherwise both campaign and split the vote, and on a slow link do so again and again. This node waits only once in
+     * a term, because the candidate may be unable to reach a quorum.
+     */
+    private void deferTo(MemberId candidate, long term) {
+        if (candidate.compareTo(self) < 0 && deferral.term < term) {
+            deferral = new Deferral(term, nanoClock.getAsLong() + electionNanos);
+        }
     }
 
     /**
@@ -237,10 +270,15 @@ final class JraftNode extends NodeImpl {
         }
     }
 
-    /** Ignores a response that arrives after this node has heard from a leader. JRaft would depose that leader. */
+    /**
+     * Ignores a response that arrives after this node has heard from a leader, whom JRaft would depose, or while it
+     * {@linkplain #deferTo lets another candidate go first}.
+     */
     @Override
     public void handlePreVoteResponse(PeerId peer, long term, RequestVoteResponse response) {
-        if (getLeaderId() == null) {
+        Deferral latest = deferral;
+        boolean deferred = latest.term == term && latest.endNanos - nanoClock.getAsLong() > 0;
+        if (getLeaderId() == null && !deferred) {
             super.handlePreVoteResponse(peer, term, response);
         }
     }

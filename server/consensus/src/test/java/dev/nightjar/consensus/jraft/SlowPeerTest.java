@@ -47,8 +47,8 @@ import org.junit.jupiter.api.io.TempDir;
 /** One real member among two scripted peers that respond late. */
 @Timeout(60)
 class SlowPeerTest {
-    private static final MemberId SELF = new MemberId(1);
-    private static final MemberId PEER = new MemberId(2);
+    private static final MemberId SELF = new MemberId(2);
+    private static final MemberId PEER = new MemberId(1);
     private static final MemberId OTHER = new MemberId(0xabcdef0123456789L);
     private static final Duration ELECTION = Duration.ofMillis(400);
     private static final Duration NEVER = Duration.ofMinutes(10);
@@ -141,7 +141,7 @@ class SlowPeerTest {
         try (Consensus _ = start(Duration.ofSeconds(2), voteFiles)) {
             assertThat(heartbeat(PEER, 7)).isTrue();
             script = _ -> grant;
-            awaitPreVote(8);
+            var _ = awaitVoteRequest(PEER, 8);
             assertThat(heartbeat(PEER, 7)).isTrue();
             script = _ -> new CompletableFuture<>();
             sent.clear();
@@ -154,11 +154,44 @@ class SlowPeerTest {
         }
     }
 
-    private void awaitPreVote(long term) throws InterruptedException {
-        Message request;
-        do {
-            request = sent.take();
-        } while (!(request instanceof RequestVoteRequest vote && vote.getTerm() == term));
+    @Test
+    @Tag("full")
+    void member_lets_a_lower_id_go_first_when_their_prevotes_cross_but_not_forever() throws Exception {
+        assertThat(preVotesUntilElection(PEER)).isGreaterThan(1);
+    }
+
+    @Test
+    @Tag("full")
+    void member_does_not_wait_for_a_higher_id_when_their_prevotes_cross() throws Exception {
+        assertThat(preVotesUntilElection(OTHER)).isOne();
+    }
+
+    /** Returns how many PreVotes the member sends to a rival whose own PreVote always arrives before its grant. */
+    private int preVotesUntilElection(MemberId rival) throws Exception {
+        try (Consensus _ = start(Duration.ofSeconds(2), voteFiles)) {
+            assertThat(heartbeat(rival, 7)).isTrue();
+            int preVotes = 0;
+            while (true) {
+                CompletableFuture<Boolean> grant = new CompletableFuture<>();
+                script = _ -> grant;
+                if (!awaitVoteRequest(rival, 8).getPreVote()) {
+                    return preVotes;
+                }
+                preVotes++;
+                assertThat(requestVote(rival, 8, true)).isTrue();
+                grant.complete(true);
+            }
+        }
+    }
+
+    private RequestVoteRequest awaitVoteRequest(MemberId voter, long term) throws InterruptedException {
+        while (true) {
+            if (sent.take() instanceof RequestVoteRequest vote
+                    && vote.getTerm() == term
+                    && vote.getPeerId().equals(PeerIds.peerOf(voter).toString())) {
+                return vote;
+            }
+        }
     }
 
     private static CompletableFuture<?> after(Duration delay) {
