@@ -29,7 +29,7 @@ public final class ConnectionAccount {
     public static final int HEADER_BYTES = 96;
 
     /** The heap of a channel and its account before a protocol is installed. */
-    private static final int CHANNEL_BYTES = 3 << 10;
+    static final int CHANNEL_BYTES = 3 << 10;
 
     /** The calls of a connection are essential while they hold less than this. */
     private static final long ESSENTIAL_BYTES = 64 << 10;

@@ -286,6 +286,12 @@ public final class ResourcePool {
         }
         if (use == Use.NEW_CONNECTIONS) {
             long share = resource == Resource.DESCRIPTORS ? free : (long) ((free - factor * held) / (1 + factor));
+            if (resource == Resource.HEAP && priority == Priority.HANDSHAKE) {
+                // Sockets that wait for their handlers cannot be evicted, and may fill the whole share.
+                long handlers = held - ConnectionAccount.CHANNEL_BYTES * used(Resource.DESCRIPTORS, use);
+                long spare = available(account, resource, Use.CALLS, Priority.ESSENTIAL_ANONYMOUS);
+                share = Math.max(share, Math.min(unit(resource) / 2 - handlers, spare));
+            }
             return Math.max(share, unit(resource) - held);
         }
         if (use == Use.REQUESTS && priority == Priority.LARGE) {

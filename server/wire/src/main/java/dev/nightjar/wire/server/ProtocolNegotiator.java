@@ -67,12 +67,16 @@ final class ProtocolNegotiator extends ByteToMessageDecoder {
     /** What either engine needs during the handshake. */
     private static final int HANDSHAKE_BYTES = 48 << 10;
 
+    /** A connection that has to wait for memory, which is not its client's fault, gets this many handshake timeouts. */
+    private static final int TIMEOUTS_IN_A_SHORTAGE = 3;
+
     private final Connection connection;
     private final GrpcRouter router;
     private final Encryption encryption;
     private final @Nullable WireTls tls;
     private @Nullable Future<?> timeout;
     private boolean awaitingMemory;
+    private boolean hasWaited;
 
     ProtocolNegotiator(Connection connection, GrpcRouter router, Encryption encryption, @Nullable WireTls tls) {
         this.connection = connection;
@@ -91,12 +95,16 @@ final class ProtocolNegotiator extends ByteToMessageDecoder {
 
     private void startTimeout() {
         if (timeout == null) {
-            Future<?> task = connection.schedule(
-                    connection::abort,
-                    connection.config().tuning().handshakeTimeout().toNanos());
-            timeout = task;
-            connection.channel().closeFuture().addListener(_ -> task.cancel(false));
+            scheduleAbort(1);
         }
+    }
+
+    private void scheduleAbort(int timeouts) {
+        Future<?> task = connection.schedule(
+                connection::abort,
+                timeouts * connection.config().tuning().handshakeTimeout().toNanos());
+        timeout = task;
+        connection.channel().closeFuture().addListener(_ -> task.cancel(false));
     }
 
     @Override
@@ -128,6 +136,11 @@ final class ProtocolNegotiator extends ByteToMessageDecoder {
                         ctx.pipeline().fireChannelRead(Unpooled.EMPTY_BUFFER).fireChannelReadComplete();
                     }
                 });
+        if (awaitingMemory && !hasWaited) {
+            hasWaited = true;
+            Objects.requireNonNull(timeout).cancel(false);
+            scheduleAbort(TIMEOUTS_IN_A_SHORTAGE);
+        }
         ctx.channel().config().setAutoRead(!awaitingMemory);
         return !awaitingMemory;
     }

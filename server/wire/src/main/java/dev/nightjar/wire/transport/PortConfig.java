@@ -22,7 +22,7 @@ public record PortConfig(
      * Protective limits that have no flag. Tests lower them in order to reach them.
      *
      * @param handshakeTimeout how long a client may take to show its protocol and complete the TLS handshake, from its
-     *     first byte or, if TLS is required, from connecting
+     *     first byte or, if TLS is required, from connecting. It is extended if the connection has to wait for memory
      * @param headerTimeout how long a client may take to complete the HTTP/2 preface or to send the headers of an
      *     HTTP/1.1 request
      * @param maxLargeResponseBytes see {@link ResponseLimiter}

@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.wire.WireLimits;
+import dev.nightjar.wire.memory.ResourcePool;
 import dev.nightjar.wire.server.TestServer;
 import dev.nightjar.wire.testing.Bytes;
 import dev.nightjar.wire.testing.H2Client;
@@ -185,6 +186,22 @@ class LimitsTest {
             var partial = port.rawClient();
             partial.bytes(Bytes.of("PRI * HTTP/2.0\r\n"));
             partial.awaitClose();
+        }
+    }
+
+    @Test
+    void connection_that_waits_for_memory_gets_three_handshake_timeouts() throws Exception {
+        var tooSmallForHandlers = new ResourcePool(16 << 10, 1 << 20, Long.MAX_VALUE, System::nanoTime);
+        Duration timeout = Duration.ofMillis(200);
+        try (var port =
+                TestServer.open(Tunings.handshakeTimeout(timeout), builder -> builder.pool(tooSmallForHandlers))) {
+            var client = port.rawClient();
+            long startNanos = System.nanoTime();
+
+            client.bytes(Bytes.of("PRI * HTTP/2.0\r\n"));
+            client.awaitClose();
+
+            assertThat(Duration.ofNanos(System.nanoTime() - startNanos)).isGreaterThan(timeout.multipliedBy(3));
         }
     }
 

@@ -228,6 +228,30 @@ class ResourcePoolTest {
     }
 
     @Test
+    void new_connections_are_served_although_their_sockets_alone_fill_their_share() {
+        var _ = fill(false);
+        List<Peer> burst =
+                Stream.generate(() -> new Peer("burst", 2000)).limit(1000).toList();
+
+        advance(2500);
+
+        assertThat(burst.getLast().installed).isTrue();
+        assertThat(pool.free(Resource.HEAP)).isPositive();
+    }
+
+    @Test
+    void new_connections_leave_the_last_unit_to_those_who_are_connected() {
+        pool.setServerUse(Resource.HEAP, Use.STATE, 30 * MIB);
+        List<Peer> burst =
+                Stream.generate(() -> new Peer("burst", 2000)).limit(340).toList();
+
+        advance(2500);
+
+        assertThat(pool.used(Resource.HEAP)).isLessThanOrEqualTo(31L * MIB);
+        assertThat(burst).anyMatch(peer -> !peer.installed);
+    }
+
+    @Test
     void requests_wait_for_those_in_progress_and_leave_memory_for_other_clients() {
         Peer writer = new Peer("writer", 1).as("");
         List<Call> calls = announce(() -> new Call(writer), 40, MIB);
