@@ -4,6 +4,7 @@
  */
 package dev.nightjar.bench;
 
+import java.util.ArrayList;
 import dev.nightjar.bench.cluster.LocalTarget;
 import dev.nightjar.bench.cluster.Target;
 import java.io.File;
@@ -26,8 +27,11 @@ final class LocalOptions {
     @Option(
             names = "--etcd",
             paramLabel = "PROGRAM",
-            description = "etcd to start. Default: the version that the tests use, built with Go.")
+            description = "etcd to start; large needs etcdutl next to it. Default: the version that the tests use, built with Go.")
     private @Nullable Path etcd;
+
+@Option(names = "--no-etcd", description = "Measure only Nightjar.")
+private boolean noEtcd;
 
     @Option(
             names = "--data-dir",
@@ -36,7 +40,7 @@ final class LocalOptions {
     private @Nullable Path dataRoot;
 
     boolean anyGiven() {
-        return nightjar != null || etcd != null || dataRoot != null;
+        return nightjar != null || etcd != null || noEtcd || dataRoot != null;
     }
 
     Path dataRoot(Path output) {
@@ -50,11 +54,14 @@ final class LocalOptions {
                 throw new IOException(program + " is not an executable file");
             }
         }
-        Path etcdProgram = etcd == null ? buildEtcd(sourceTree, out) : etcd;
+        List<Target> targets = new ArrayList<>();
+if (!noEtcd) {
+Path etcdProgram = etcd == null ? buildEtcd(sourceTree, out) : etcd;
+targets.add(new LocalTarget("etcd", etcdProgram.toAbsolutePath(), dataRoot(output)));
+}
         Path nightjarProgram = nightjar == null ? buildNightjar(sourceTree) : nightjar;
-        return List.of(
-                new LocalTarget("Nightjar", nightjarProgram.toAbsolutePath(), dataRoot(output)),
-                new LocalTarget("etcd", etcdProgram.toAbsolutePath(), dataRoot(output)));
+        targets.addFirst(new LocalTarget(LocalTarget.NIGHTJAR, nightjarProgram.toAbsolutePath(), dataRoot(output)));
+return targets;
     }
 
     private static Path buildNightjar(Path sourceTree) throws IOException, InterruptedException {
@@ -75,14 +82,9 @@ final class LocalOptions {
                                 "building etcd needs Go 1.21 or later. Install it (https://go.dev/dl), or give a binary with --etcd"));
         Path binary = sourceTree.resolve("bench/target/tools/etcd").toAbsolutePath();
         out.println("Building etcd; the first time takes a few minutes.");
-        execute(
-                sourceTree.resolve("tests/verify/clients/peers"),
-                go.toString(),
-                "build",
-                "-trimpath",
-                "-o",
-                binary.toString(),
-                "go.etcd.io/etcd/server/v3");
+        Path module = sourceTree.resolve("tests/verify/clients/peers");
+execute(module, go.toString(), "build", "-trimpath", "-o", binary.toString(), "go.etcd.io/etcd/server/v3");
+execute(module, go.toString(), "build", "-trimpath", "-o", binary.resolveSibling("etcdutl").toString(), "go.etcd.io/etcd/etcdutl/v3");
         return binary;
     }
 

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.bench;
 
+import dev.nightjar.bench.large.LargeStoreScenario;
 import dev.nightjar.bench.capacity.CapacityScenario;
 import dev.nightjar.bench.client.ClientRecoveryScenario;
 import dev.nightjar.bench.client.ClientSpeedScenario;
@@ -43,7 +44,8 @@ final class Scenarios {
                 new DistanceScenario(),
                 new DegradedScenario(),
                 new CapacityScenario(),
-                new ReplicaScenario(),
+                new LargeStoreScenario(),
+new ReplicaScenario(),
                 new BackupScenario(),
                 new ClientSpeedScenario(),
                 new ClientRecoveryScenario()));

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.bench;
 
+import dev.nightjar.bench.large.LargeStoreScenario;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -167,7 +168,19 @@ class ScenariosTest {
     }
 
     @Test
-    void client_scenario_measures_both_libraries() throws IOException, InterruptedException {
+@Tag("soak")
+void large_scenario_reports_durations_bystanders_and_disk_use() throws IOException, InterruptedException {
+StringWriter output = new StringWriter();
+
+int failures = runner(output).run(List.of(new LargeStoreScenario()));
+
+assertThat(failures).as(output.toString()).isZero();
+assertThat(Results.read(directory).rows()).extracting(Row::title)
+.contains("Disk, sequential read", "A new member catches up, bystander", "Data directory, peak", "Snapshot restore", "Backup restore");
+assertNothingIsLeft();
+}
+
+@Test void client_scenario_measures_both_libraries() throws IOException, InterruptedException {
         StringWriter output = new StringWriter();
 
         int failures = runner(output).run(List.of(new ClientSpeedScenario()));

@@ -26,7 +26,9 @@ import java.util.stream.Stream;
  * @param dataRoot where data directories are created
  */
 public record LocalTarget(String label, Path program, Path dataRoot) implements Target {
-    /** The largest quota that etcd recommends. The default of 2 GiB is too small for ten million keys. */
+    public static final String NIGHTJAR = "Nightjar";
+
+/** The largest quota that etcd recommends. The default of 2 GiB is too small for ten million keys. */
     private static final long QUOTA_BYTES = 8L << 30;
 
     @Override
@@ -117,17 +119,17 @@ public record LocalTarget(String label, Path program, Path dataRoot) implements 
             if (i >= spec.members()) {
                 command.addAll(List.of("--initial-cluster-state=existing", "--read-replica"));
             }
-            if (spec.memoryLimitMib() > 0) {
-                command.addAll(0, cgroups.limit(spec.memoryLimitMib()));
-            }
+            List<String> limit = spec.memoryLimitMib() > 0 ? cgroups.limit(spec.memoryLimitMib()) : List.of();
+command.addAll(0, limit);
+List<String> tool = new ArrayList<>(limit);
+tool.add((label.equals(NIGHTJAR) ? program : program.resolveSibling("etcdutl")).toString());
             command.addAll(tlsFlags);
             command.addAll(spec.flags());
-            members.add(new Member(
-                    command,
+            members.add(new Member(command, tool,
                     URI.create(url(spec, clientPort)),
                     credentials,
                     advertised[i],
-                    directory.resolve("m" + i + ".log")));
+                    directory.resolve("m" + i)));
         }
         return members;
     }
@@ -162,17 +164,11 @@ public record LocalTarget(String label, Path program, Path dataRoot) implements 
                 }
             } finally {
                 members.forEach(Member::kill);
-                deleteData();
+                Member.delete(directory);
                 cgroups.close();
             }
         }
 
-        private void deleteData() throws IOException {
-            try (Stream<Path> files = Files.walk(directory)) {
-                for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {
-                    Files.delete(file);
-                }
-            }
-        }
+        
     }
 }

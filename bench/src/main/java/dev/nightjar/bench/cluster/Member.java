@@ -4,6 +4,7 @@
  */
 package dev.nightjar.bench.cluster;
 
+import java.util.Comparator;
 import com.google.protobuf.ByteString;
 import io.grpc.ChannelCredentials;
 import io.grpc.Metadata;
@@ -35,21 +36,26 @@ public final class Member {
     private static final ByteString PROBE_KEY = ByteString.copyFromUtf8("ready");
 
     private final List<String> command;
-    private final URI clientUrl;
+    private final List<String> tool;
+private final URI clientUrl;
     private final ChannelCredentials credentials;
     private final String peerUrl;
-    private final Path log;
+    private final Path dataDirectory;
+private final Path log;
 
     private @Nullable Process process;
     private long startNanos;
     private Duration earlierCpuTime = Duration.ZERO;
 
-    Member(List<String> command, URI clientUrl, ChannelCredentials credentials, String peerUrl, Path log) {
+    /** @param tool the start of an offline command */
+Member(List<String> command, List<String> tool, URI clientUrl, ChannelCredentials credentials, String peerUrl, Path dataDirectory) {
         this.command = List.copyOf(command);
-        this.clientUrl = clientUrl;
+        this.tool = List.copyOf(tool);
+this.clientUrl = clientUrl;
         this.credentials = credentials;
         this.peerUrl = peerUrl;
-        this.log = log;
+        this.dataDirectory = dataDirectory;
+this.log = Path.of(dataDirectory + ".log");
     }
 
     /** Starts the process without waiting for it. The given flags override the member's own, for this start only. */
@@ -61,20 +67,17 @@ public final class Member {
         process = launch(command, flags);
     }
 
-    /**
-     * Runs an offline command of the member's program, such as a restore, and returns its duration. The member must
-     * have no memory limit.
-     */
+    /** Runs an offline command, such as a restore, under the member's memory limit, and returns its duration. */
     public Duration runCommand(String... arguments) throws IOException, InterruptedException {
         long start = System.nanoTime();
-        Process tool = launch(command.subList(0, 1), arguments);
+        Process running = launch(tool, arguments);
         try {
-            if (tool.waitFor() != 0) {
-                throw failure(arguments[0] + " has exited with status " + tool.exitValue());
+            if (running.waitFor() != 0) {
+                throw failure(arguments[0] + " has exited with status " + running.exitValue());
             }
             return Duration.ofNanos(System.nanoTime() - start);
         } finally {
-            tool.destroyForcibly().onExit().join();
+            running.destroyForcibly().onExit().join();
         }
     }
 
@@ -94,20 +97,22 @@ public final class Member {
      * @throws IOException if the process ends or does not become ready; the message ends with its log
      */
     public Duration awaitReady() throws IOException, InterruptedException {
-        return awaitResponse(client -> client.get(PROBE_KEY));
+        return awaitResponse(client -> client.get(PROBE_KEY), START_TIMEOUT);
     }
 
     /** Like {@link #awaitReady}, but waits until the member acknowledges a put. */
     public Duration awaitPut() throws IOException, InterruptedException {
-        return awaitResponse(client -> client.put(PROBE_KEY, PROBE_KEY));
+        return awaitResponse(client -> client.put(PROBE_KEY, PROBE_KEY), START_TIMEOUT);
     }
 
-    /** All attempts share a connection, because TLS handshakes would take CPU time from the starting server. */
-    private Duration awaitResponse(Function<Client, CompletableFuture<?>> request)
+    /**
+     * Like {@link #awaitReady}, for any request. All attempts share a connection, because TLS handshakes would take CPU
+     * time from the starting server.
+     */
+public Duration awaitResponse(Function<Client, CompletableFuture<?>> request, Duration timeout)
             throws IOException, InterruptedException {
         while (!acceptsConnections()) {
-            awaitNextAttempt();
-        }
+            awaitNextAttempt(timeout); }
         try (Client client = new Client(endpoint())) {
             CompletableFuture<Boolean> anySuccess = new CompletableFuture<>(); // also of an attempt that took too long
             while (true) {
@@ -116,16 +121,15 @@ public final class Member {
                     CompletableFuture.anyOf(anySuccess, attempt).get(1, TimeUnit.SECONDS);
                     return uptime();
                 } catch (ExecutionException | TimeoutException e) {
-                    awaitNextAttempt();
-                    client.channel().resetConnectBackoff();
+                    awaitNextAttempt(timeout); client.channel().resetConnectBackoff();
                 }
             }
         }
     }
 
-    private void awaitNextAttempt() throws IOException, InterruptedException {
+    private void awaitNextAttempt(Duration timeout) throws IOException, InterruptedException {
         checkNotExited();
-        if (uptime().compareTo(START_TIMEOUT) > 0) {
+        if (uptime().compareTo(timeout) > 0) {
             throw failure("did not become ready");
         }
         Delays.waitFor(POLL_INTERVAL);
@@ -155,14 +159,25 @@ public final class Member {
         }
     }
 
-    /** Stops the process with SIGSTOP. Its connections stay open until it is killed. */
+    /** Kills the process and deletes its data directory. */
+public void wipe() throws IOException {
+checkNotExited();
+kill();
+delete(dataDirectory);
+}
+
+static void delete(Path directory) throws IOException { try (Stream<Path> files = Files.walk(directory)) { for (Path file : files.sorted(Comparator.reverseOrder()).toList()) { Files.delete(file); } } }
+
+/** Stops the process with SIGSTOP. Its connections stay open until it is killed. */
     public void suspend() throws IOException, InterruptedException {
         if (new ProcessBuilder("sh", "-c", "kill -STOP " + pid()).start().waitFor() != 0) {
             throw failure("could not be stopped");
         }
     }
 
-    public URI clientUrl() {
+    public Path dataDirectory() { return dataDirectory; }
+
+public URI clientUrl() {
         return clientUrl;
     }
 

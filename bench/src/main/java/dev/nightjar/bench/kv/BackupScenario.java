@@ -40,7 +40,7 @@ public final class BackupScenario implements Scenario {
     private static final int BULK_VALUE_BYTES = 1_000;
     private static final int KEYS_PER_READ = 1_000;
     private static final int KEY_FILE_BYTES = 32;
-    private static final Duration UPLOAD_TIMEOUT = Duration.ofMinutes(10);
+    private static final Duration UPLOAD_TIMEOUT = Duration.ofHours(1);
 
     private enum Mode {
         OFF("No backup"),
@@ -169,7 +169,7 @@ public final class BackupScenario implements Scenario {
     }
 
     /** Returns the current revision once it can be restored, and checks that no upload has failed. */
-    private static long awaitBackup(Cluster cluster) throws IOException, InterruptedException {
+    public static long awaitBackup(Cluster cluster) throws IOException, InterruptedException {
         Member member = cluster.members().getFirst();
         long deadline = System.nanoTime() + UPLOAD_TIMEOUT.toNanos();
         try (Client client = cluster.connect(0)) {
@@ -184,7 +184,7 @@ public final class BackupScenario implements Scenario {
     }
 
     /** Returns an unused location below {@code BENCH_BACKUP_URL}, or else next to the member's data. */
-    private static String newArchiveUrl(Member member) {
+    public static String newArchiveUrl(Member member) {
         String root = System.getenv()
                 .getOrDefault(
                         "BENCH_BACKUP_URL", member.clusterDirectory().toUri().toString());

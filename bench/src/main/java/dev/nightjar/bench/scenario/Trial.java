@@ -4,6 +4,7 @@
  */
 package dev.nightjar.bench.scenario;
 
+import dev.nightjar.bench.cluster.LocalTarget;
 import dev.nightjar.bench.cluster.Cluster;
 import dev.nightjar.bench.cluster.ClusterSpec;
 import dev.nightjar.bench.cluster.Target;
@@ -47,7 +48,12 @@ public final class Trial implements AutoCloseable {
         return target.isLocal();
     }
 
-    /**
+    /** Returns whether the members are local processes of Nightjar. */
+public boolean isNightjar() {
+return target instanceof LocalTarget local && local.label().equals(LocalTarget.NIGHTJAR);
+}
+
+/**
      * Starts an empty cluster and waits until all members are ready, or returns the remote cluster, whatever its size.
      */
     public Cluster open(int members) throws IOException, InterruptedException {

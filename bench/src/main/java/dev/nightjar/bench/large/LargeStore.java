@@ -1,0 +1,257 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.bench.large;
+
+import dev.nightjar.api.etcdserverpb.DefragmentRequest;
+import com.google.protobuf.ByteString;
+import dev.nightjar.api.etcdserverpb.ClusterGrpc;
+import dev.nightjar.api.etcdserverpb.CompactionRequest;
+import dev.nightjar.api.etcdserverpb.KVGrpc;
+import dev.nightjar.api.etcdserverpb.MaintenanceGrpc;
+import dev.nightjar.api.etcdserverpb.MemberAddRequest;
+import dev.nightjar.api.etcdserverpb.MemberRemoveRequest;
+import dev.nightjar.api.etcdserverpb.RangeRequest;
+import dev.nightjar.api.etcdserverpb.SnapshotRequest;
+import dev.nightjar.api.etcdserverpb.SnapshotResponse;
+import dev.nightjar.api.mvccpb.KeyValue;
+import dev.nightjar.bench.cluster.Client;
+import dev.nightjar.bench.cluster.Cluster;
+import dev.nightjar.bench.cluster.ClusterSpec;
+import dev.nightjar.bench.cluster.Member;
+import dev.nightjar.bench.kv.BackupScenario;
+import dev.nightjar.bench.kv.Dataset;
+import dev.nightjar.bench.load.Check;
+import dev.nightjar.bench.load.Load;
+import dev.nightjar.bench.result.Metric;
+import dev.nightjar.bench.result.Row;
+import dev.nightjar.bench.scenario.Trial;
+import java.io.FileOutputStream;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Iterator;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.LongUnaryOperator;
+import java.util.stream.LongStream;
+
+/** One run of {@link LargeStoreScenario}. The order of its steps keeps at most two copies of the store on the disk. */
+final class LargeStore {
+    private static final int MEMORY_MIB = 2048;
+    private static final int VALUE_BYTES = 15_000;
+    private static final int KEYS_PER_TXN = 100;
+    private static final int WRITERS = 4;
+    private static final int PAGES = 100;
+    private static final int KEYS_PER_PAGE = 500;
+    private static final int BYSTANDER_PUTS_PER_SECOND = 50;
+    private static final long MAX_DISK_TEST_BYTES = 4_000_000_000L;
+    private static final Duration TIMEOUT = Duration.ofHours(1);
+
+    private final Trial trial;
+    private final long bytes;
+    private final long keys;
+    private final Cluster cluster;
+    private final Member member;
+    private final String initialCluster;
+    private final Dataset data;
+    private final AtomicLong peakDiskBytes = new AtomicLong();
+    private final AtomicLong failedPuts = new AtomicLong();
+
+    @FunctionalInterface
+    private interface Step {
+        void run() throws IOException, InterruptedException;
+    }
+
+    /** @param bytes the size of the values, including the third that is overwritten */
+    LargeStore(Trial trial, long bytes) throws IOException, InterruptedException {
+        this.trial = trial;
+        this.bytes = bytes;
+        keys = Math.ceilDiv(bytes * 2 / 3, 2L * KEYS_PER_PAGE * VALUE_BYTES) * 2 * KEYS_PER_PAGE;
+        String quota = "--quota-backend-bytes=" + Math.max(2 * bytes, 1L << 30);
+        ClusterSpec spec = ClusterSpec.of(2).withManualStart().withMemoryLimit(trial.scale().pick(0, MEMORY_MIB));
+        // etcd keeps its Raft log in memory, and is killed with the default number of entries of this size.
+        cluster = trial.open(trial.isNightjar() ? spec.withFlags(quota)
+                : spec.withFlags(quota, "--snapshot-count=50", "--snapshot-catchup-entries=50"));
+        member = cluster.members().getFirst();
+        initialCluster = "--initial-cluster=m0=" + member.peerUrl();
+        data = new Dataset(cluster.key("data/"), VALUE_BYTES);
+    }
+
+    void measure() throws IOException, InterruptedException {
+        measureDisk();
+        Path snapshot = member.clusterDirectory().resolve("snapshot.db");
+        start();
+        try (Load.Run diskUse = Load.paced(1, (_, _) -> sampleDiskUse()).start()) {
+            withBystander("Load", this::load);
+            member.kill();
+            report("Restart after a kill", time(this::start));
+            member.stop();
+            report("Restart after a stop", time(this::start));
+            withBystander("100 pages of 500 keys", this::readPages);
+withBystander("Compaction", this::compact);
+withBystander("Defragmentation", this::defragment);
+            addMember();
+            withBystander("Snapshot save", () -> save(snapshot));
+            diskUse.stop();
+        }
+        reportSize("Live values", keys * VALUE_BYTES);
+        reportSize("Data directory, peak", peakDiskBytes.get());
+        reportSize("Data directory, at the end", Disk.usedBytes(member.dataDirectory()));
+        reportSize("Snapshot file", Files.size(snapshot));
+        restore("Snapshot restore", "snapshot", snapshot.toString());
+        Files.delete(snapshot);
+        if (trial.isNightjar()) {
+            backUpAndRestore();
+        }
+        trial.report(row("Failed puts of the bystander").figure((double) failedPuts.get(), "puts"));
+    }
+
+    private void measureDisk() throws IOException, InterruptedException {
+        long free = Files.getFileStore(member.clusterDirectory()).getUsableSpace();
+        long needed = bytes * 2;
+        if (free < needed) {
+            throw new IOException("this size needs %.0f GB of disk space, but %.0f GB are free; see --size and --data-dir"
+                    .formatted(needed / 1e9, free / 1e9));
+        }
+        Path file = member.clusterDirectory().resolve("sequential");
+        long size = Math.min(bytes, MAX_DISK_TEST_BYTES);
+        Duration write = time(() -> Disk.write(file, size));
+        Duration read = time(() -> Disk.read(file));
+        Files.delete(file);
+        trial.report(row("Disk, sequential write").figure((double) write.toNanos() / size, "s per GB"));
+        trial.report(row("Disk, sequential read").figure((double) read.toNanos() / size, "s per GB"));
+    }
+
+    private CompletableFuture<?> sampleDiskUse() {
+        try {
+            return CompletableFuture.completedFuture(
+                    peakDiskBytes.accumulateAndGet(Disk.usedBytes(member.dataDirectory()), Math::max));
+        } catch (IOException e) {
+            return CompletableFuture.failedFuture(e);
+        }
+    }
+
+    private void start() throws IOException, InterruptedException {
+        member.start(initialCluster);
+        member.awaitResponse(client -> client.get(data.key(0)), TIMEOUT);
+    }
+
+    /** The odd keys get another value first, so that the checks notice if a superseded value returns. */
+    private void load() throws InterruptedException {
+        write(keys, i -> i, key -> key % 2 == 0 ? key : -key);
+        write(keys / 2, i -> 2 * i + 1, key -> key);
+    }
+
+    private void write(long count, LongUnaryOperator keyAt, LongUnaryOperator valueOf) throws InterruptedException {
+        Client client = cluster.connect(0);
+        Load.closedLoop(WRITERS, (_, txn) -> {
+            List<KeyValue> writes = LongStream.range(txn * KEYS_PER_TXN, (txn + 1) * KEYS_PER_TXN)
+                    .map(keyAt)
+                    .mapToObj(key -> KeyValue.newBuilder().setKey(data.key(key)).setValue(data.value(valueOf.applyAsLong(key))).build())
+                    .toList();
+            return client.putAll(writes);
+        }).run(count / KEYS_PER_TXN);
+    }
+
+    private void compact() throws InterruptedException {
+        Client client = cluster.connect(0);
+        var _ = KVGrpc.newBlockingStub(client.channel()).withDeadlineAfter(TIMEOUT)
+                .compact(CompactionRequest.newBuilder().setRevision(client.revision(data.prefix())).setPhysical(true).build());
+    }
+
+    /** Nightjar would do this in the background, during the next steps, and etcd would copy its free pages in them. */
+private void defragment() throws InterruptedException {
+var _ = MaintenanceGrpc.newBlockingStub(cluster.connect(0).channel()).withDeadlineAfter(TIMEOUT).defragment(DefragmentRequest.getDefaultInstance());
+}
+
+/** Reads and checks pages that are spread over all keys. */
+    private void readPages() throws InterruptedException {
+        Client client = cluster.connect(0);
+        data.checkCount(client, keys);
+        long allPages = keys / KEYS_PER_PAGE;
+        long pages = Math.min(PAGES, allPages);
+        Load.closedLoop(1, (_, i) -> data.read(client, i * allPages / pages * KEYS_PER_PAGE, KEYS_PER_PAGE)).run(pages);
+    }
+
+    /** Adds a learner, so that the first member keeps serving, and removes it once it has caught up. */
+    private void addMember() throws IOException, InterruptedException {
+        Client client = cluster.connect(0);
+        Member learner = cluster.members().getLast();
+        long id = Client.await(client.call(ClusterGrpc.getMemberAddMethod(),
+                MemberAddRequest.newBuilder().addPeerURLs(learner.peerUrl()).setIsLearner(true).build())).getMember().getID();
+        long revision = client.revision(data.prefix());
+        RangeRequest lastKey = RangeRequest.newBuilder().setKey(data.key(keys - 1)).setRevision(revision).setSerializable(true).build();
+        withBystander("A new member catches up", () -> {
+            learner.start("--initial-cluster-state=existing");
+            learner.awaitResponse(probe -> probe.range(lastKey), TIMEOUT);
+        });
+        Check.equal("last value on the new member", data.value(keys - 1),
+                Client.await(cluster.connect(1).range(lastKey)).getKvs(0).getValue());
+        reportSize("Data directory of the new member", Disk.usedBytes(learner.dataDirectory()));
+        learner.wipe();
+        Client.await(client.call(ClusterGrpc.getMemberRemoveMethod(), MemberRemoveRequest.newBuilder().setID(id).build()));
+    }
+
+    /** Does what {@code etcdctl snapshot save} does. The restore verifies the file's checksum. */
+    private void save(Path file) throws IOException, InterruptedException {
+        Iterator<SnapshotResponse> chunks = MaintenanceGrpc.newBlockingStub(cluster.connect(0).channel())
+                .withDeadlineAfter(TIMEOUT).snapshot(SnapshotRequest.getDefaultInstance());
+        try (FileOutputStream out = new FileOutputStream(file.toFile())) {
+            while (chunks.hasNext()) {
+                chunks.next().getBlob().writeTo(out);
+            }
+            out.getFD().sync();
+        }
+    }
+
+    private void backUpAndRestore() throws IOException, InterruptedException {
+        String url = BackupScenario.newArchiveUrl(member);
+        member.stop();
+        member.start(initialCluster, "--backup-url=" + url);
+        member.awaitReady();
+        withBystander("First base of a continuous backup", () -> BackupScenario.awaitBackup(cluster));
+        BackupScenario.awaitBackup(cluster);
+        restore("Backup restore", "backup", url);
+    }
+
+    private void restore(String name, String command, String source) throws IOException, InterruptedException {
+        member.wipe();
+        report(name, member.runCommand(command, "restore", source, "--data-dir=" + member.dataDirectory(), "--name=m0",
+                initialCluster, "--initial-advertise-peer-urls=" + member.peerUrl()));
+        trial.report(row(name + ", first start").figure(time(this::start)));
+        readPages();
+    }
+
+    /** Reports the duration of a step, and the latency of another client's small puts during it. */
+    private void withBystander(String name, Step step) throws IOException, InterruptedException {
+        ByteString key = cluster.key("bystander");
+        try (Client client = cluster.connect(0);
+                Load.Run puts = Load.paced(BYSTANDER_PUTS_PER_SECOND, (_, _) -> client.put(key, key)
+                        .handle((_, failure) -> failedPuts.addAndGet(failure == null ? 0 : 1))).start()) {
+            report(name, time(step));
+            trial.report(row(name + ", bystander").latency(puts.stop()));
+        }
+    }
+
+    private static Duration time(Step step) throws IOException, InterruptedException {
+        long start = System.nanoTime();
+        step.run();
+        return Duration.ofNanos(System.nanoTime() - start);
+    }
+
+    private void report(String name, Duration duration) throws IOException {
+        trial.report(row(name).figure(duration).headline(Metric.FIGURE));
+    }
+
+    private void reportSize(String name, long size) throws IOException {
+        trial.report(row(name).figure(size / 1e9, "GB"));
+    }
+
+    private static Row.Builder row(String name) {
+        return Row.named(name).section("Large store");
+    }
+}
