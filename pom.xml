@@ -525,11 +525,10 @@
               </filter>
               <filter>
                 <artifact>io.grpc:grpc-services</artifact>
-                <excludes>
-                  <!-- Unused services. -->
-                  <exclude>io/grpc/binarylog/**</exclude>
-                  <exclude>io/grpc/channelz/**</exclude>
-                </excludes>
+                <includes>
+                  <!-- Only the generated classes of reflection are used. -->
+                  <include>io/grpc/reflection/v1/**</include>
+                </includes>
               </filter>
               <filter>
                 <artifact>com.alipay.sofa:jraft-core</artifact>

@@ -130,7 +130,6 @@
                   <artifact>io.grpc:grpc-services</artifact>
                   <includes>
                     <include>io/grpc/reflection/v1/**</include>
-                    <include>io/grpc/protobuf/services/ProtoReflectionServiceV1*</include>
                   </includes>
                 </filter>
               </filters>

@@ -284,20 +284,11 @@ func gzipRoundTrip(ctx context.Context, c *client) error {
 func textAndBinaryMetadata(ctx context.Context, c *client) error {
 	raw := string([]byte{0, 255, 10, 127, '%'})
 	sent := metadata.Pairs("x-echo", "one", "x-echo", "two", "x-echo-bin", raw, "x-echo-bin", "")
-	var headers, trailers metadata.MD
-	_, err := c.unary(metadata.NewOutgoingContext(ctx, sent), "Metadata", []byte("x"),
-		grpc.Header(&headers), grpc.Trailer(&trailers))
+	response, err := c.unary(metadata.NewOutgoingContext(ctx, sent), "Metadata", []byte("x"))
 	if err != nil {
 		return err
 	}
-	for _, got := range []metadata.MD{headers, trailers} {
-		for _, key := range []string{"x-echo", "x-echo-bin"} {
-			if err := expect(got.Get(key), sent.Get(key)); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
+	return expect(string(response), "one,two;AP8KfyU,")
 }
 
 func percentEncoded(ctx context.Context, c *client) error {

@@ -20,7 +20,7 @@ const target = process.argv[2];
 const client = connect();
 const deadline = () => ({ deadline: Date.now() + TIMEOUT_MILLIS });
 
-/** Makes a unary call; resolves to the response with headers and trailers. */
+/** Makes a unary call; resolves to the response once its status has arrived. */
 function unary(method, request, { via = client, metadata = new grpc.Metadata() } = {}) {
   return new Promise((resolve, reject) => {
     const result = {};
@@ -31,8 +31,7 @@ function unary(method, request, { via = client, metadata = new grpc.Metadata() }
         result.response = response;
         if (error) reject(error);
       });
-    call.on('metadata', (headers) => { result.headers = headers; });
-    call.on('status', (status) => { result.trailers = status.metadata; if (status.code === 0) resolve(result); });
+    call.on('status', (status) => { if (status.code === 0) resolve(result); });
   });
 }
 
@@ -136,11 +135,8 @@ const cases = {
     metadata.add('x-echo', 'two');
     metadata.add('x-echo-bin', Buffer.from([0, 255, 10, 127, 37]));
     metadata.add('x-echo-bin', Buffer.from([1]));
-    const { headers, trailers } = await unary('Metadata', 'x', { metadata });
-    for (const got of [headers, trailers]) {
-      expect(got.get('x-echo').join(', '), 'one, two');
-      expect(got.get('x-echo-bin').map((value) => [...value]), [[0, 255, 10, 127, 37], [1]]);
-    }
+    const { response } = await unary('Metadata', 'x', { metadata });
+    expect(response.toString(), 'one,two;AP8KfyU,AQ');
   },
   async 'percent-encoded-message'() {
     const text = '50% of ünïcode\n and "quotes" ☃ 😀';

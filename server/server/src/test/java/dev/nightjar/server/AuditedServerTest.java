@@ -319,7 +319,7 @@ final class AuditedServerTest {
         public void onMessage(ByteBuf message) {
             listener.onMessage(message);
             listener.onCancel(RawCall.CANCELLED);
-            call.finish(RawCall.CANCELLED, new Metadata());
+            call.finish(RawCall.CANCELLED);
         }
 
         @Override

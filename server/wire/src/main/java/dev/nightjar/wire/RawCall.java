@@ -4,7 +4,6 @@
  */
 package dev.nightjar.wire;
 
-import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import java.util.function.Consumer;
@@ -64,7 +63,7 @@ public interface RawCall extends CallConnection {
      */
     default void sendAndFinish(ByteBuf framedMessage) {
         send(framedMessage);
-        finish(Status.OK, new Metadata());
+        finish(Status.OK);
     }
 
     /** Returns whether {@link #send} compresses messages, which takes time proportional to their size. */
@@ -80,8 +79,8 @@ public interface RawCall extends CallConnection {
         return framedMessages;
     }
 
-    /** Ends the call with a status and trailers. Has no effect on the client if the call has already ended. */
-    void finish(Status status, Metadata trailers);
+    /** Ends the call with a status. Has no effect on the client if the call has already ended. */
+    void finish(Status status);
 
     /**
      * Pauses (false) or resumes (true) the delivery of request messages. Undelivered messages count against the

@@ -13,7 +13,6 @@ import dev.nightjar.wire.server.TestServer;
 import dev.nightjar.wire.testing.Bytes;
 import dev.nightjar.wire.testing.H2Client;
 import dev.nightjar.wire.testing.Limits;
-import io.grpc.Metadata;
 import io.grpc.Status;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -109,7 +108,7 @@ class GrpcMemoryTest {
         var _ = client.reset(1).sync();
         assertThat(pool.used(Resource.HEAP, Use.REQUESTS)).isEqualTo(10_000);
 
-        call.eventLoop().submit(() -> call.finish(Status.OK, new Metadata())).sync();
+        call.eventLoop().submit(() -> call.finish(Status.OK)).sync();
         assertThat(pool.used(Resource.HEAP, Use.CALLS) + pool.used(Resource.HEAP, Use.REQUESTS))
                 .isZero();
     }

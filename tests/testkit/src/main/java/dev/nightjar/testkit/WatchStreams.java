@@ -7,7 +7,6 @@ package dev.nightjar.testkit;
 import dev.nightjar.server.rpc.ForwardingCall;
 import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.RawHandler;
-import io.grpc.Metadata;
 import io.grpc.Status;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -89,7 +88,7 @@ public final class WatchStreams {
 
         void drop() {
             listener.onCancel(Status.CANCELLED);
-            finish(Status.UNAVAILABLE.withDescription("the test dropped this watch stream"), new Metadata());
+            finish(Status.UNAVAILABLE.withDescription("the test dropped this watch stream"));
         }
 
         @Override

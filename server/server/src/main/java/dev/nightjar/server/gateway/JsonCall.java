@@ -14,7 +14,6 @@ import dev.nightjar.wire.TimeSlicedQueue;
 import dev.nightjar.wire.memory.CallAccount;
 import dev.nightjar.wire.memory.RequestReservation;
 import dev.nightjar.wire.memory.ResourcePool;
-import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
@@ -289,12 +288,12 @@ final class JsonCall implements RawCall, HttpCall.Listener, JsonRequestReader.Si
     }
 
     @Override
-    public void finish(Status status, Metadata trailers) {
+    public void finish(Status status) {
         delivered.release();
-        finish(status);
+        writeStatus(status);
     }
 
-    private void finish(Status status) {
+    private void writeStatus(Status status) {
         if (state != State.ENDED) {
             end(status);
             writer.finish(status);
@@ -304,7 +303,7 @@ final class JsonCall implements RawCall, HttpCall.Listener, JsonRequestReader.Si
     @Override
     public void fail(Status status) {
         boolean open = state == State.OPEN;
-        finish(status);
+        writeStatus(status);
         if (open) {
             notifyListener(handler -> handler.onCancel(status));
         }

@@ -57,7 +57,6 @@ import dev.nightjar.wire.inprocess.InProcessChannel;
 import dev.nightjar.wire.memory.ResourcePool;
 import dev.nightjar.wire.server.WireServer;
 import io.grpc.MethodDescriptor;
-import io.grpc.ServerMethodDefinition;
 import io.grpc.ServiceDescriptor;
 import java.security.SecureRandom;
 import java.time.Duration;
@@ -101,6 +100,10 @@ public final class ClientServices {
     private final ServerConfig config;
     private final InFlightCalls calls;
     private final Map<String, RawHandler> handlers;
+
+    /** Health and reflection, which are served on the client ports only, and without the {@link Hooks}. */
+    private final Map<String, RawHandler> standardHandlers;
+
     private final HealthService health;
     private final @Nullable HttpHandler gateway;
 
@@ -176,6 +179,7 @@ public final class ClientServices {
                 .handlers();
         handlers.replaceAll(hooks.decorator());
         health = new HealthService(node::isOrdinaryLearner, () -> node.storageFault() == null);
+        standardHandlers = newStandardHandlers(interceptor, authenticator);
         gateway = config.http().gateway()
                 ? new Gateway(
                         handlers, calls, requests.maxMessageBytes(), node.jsonExecutor(), authenticator::isEnabled)
@@ -185,6 +189,15 @@ public final class ClientServices {
         var _ = timer.scheduleWithFixedDelay(
                 interceptor::monitorLeader, periodMillis, periodMillis, TimeUnit.MILLISECONDS);
         var _ = timer.scheduleWithFixedDelay(health::refresh, periodMillis, periodMillis, TimeUnit.MILLISECONDS);
+    }
+
+    private Map<String, RawHandler> newStandardHandlers(CallInterceptor interceptor, Authenticator authenticator) {
+        Duration slowThreshold = config.monitoring().slowRequestThreshold();
+        ServiceRegistry registry = new ServiceRegistry(interceptor, authenticator, slowThreshold).add(health);
+        if (config.client().grpc().reflection()) {
+            registry.add(new ReflectionService(descriptors()));
+        }
+        return registry.handlers();
     }
 
     /** Returns the methods of all services except reflection. */
@@ -224,11 +237,9 @@ public final class ClientServices {
     }
 
     void register(WireServer.Builder builder) {
-        builder.observer(calls).addService(health.definition());
+        builder.observer(calls);
         handlers.forEach(builder::addMethod);
-        if (config.client().grpc().reflection()) {
-            ReflectionService.METHODS.forEach(method -> builder.addLazyMethod(method, ClientServices::reflection));
-        }
+        standardHandlers.forEach(builder::addMethod);
     }
 
     InProcessChannel newInProcessChannel(EventLoops loops, ResourcePool pool) {
@@ -239,9 +250,5 @@ public final class ClientServices {
                 pool,
                 config.requests().maxMessageBytes(),
                 config.budget().inProcessResponseBytes());
-    }
-
-    private static ServerMethodDefinition<?, ?> reflection() {
-        return ReflectionService.of(descriptors()).getMethods().iterator().next();
     }
 }

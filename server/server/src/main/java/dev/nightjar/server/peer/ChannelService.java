@@ -11,7 +11,6 @@ import dev.nightjar.server.peer.PeerNetwork.PeerHandler;
 import dev.nightjar.server.peer.PeerProtocol.RejectedException;
 import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.RawHandler;
-import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import io.netty.handler.codec.http2.Http2Headers;
@@ -164,7 +163,7 @@ final class ChannelService implements RawHandler {
     }
 
     private static void reject(RawCall call, @Nullable String reason) {
-        call.finish(Status.FAILED_PRECONDITION.withDescription(reason), new Metadata());
+        call.finish(Status.FAILED_PRECONDITION.withDescription(reason));
     }
 
     /** Closes the streams of removed members, so that idle ones also learn of their removal. */
@@ -262,7 +261,7 @@ final class ChannelService implements RawHandler {
         @Override
         void disconnect(String reason) {
             markClosed();
-            call.finish(Status.ABORTED.withDescription(reason), new Metadata());
+            call.finish(Status.ABORTED.withDescription(reason));
         }
 
         void abort(@Nullable String reason) {
@@ -294,7 +293,7 @@ final class ChannelService implements RawHandler {
         @Override
         public void onHalfClose() {
             markClosed();
-            call.finish(Status.OK, new Metadata());
+            call.finish(Status.OK);
         }
 
         @Override

@@ -21,7 +21,6 @@ import dev.nightjar.wire.memory.ConnectionAccount;
 import dev.nightjar.wire.memory.RequestReservation;
 import dev.nightjar.wire.memory.ResourcePool;
 import dev.nightjar.wire.memory.StreamReservation.Admission;
-import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
@@ -447,7 +446,7 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
 
     private void reject(Status status) {
         if (!closed) {
-            transport.finish(status, new Metadata());
+            transport.finish(status);
             onCancel(status);
         }
     }

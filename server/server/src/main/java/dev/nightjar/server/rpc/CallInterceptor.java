@@ -8,7 +8,6 @@ import com.google.protobuf.ByteString;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.RawHandler;
-import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.handler.codec.http2.Http2Headers;
 import java.nio.charset.StandardCharsets;
@@ -69,7 +68,7 @@ public final class CallInterceptor {
         return (call, headers) -> {
             ApiError error = check(method, headers, stream);
             if (error != null) {
-                call.finish(Errors.status(error), new Metadata());
+                call.finish(Errors.status(error));
                 return RawCall.Listener.NOOP;
             }
             return stream && requiresLeader(headers)
@@ -147,7 +146,7 @@ public final class CallInterceptor {
             if (!closed) {
                 Status reason = Errors.status(ApiError.NO_LEADER);
                 listener.onCancel(reason);
-                finish(reason, new Metadata());
+                finish(reason);
             }
         }
 

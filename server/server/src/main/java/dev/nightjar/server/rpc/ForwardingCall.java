@@ -6,7 +6,6 @@ package dev.nightjar.server.rpc;
 
 import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.memory.CallAccount;
-import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.EventLoop;
@@ -53,8 +52,8 @@ public abstract class ForwardingCall implements RawCall {
     }
 
     @Override
-    public void finish(Status status, Metadata trailers) {
-        call.finish(status, trailers);
+    public void finish(Status status) {
+        call.finish(status);
         onClose(status);
     }
 

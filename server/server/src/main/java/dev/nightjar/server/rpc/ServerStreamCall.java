@@ -11,7 +11,6 @@ import dev.nightjar.core.ApiError;
 import dev.nightjar.core.ProtoParser;
 import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.memory.StreamReservation.Admission;
-import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 
@@ -114,7 +113,7 @@ public abstract class ServerStreamCall<M extends Message> implements RawCall.Lis
         if (!closed) {
             closed = true;
             onClose(status.isOk());
-            call.finish(status, new Metadata());
+            call.finish(status);
         }
     }
 }

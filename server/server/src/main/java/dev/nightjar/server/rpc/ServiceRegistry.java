@@ -19,7 +19,7 @@ import java.util.function.BiConsumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/** Maps full gRPC method names to handlers, each wrapped in interception and authorization. Built once at startup. */
+/** Maps full gRPC method names to handlers, and wraps them in interception and authorization. Built once at startup. */
 public final class ServiceRegistry {
 
     /** A gRPC service. */
@@ -86,6 +86,11 @@ public final class ServiceRegistry {
     /** Registers a bidirectional stream. Its handler must {@linkplain Authorization#check check} each message. */
     public void bidirectional(MethodDescriptor<?, ?> method, Authorization.Handler handler) {
         put(method, true, AccessPolicy.USER, handler);
+    }
+
+    /** Registers a method that is neither intercepted, authorized nor audited. */
+    public void unauthenticated(String fullMethod, Function<RawCall, UnauthenticatedCall<?>> handler) {
+        handlers.put(fullMethod, (call, _) -> handler.apply(call));
     }
 
     private void put(MethodDescriptor<?, ?> method, boolean stream, AccessPolicy policy, Authorization.Handler start) {

@@ -24,7 +24,6 @@ import dev.nightjar.server.node.proposal.ReadBarrier;
 import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.memory.CallAccount;
 import dev.nightjar.wire.memory.ResourcePool;
-import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.EventLoop;
@@ -377,7 +376,7 @@ public final class UnaryCall implements RawCall.Listener {
     public void finish(Status status) {
         logCall(null, status.isOk() ? chunkedResponse : null);
         close();
-        call.finish(status, new Metadata());
+        call.finish(status);
         if (!status.isOk()) {
             runAbortHandler();
         }

@@ -14,7 +14,6 @@ import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.RawHandler;
 import dev.nightjar.wire.WireObserver;
 import dev.nightjar.wire.server.WireServer;
-import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
@@ -187,7 +186,7 @@ class EventStreamFormatTest {
     }
 
     private static RawCall.Listener finish(RawCall call, Status status) {
-        call.finish(status, new Metadata());
+        call.finish(status);
         return RawCall.Listener.NOOP;
     }
 

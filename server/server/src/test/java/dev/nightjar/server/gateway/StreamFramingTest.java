@@ -17,7 +17,6 @@ import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.WireObserver;
 import dev.nightjar.wire.server.WireServer;
-import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
@@ -74,7 +73,7 @@ class StreamFramingTest {
                 addWholeMessages(1 + random.nextInt(4));
             }
         }
-        steps.add(call -> call.finish(Status.UNAVAILABLE.withDescription("two\nlines"), new Metadata()));
+        steps.add(call -> call.finish(Status.UNAVAILABLE.withDescription("two\nlines")));
         server = WireServer.builder(loops)
                 .listen(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0))
                 .http(new Gateway(

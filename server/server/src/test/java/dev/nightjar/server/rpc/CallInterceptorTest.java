@@ -8,7 +8,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.core.ApiError;
 import dev.nightjar.wire.RawCall;
-import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.DefaultEventLoop;
@@ -129,7 +128,7 @@ final class CallInterceptorTest {
     void closed_stream_is_not_closed_again() {
         FakeCall finished = new FakeCall(loop);
         var _ = interceptor.startLeaderBound("method", finished, EmptyHttp2Headers.INSTANCE, (call, _) -> {
-            call.finish(Status.OK, new Metadata());
+            call.finish(Status.OK);
             return handler;
         });
         FakeCall canceled = new FakeCall(loop);

@@ -13,7 +13,6 @@ import dev.nightjar.wire.memory.CallAccount;
 import dev.nightjar.wire.memory.ConnectionAccount;
 import dev.nightjar.wire.memory.Resource;
 import dev.nightjar.wire.memory.ResourcePool;
-import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
@@ -168,7 +167,7 @@ public class FakeCall implements RawCall, CallAccount.Owner {
     }
 
     @Override
-    public void finish(Status status, Metadata trailers) {
+    public void finish(Status status) {
         if (finalStatus == null) {
             finalStatus = status;
         }
@@ -206,7 +205,7 @@ public class FakeCall implements RawCall, CallAccount.Owner {
 
     @Override
     public void evict() {
-        finish(ResourcePool.UNREAD_RESPONSES, new Metadata());
+        finish(ResourcePool.UNREAD_RESPONSES);
     }
 
     /** Lets other calls of this client reserve all that they get in steps of a size, and returns the action that ends them. */

@@ -15,7 +15,6 @@ import dev.nightjar.wire.memory.Resource;
 import dev.nightjar.wire.memory.ResourcePool;
 import dev.nightjar.wire.transport.AbstractCall;
 import dev.nightjar.wire.transport.PortConfig;
-import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufAllocator;
@@ -118,22 +117,17 @@ final class GrpcCall extends AbstractCall
         }
     }
 
-    /** Returns the timeout that the client has set, or {@link #NO_TIMEOUT}. */
-    long timeoutNanos() {
-        return timeoutNanos;
-    }
-
-    boolean isOpen() {
+    private boolean isOpen() {
         return stream.isOpen();
     }
 
     @Override
-    public void finish(Status status, Metadata trailers) {
+    public void finish(Status status) {
         assert eventLoop().inEventLoop();
         request.release(); // may still be charged if the call was cancelled
         if (isOpen()) {
             close(status);
-            writeTrailers(status, trailers);
+            writeTrailers(status);
         }
     }
 
@@ -141,7 +135,7 @@ final class GrpcCall extends AbstractCall
     private void fail(Status status) {
         if (isOpen()) {
             close(status);
-            writeTrailers(status, new Metadata());
+            writeTrailers(status);
             notifyListener(target -> target.onCancel(status));
         }
     }
@@ -154,7 +148,7 @@ final class GrpcCall extends AbstractCall
     @Override
     public Http2Headers onEvicted() {
         abandon(ResourcePool.UNREAD_RESPONSES);
-        return trailers(ResourcePool.UNREAD_RESPONSES, new Metadata());
+        return trailers(ResourcePool.UNREAD_RESPONSES);
     }
 
     /** Like {@link #fail}, but writes nothing. */
@@ -400,14 +394,6 @@ final class GrpcCall extends AbstractCall
 
     // ---- Outbound
 
-    /** Sends the response headers with custom metadata, unless they were already sent or the call has ended. */
-    void sendHeaders(Metadata metadata) {
-        if (isOpen() && !headersSent) {
-            headersSent = true;
-            stream.writeHeaders(GrpcHeaders.responseHeaders(gzip, metadata), false);
-        }
-    }
-
     @Override
     public void send(ByteBuf framedMessages, int messages) {
         if (prepareWrite(framedMessages, Integer.MAX_VALUE)) {
@@ -456,12 +442,12 @@ final class GrpcCall extends AbstractCall
         }
     }
 
-    private void writeTrailers(Status status, Metadata trailers) {
-        stream.writeHeaders(trailers(status, trailers), true);
+    private void writeTrailers(Status status) {
+        stream.writeHeaders(trailers(status), true);
     }
 
-    private Http2Headers trailers(Status status, Metadata metadata) {
-        return headersSent ? GrpcHeaders.trailers(status, metadata) : GrpcHeaders.trailersOnly(200, status, metadata);
+    private Http2Headers trailers(Status status) {
+        return headersSent ? GrpcHeaders.trailers(status) : GrpcHeaders.trailersOnly(200, status);
     }
 
     @Override

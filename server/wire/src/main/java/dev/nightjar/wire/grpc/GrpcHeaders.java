@@ -4,23 +4,18 @@
  */
 package dev.nightjar.wire.grpc;
 
-import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.handler.codec.http2.DefaultHttp2Headers;
 import io.netty.handler.codec.http2.Http2Headers;
 import io.netty.handler.codec.http2.ReadOnlyHttp2Headers;
 import io.netty.util.AsciiString;
 import java.nio.charset.StandardCharsets;
-import java.util.Base64;
 import java.util.HexFormat;
 import java.util.List;
-import java.util.Map;
-import java.util.Objects;
-import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 
-/** Encodes and decodes gRPC's HTTP/2 headers: content type, timeout, status and custom metadata. */
+/** Encodes and decodes gRPC's HTTP/2 headers: content type, timeout and status. */
 public final class GrpcHeaders {
 
     public static final AsciiString CONTENT_TYPE = AsciiString.cached("content-type");
@@ -55,18 +50,6 @@ public final class GrpcHeaders {
 
     private static final int MAX_TIMEOUT_DIGITS = 8;
 
-    /** Protocol headers, which are never exposed as or taken from custom metadata. */
-    private static final Set<String> RESERVED = Set.of(
-            "content-type",
-            "te",
-            "grpc-timeout",
-            "grpc-encoding",
-            "grpc-accept-encoding",
-            "grpc-status",
-            "grpc-message",
-            "content-length",
-            "connection");
-
     private GrpcHeaders() {}
 
     /** Returns whether a content type is gRPC, with or without a message format suffix. gRPC-Web does not match. */
@@ -82,36 +65,23 @@ public final class GrpcHeaders {
         return next == '+' || next == ';';
     }
 
-    /** Returns the response headers with custom metadata. */
-    static Http2Headers responseHeaders(boolean gzip, Metadata metadata) {
-        if (metadata.keys().isEmpty()) {
-            return gzip ? GZIP_RESPONSE_HEADERS : RESPONSE_HEADERS;
-        }
-        Http2Headers headers = new DefaultHttp2Headers(false).status(OK_200).set(CONTENT_TYPE, GRPC);
-        if (gzip) {
-            headers.set(ENCODING, GZIP);
-        }
-        writeMetadata(metadata, headers);
-        return headers;
-    }
-
     /** Returns the trailers that end a response. */
-    static Http2Headers trailers(Status status, Metadata trailers) {
-        if (status.isOk() && status.getDescription() == null && trailers.keys().isEmpty()) {
+    static Http2Headers trailers(Status status) {
+        if (status.isOk() && status.getDescription() == null) {
             return OK_TRAILERS;
         }
-        return addStatus(new DefaultHttp2Headers(false), status, trailers);
+        return addStatus(new DefaultHttp2Headers(false), status);
     }
 
     /** Returns the single header block of a Trailers-Only response. */
-    static Http2Headers trailersOnly(int httpStatus, Status status, Metadata trailers) {
+    static Http2Headers trailersOnly(int httpStatus, Status status) {
         Http2Headers headers = new DefaultHttp2Headers(false)
                 .status(AsciiString.of(Integer.toString(httpStatus)))
                 .set(CONTENT_TYPE, GRPC);
-        return addStatus(headers, status, trailers);
+        return addStatus(headers, status);
     }
 
-    private static Http2Headers addStatus(Http2Headers headers, Status status, Metadata trailers) {
+    private static Http2Headers addStatus(Http2Headers headers, Status status) {
         headers.set(STATUS, CODES.get(status.getCode().value()));
         String description = status.getDescription();
         if (description != null) {
@@ -120,7 +90,6 @@ public final class GrpcHeaders {
         if (status.getCode() == Status.Code.UNIMPLEMENTED) {
             headers.set(ACCEPT_ENCODING, SUPPORTED_ENCODINGS);
         }
-        writeMetadata(trailers, headers);
         return headers;
     }
 
@@ -165,68 +134,5 @@ public final class GrpcHeaders {
             case 'H' -> TimeUnit.HOURS.toNanos(value);
             default -> MALFORMED_TIMEOUT;
         };
-    }
-
-    /**
-     * Extracts the custom metadata from request headers. Values of {@code -bin} headers are base64-decoded.
-     *
-     * @throws IllegalArgumentException if a binary value is not valid base64
-     */
-    static Metadata readMetadata(Http2Headers headers) {
-        var metadata = new Metadata();
-        for (Map.Entry<CharSequence, CharSequence> header : headers) {
-            String name = header.getKey().toString();
-            if (!name.startsWith(":") && !RESERVED.contains(name) && isMetadataKey(name)) {
-                addMetadata(metadata, name, header.getValue());
-            }
-        }
-        return metadata;
-    }
-
-    private static void addMetadata(Metadata metadata, String name, CharSequence value) {
-        if (name.endsWith(Metadata.BINARY_HEADER_SUFFIX)) {
-            Metadata.Key<byte[]> key = Metadata.Key.of(name, Metadata.BINARY_BYTE_MARSHALLER);
-            for (String part : value.toString().split(",", -1)) {
-                metadata.put(key, decodeBinary(name, part.trim()));
-            }
-        } else {
-            metadata.put(Metadata.Key.of(name, Metadata.ASCII_STRING_MARSHALLER), value.toString());
-        }
-    }
-
-    private static byte[] decodeBinary(String name, String base64) {
-        try {
-            return Base64.getDecoder().decode(base64);
-        } catch (IllegalArgumentException e) {
-            throw new IllegalArgumentException(
-                    "malformed binary metadata \"" + base64 + "\" in header \"" + name + "\"", e);
-        }
-    }
-
-    private static void writeMetadata(Metadata metadata, Http2Headers headers) {
-        for (String name : metadata.keys()) {
-            if (RESERVED.contains(name)) {
-                continue;
-            }
-            AsciiString key = AsciiString.of(name);
-            if (name.endsWith(Metadata.BINARY_HEADER_SUFFIX)) {
-                for (byte[] value : values(metadata, Metadata.Key.of(name, Metadata.BINARY_BYTE_MARSHALLER))) {
-                    headers.add(key, Base64.getEncoder().withoutPadding().encodeToString(value));
-                }
-            } else {
-                headers.add(key, values(metadata, Metadata.Key.of(name, Metadata.ASCII_STRING_MARSHALLER)));
-            }
-        }
-    }
-
-    private static <T> Iterable<T> values(Metadata metadata, Metadata.Key<T> key) {
-        return Objects.requireNonNullElse(metadata.getAll(key), List.of());
-    }
-
-    private static boolean isMetadataKey(String name) {
-        return !name.isEmpty()
-                && name.chars()
-                        .allMatch(c ->
-                                (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '-' || c == '_' || c == '.');
     }
 }

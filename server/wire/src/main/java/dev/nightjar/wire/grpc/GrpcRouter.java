@@ -8,7 +8,6 @@ import dev.nightjar.wire.RawHandler;
 import dev.nightjar.wire.http2.Http2Exchange;
 import dev.nightjar.wire.http2.Http2ServerHandler;
 import dev.nightjar.wire.http2.ServerStream;
-import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.handler.codec.http.HttpResponseStatus;
 import io.netty.handler.codec.http2.Http2Headers;
@@ -112,6 +111,6 @@ public final class GrpcRouter implements Http2ServerHandler.StreamRouter {
     }
 
     private static void respond(ServerStream stream, HttpResponseStatus httpStatus, Status status) {
-        stream.writeHeaders(GrpcHeaders.trailersOnly(httpStatus.code(), status, new Metadata()), true);
+        stream.writeHeaders(GrpcHeaders.trailersOnly(httpStatus.code(), status), true);
     }
 }

@@ -3,8 +3,7 @@
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
 /**
- * The gRPC protocol on top of HTTP/2 streams: routing, message framing, compression, headers, and an adapter for
- * grpc-java services.
+ * The gRPC protocol on top of HTTP/2 streams: routing, message framing, compression and headers.
  *
  * <p>Start with {@link dev.nightjar.wire.grpc.GrpcRouter}, which creates a {@link dev.nightjar.wire.grpc.GrpcCall} for
  * each stream.

@@ -13,7 +13,6 @@ import dev.nightjar.wire.memory.CallAccount;
 import dev.nightjar.wire.memory.RequestReservation;
 import dev.nightjar.wire.memory.Resource;
 import dev.nightjar.wire.memory.ResourcePool;
-import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
@@ -168,7 +167,7 @@ final class InProcessCall implements RawCall, CallAccount.Owner, RequestReservat
     }
 
     @Override
-    public void finish(Status status, Metadata trailers) {
+    public void finish(Status status) {
         reservation.release();
         if (open) {
             end(status);

@@ -12,7 +12,6 @@ import dev.nightjar.wire.WireLimits;
 import dev.nightjar.wire.WireObserver;
 import dev.nightjar.wire.WireTls;
 import dev.nightjar.wire.grpc.GrpcRouter;
-import dev.nightjar.wire.grpc.ServerCallAdapter;
 import dev.nightjar.wire.http2.Http2ServerHandler;
 import dev.nightjar.wire.memory.ConnectionAccount;
 import dev.nightjar.wire.memory.Resource;
@@ -20,8 +19,6 @@ import dev.nightjar.wire.memory.ResourcePool;
 import dev.nightjar.wire.transport.AbstractHttpExchange;
 import dev.nightjar.wire.transport.Connection;
 import dev.nightjar.wire.transport.PortConfig;
-import io.grpc.ServerMethodDefinition;
-import io.grpc.ServerServiceDefinition;
 import io.netty.channel.AdaptiveRecvByteBufAllocator;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFuture;
@@ -57,7 +54,6 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -316,27 +312,6 @@ public final class WireServer {
                 throw new IllegalArgumentException("method already registered: " + fullMethod);
             }
             return this;
-        }
-
-        /**
-         * Registers the methods of a grpc-java service, except those already registered. The service runs on the event
-         * loops and must not block.
-         */
-        public Builder addService(ServerServiceDefinition definition) {
-            for (ServerMethodDefinition<?, ?> method : definition.getMethods()) {
-                methods.putIfAbsent(
-                        method.getMethodDescriptor().getFullMethodName(), ServerCallAdapter.newHandler(method));
-            }
-            return this;
-        }
-
-        /**
-         * Registers a method of a grpc-java service that is created on its first call, to keep startup fast.
-         *
-         * @param fullMethod {@code package.Service/Name}
-         */
-        public Builder addLazyMethod(String fullMethod, Supplier<ServerMethodDefinition<?, ?>> method) {
-            return addMethod(fullMethod, ServerCallAdapter.newLazyHandler(method));
         }
 
         /** Sets the handler for requests that are not gRPC. The default responds with 404. */

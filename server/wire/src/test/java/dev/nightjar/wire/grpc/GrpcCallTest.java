@@ -15,7 +15,6 @@ import dev.nightjar.wire.testing.Limits;
 import dev.nightjar.wire.testing.ResponseCollector;
 import io.grpc.CallOptions;
 import io.grpc.ManagedChannel;
-import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
 import io.grpc.MethodDescriptor.MethodType;
 import io.grpc.Status;
@@ -224,7 +223,7 @@ class GrpcCallTest {
         var done = new CountDownLatch(1);
         server.eventLoop().execute(() -> {
             EchoHandlers.send(server, Bytes.of("late"));
-            server.finish(Status.OK, new Metadata());
+            server.finish(Status.OK);
             done.countDown();
         });
         assertThat(done.await(60, TimeUnit.SECONDS)).isTrue();

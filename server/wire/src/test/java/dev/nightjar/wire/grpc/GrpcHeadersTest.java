@@ -5,19 +5,12 @@
 package dev.nightjar.wire.grpc;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.grpc.Metadata;
-import io.grpc.Status;
-import io.netty.handler.codec.http2.DefaultHttp2Headers;
-import io.netty.handler.codec.http2.Http2Headers;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
 class GrpcHeadersTest {
-
-    private static final Metadata.Key<byte[]> BINARY = Metadata.Key.of("x-bin", Metadata.BINARY_BYTE_MARSHALLER);
 
     @Test
     void timeouts_are_parsed_in_all_units() {
@@ -36,44 +29,6 @@ class GrpcHeadersTest {
         for (String text : new String[] {"", "n", "7", "7x", "123456789n", "-1S", "1.5S", "+1S", " 1S"}) {
             assertThat(GrpcHeaders.parseTimeoutNanos(text)).as(text).isEqualTo(GrpcHeaders.MALFORMED_TIMEOUT);
         }
-    }
-
-    @Test
-    void binary_metadata_is_read_with_and_without_padding_and_in_lists() {
-        Http2Headers headers =
-                new DefaultHttp2Headers().add("x-bin", "AAE=, AAE,").add("x-bin", "/w");
-        assertThat(GrpcHeaders.readMetadata(headers).getAll(BINARY))
-                .containsExactly(new byte[] {0, 1}, new byte[] {0, 1}, new byte[0], new byte[] {-1});
-    }
-
-    @Test
-    void invalid_base64_is_reported_with_its_header() {
-        Http2Headers headers = new DefaultHttp2Headers().add("x-bin", "not base64!");
-        assertThatThrownBy(() -> GrpcHeaders.readMetadata(headers))
-                .isInstanceOf(IllegalArgumentException.class)
-                .hasMessage("malformed binary metadata \"not base64!\" in header \"x-bin\"");
-    }
-
-    @Test
-    void reserved_headers_are_not_metadata() {
-        Http2Headers headers = new DefaultHttp2Headers()
-                .path("/x")
-                .add("content-type", "application/grpc")
-                .add("grpc-timeout", "1S")
-                .add("te", "trailers")
-                .add("x$y", "no metadata name")
-                .add("user-agent", "test");
-        assertThat(GrpcHeaders.readMetadata(headers).keys()).containsExactly("user-agent");
-    }
-
-    @Test
-    void metadata_cannot_forge_a_status() {
-        var metadata = new Metadata();
-        metadata.put(Metadata.Key.of("grpc-status", Metadata.ASCII_STRING_MARSHALLER), "0");
-        metadata.put(Metadata.Key.of("x-other", Metadata.ASCII_STRING_MARSHALLER), "1");
-        Http2Headers end = GrpcHeaders.trailers(Status.ABORTED, metadata);
-        assertThat(end.getAll("grpc-status")).hasSize(1).first().hasToString("10");
-        assertThat(end.get("x-other")).hasToString("1");
     }
 
     @Test

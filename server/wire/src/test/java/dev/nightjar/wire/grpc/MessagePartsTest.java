@@ -13,7 +13,6 @@ import dev.nightjar.wire.testing.Bytes;
 import dev.nightjar.wire.testing.EchoHandlers;
 import dev.nightjar.wire.testing.H2Client;
 import io.grpc.CallOptions;
-import io.grpc.Metadata;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import io.grpc.stub.ClientCalls;
@@ -85,7 +84,7 @@ class MessagePartsTest {
                     maxQueuedBytes.accumulateAndGet(call.queuedBytes(), Math::max);
                 }
                 if (next == PARTS) {
-                    call.finish(Status.OK, new Metadata());
+                    call.finish(Status.OK);
                 }
             }
         };
@@ -96,7 +95,7 @@ class MessagePartsTest {
             @Override
             public void onMessage(ByteBuf message) {
                 call.sendPart(part(call, 0), true);
-                call.finish(Status.RESOURCE_EXHAUSTED.withDescription("in the middle"), new Metadata());
+                call.finish(Status.RESOURCE_EXHAUSTED.withDescription("in the middle"));
             }
         };
     }
@@ -111,7 +110,7 @@ class MessagePartsTest {
                         .writeZero(PART_BYTES);
                 assertThat(call.isCompressionEnabled()).isTrue();
                 call.send(call.compress(framed));
-                call.finish(Status.OK, new Metadata());
+                call.finish(Status.OK);
             }
         };
     }

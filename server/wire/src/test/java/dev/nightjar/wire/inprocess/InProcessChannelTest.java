@@ -12,7 +12,6 @@ import dev.nightjar.wire.RawHandler;
 import dev.nightjar.wire.WireObserver;
 import dev.nightjar.wire.memory.Resource;
 import dev.nightjar.wire.memory.ResourcePool;
-import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import java.util.Map;
@@ -40,7 +39,7 @@ class InProcessChannelTest {
             call.send(call.buffer(0).writeBytes(new byte[] {0, 0, 0, 0, 1, 7, 0, 0, 0, 0, 0}), 2);
             call.sendPart(call.buffer(0).writeBytes(new byte[] {0, 0, 0, 0, 3, 1}), true);
             call.sendPart(call.buffer(0).writeBytes(new byte[] {2, 3}), false);
-            call.finish(Status.OK, new Metadata());
+            call.finish(Status.OK);
         }));
         assertThat(responses.take(TIMEOUT)).containsExactly(7);
         assertThat(responses.take(TIMEOUT)).isEmpty();

@@ -16,7 +16,6 @@ import dev.nightjar.wire.testing.EchoHandlers;
 import dev.nightjar.wire.testing.H2Client;
 import dev.nightjar.wire.testing.ResponseCollector;
 import io.grpc.CallOptions;
-import io.grpc.Metadata;
 import io.grpc.Status;
 import io.grpc.stub.ClientCalls;
 import io.netty.channel.unix.DomainSocketAddress;
@@ -278,7 +277,7 @@ class LifecycleTest {
             client.headers(1, H2Client.grpc("/test.Echo/Hang"), true);
             RawCall call = port.echo.calls.poll(60, TimeUnit.SECONDS);
             assertThat(call).isNotNull();
-            call.eventLoop().execute(() -> call.finish(Status.ABORTED.withDescription("later"), new Metadata()));
+            call.eventLoop().execute(() -> call.finish(Status.ABORTED.withDescription("later")));
             assertThat(client.readResponse(1).status()).isEqualTo("10");
             assertThat(port.echo.cancels).isEmpty();
         }

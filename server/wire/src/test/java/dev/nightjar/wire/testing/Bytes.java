@@ -45,7 +45,6 @@ public final class Bytes {
     public static final MethodDescriptor<byte[], byte[]> FAIL = method("Fail", MethodType.UNARY);
     public static final MethodDescriptor<byte[], byte[]> HANG = method("Hang", MethodType.BIDI_STREAMING);
     public static final MethodDescriptor<byte[], byte[]> THROW = method("Throw", MethodType.UNARY);
-    public static final MethodDescriptor<byte[], byte[]> METADATA = method("Metadata", MethodType.UNARY);
 
     private Bytes() {}
 

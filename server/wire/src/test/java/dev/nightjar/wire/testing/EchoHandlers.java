@@ -6,7 +6,6 @@ package dev.nightjar.wire.testing;
 
 import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.server.WireServer;
-import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import io.netty.handler.codec.http2.Http2Headers;
@@ -63,7 +62,7 @@ public final class EchoHandlers {
             @Override
             public void onMessage(ByteBuf message) {
                 send(call, Bytes.of(message));
-                call.finish(Status.OK, new Metadata());
+                call.finish(Status.OK);
             }
         };
     }
@@ -83,7 +82,7 @@ public final class EchoHandlers {
             @Override
             public void onHalfClose() {
                 send(call, Bytes.of(count + " " + bytes));
-                call.finish(Status.OK, new Metadata());
+                call.finish(Status.OK);
             }
         };
     }
@@ -138,7 +137,7 @@ public final class EchoHandlers {
                     send(call, message);
                 }
                 if (remaining == 0) {
-                    call.finish(Status.OK, new Metadata());
+                    call.finish(Status.OK);
                 }
             }
         };
@@ -154,7 +153,7 @@ public final class EchoHandlers {
 
             @Override
             public void onHalfClose() {
-                call.finish(Status.OK, new Metadata());
+                call.finish(Status.OK);
             }
         };
     }
@@ -176,7 +175,7 @@ public final class EchoHandlers {
 
             private void sendExtra() {
                 if (extraMessages == 3) {
-                    call.finish(Status.OK, new Metadata());
+                    call.finish(Status.OK);
                     return;
                 }
                 extraMessages++;
@@ -193,7 +192,7 @@ public final class EchoHandlers {
             public void onMessage(ByteBuf message) {
                 String[] words = Bytes.text(Bytes.of(message)).split(" ", 2);
                 Status status = Status.fromCodeValue(Integer.parseInt(words[0]));
-                call.finish(status.withDescription(words[1]), new Metadata());
+                call.finish(status.withDescription(words[1]));
             }
         };
     }

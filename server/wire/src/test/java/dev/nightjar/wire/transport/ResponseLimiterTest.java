@@ -12,7 +12,6 @@ import dev.nightjar.wire.testing.Bytes;
 import dev.nightjar.wire.testing.EchoHandlers;
 import dev.nightjar.wire.testing.H2Client;
 import dev.nightjar.wire.testing.Tunings;
-import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import io.netty.handler.codec.http2.Http2Headers;
@@ -55,7 +54,7 @@ class ResponseLimiterTest {
         call.eventLoop()
                 .submit(() -> {
                     EchoHandlers.send(call, new byte[bytes]);
-                    call.finish(Status.OK, new Metadata());
+                    call.finish(Status.OK);
                 })
                 .get(60, TimeUnit.SECONDS);
     }

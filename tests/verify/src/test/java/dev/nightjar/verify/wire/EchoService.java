@@ -4,13 +4,8 @@
  */
 package dev.nightjar.verify.wire;
 
-import dev.nightjar.verify.driver.BytesCall;
 import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.server.WireServer;
-import io.grpc.Metadata;
-import io.grpc.MethodDescriptor;
-import io.grpc.ServerCall;
-import io.grpc.ServerServiceDefinition;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
@@ -39,7 +34,7 @@ final class EchoService {
                 .addMethod(NAME + "/Fail", this::fail)
                 .addMethod(NAME + "/Hang", this::hang)
                 .addMethod(NAME + "/Cancels", this::cancels)
-                .addService(metadata());
+                .addMethod(NAME + "/Metadata", this::metadata);
     }
 
     private static void send(RawCall call, byte[] message) {
@@ -49,10 +44,6 @@ final class EchoService {
 
     private static byte[] utf8(String text) {
         return text.getBytes(StandardCharsets.UTF_8);
-    }
-
-    private static void finish(RawCall call, Status status) {
-        call.finish(status, new Metadata());
     }
 
     private abstract static class ListenerAdapter implements RawCall.Listener {
@@ -71,7 +62,7 @@ final class EchoService {
             @Override
             public void onMessage(ByteBuf message) {
                 send(call, ByteBufUtil.getBytes(message));
-                finish(call, Status.OK);
+                call.finish(Status.OK);
             }
         };
     }
@@ -90,7 +81,7 @@ final class EchoService {
             @Override
             public void onHalfClose() {
                 send(call, utf8(count + " " + bytes));
-                finish(call, Status.OK);
+                call.finish(Status.OK);
             }
         };
     }
@@ -117,7 +108,7 @@ final class EchoService {
                     peakQueuedBytes.accumulateAndGet(call.queuedBytes(), Math::max);
                 }
                 if (next == count) {
-                    finish(call, Status.OK);
+                    call.finish(Status.OK);
                 }
             }
         };
@@ -132,7 +123,7 @@ final class EchoService {
 
             @Override
             public void onHalfClose() {
-                finish(call, Status.OK);
+                call.finish(Status.OK);
             }
         };
     }
@@ -154,7 +145,7 @@ final class EchoService {
             private void sendNext() {
                 sentAfterHalfClose++;
                 if (sentAfterHalfClose > 3) {
-                    finish(call, Status.OK);
+                    call.finish(Status.OK);
                 } else {
                     send(call, utf8("after " + sentAfterHalfClose));
                     call.eventLoop().execute(this::sendNext);
@@ -168,7 +159,7 @@ final class EchoService {
             @Override
             public void onMessage(ByteBuf message) {
                 String[] words = message.toString(StandardCharsets.UTF_8).split(" ", 2);
-                finish(call, Status.fromCodeValue(Integer.parseInt(words[0])).withDescription(words[1]));
+                call.finish(Status.fromCodeValue(Integer.parseInt(words[0])).withDescription(words[1]));
             }
         };
     }
@@ -188,45 +179,20 @@ final class EchoService {
             @Override
             public void onMessage(ByteBuf message) {
                 send(call, utf8(Integer.toString(cancels.get())));
-                finish(call, Status.OK);
+                call.finish(Status.OK);
             }
         };
     }
 
-    /** Returns the Metadata method as a grpc-java service, because metadata is handled by the grpc-java adapter. */
-    private static ServerServiceDefinition metadata() {
-        MethodDescriptor<byte[], byte[]> method = MethodDescriptor.<byte[], byte[]>newBuilder()
-                .setType(MethodDescriptor.MethodType.UNARY)
-                .setFullMethodName(NAME + "/Metadata")
-                .setRequestMarshaller(BytesCall.BYTES)
-                .setResponseMarshaller(BytesCall.BYTES)
-                .build();
-        return ServerServiceDefinition.builder(NAME)
-                .addMethod(method, (call, headers) -> {
-                    call.sendHeaders(echoHeaders(headers));
-                    call.request(1);
-                    return new ServerCall.Listener<>() {
-                        @Override
-                        public void onMessage(byte[] message) {
-                            call.sendMessage(message);
-                            call.close(Status.OK, echoHeaders(headers));
-                        }
-                    };
-                })
-                .build();
-    }
-
-    private static Metadata echoHeaders(Metadata headers) {
-        var echo = new Metadata();
-        copy(headers, echo, Metadata.Key.of("x-echo", Metadata.ASCII_STRING_MARSHALLER));
-        copy(headers, echo, Metadata.Key.of("x-echo-bin", Metadata.BINARY_BYTE_MARSHALLER));
-        return echo;
-    }
-
-    private static <T> void copy(Metadata from, Metadata to, Metadata.Key<T> key) {
-        Iterable<T> values = from.getAll(key);
-        if (values != null) {
-            values.forEach(value -> to.put(key, value));
-        }
+    private RawCall.Listener metadata(RawCall call, Http2Headers headers) {
+        String values = String.join(",", headers.getAll("x-echo")) + ";" + String.join(",", headers.getAll("x-echo-bin"));
+        return new ListenerAdapter() {
+            @Override
+            public void onMessage(ByteBuf message) {
+                // Clients may join repeated headers, and pad base64.
+                send(call, utf8(values.replace(", ", ",").replace("=", "")));
+                call.finish(Status.OK);
+            }
+        };
     }
 }

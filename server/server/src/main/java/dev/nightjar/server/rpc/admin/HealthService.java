@@ -9,10 +9,11 @@ import dev.nightjar.api.health.HealthCheckResponse;
 import dev.nightjar.api.health.HealthGrpc;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.server.rpc.Errors;
-import io.grpc.ServerServiceDefinition;
+import dev.nightjar.server.rpc.ProtoEncoding;
+import dev.nightjar.server.rpc.ServiceRegistry;
+import dev.nightjar.server.rpc.UnauthenticatedCall;
+import dev.nightjar.wire.RawCall;
 import io.grpc.Status;
-import io.grpc.stub.ServerCallStreamObserver;
-import io.grpc.stub.StreamObserver;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BooleanSupplier;
@@ -25,7 +26,7 @@ import org.slf4j.LoggerFactory;
  * member cannot write to its disk; {@code /health} and {@code /readyz} report whether it can reach a quorum.
  * Thread-safe.
  */
-public final class HealthService extends HealthGrpc.HealthImplBase {
+public final class HealthService implements ServiceRegistry.Service {
     private static final Logger LOG = LoggerFactory.getLogger(HealthService.class);
     private static final HealthCheckResponse SERVING = HealthCheckResponse.newBuilder()
             .setStatus(HealthCheckResponse.ServingStatus.SERVING)
@@ -41,7 +42,7 @@ public final class HealthService extends HealthGrpc.HealthImplBase {
     private final BooleanSupplier writable;
 
     /** Open watches and the last response of each. */
-    private final Map<StreamObserver<HealthCheckResponse>, HealthCheckResponse> watches = new ConcurrentHashMap<>();
+    private final Map<RawCall, HealthCheckResponse> watches = new ConcurrentHashMap<>();
 
     /** Null until the client ports are open. */
     private volatile @Nullable HealthCheckResponse logged;
@@ -75,51 +76,60 @@ public final class HealthService extends HealthGrpc.HealthImplBase {
         if (logged != null && !current.equals(logged)) {
             log(current);
         }
-        watches.forEach((observer, last) -> {
-            if (!last.equals(current) && watches.replace(observer, last, current)) {
-                observer.onNext(current);
+        watches.forEach((call, last) -> {
+            if (!last.equals(current) && watches.replace(call, last, current)) {
+                call.eventLoop().execute(() -> call.send(ProtoEncoding.frame(call, current)));
             }
         });
     }
 
-    /** Returns the service definition, with bounded request parsing. */
-    public ServerServiceDefinition definition() {
-        return BoundedMarshaller.install(bindService());
-    }
-
-    private boolean rejectIfLearner(StreamObserver<HealthCheckResponse> observer) {
-        boolean rejected = learner.getAsBoolean();
-        if (rejected) {
-            observer.onError(Errors.status(ApiError.NOT_FOR_LEARNERS).asRuntimeException());
-        }
-        return rejected;
-    }
-
     @Override
-    public void check(HealthCheckRequest request, StreamObserver<HealthCheckResponse> observer) {
-        if (rejectIfLearner(observer)) {
-            return;
-        }
-        if (!request.getService().isEmpty()) {
-            observer.onError(Status.NOT_FOUND.withDescription("unknown service").asRuntimeException());
-            return;
-        }
-        observer.onNext(status());
-        observer.onCompleted();
+    public void register(ServiceRegistry registry) {
+        registry.unauthenticated(HealthGrpc.getCheckMethod().getFullMethodName(), call -> new HealthCall(call, false));
+        registry.unauthenticated(HealthGrpc.getWatchMethod().getFullMethodName(), call -> new HealthCall(call, true));
     }
 
-    @Override
-    public void watch(HealthCheckRequest request, StreamObserver<HealthCheckResponse> observer) {
-        if (rejectIfLearner(observer)) {
-            return;
+    /** Responds after the client's half-close, so that only a cancellation ends a watch. */
+    private final class HealthCall extends UnauthenticatedCall<HealthCheckRequest> {
+        private final boolean watch;
+        private @Nullable String service;
+
+        HealthCall(RawCall call, boolean watch) {
+            super(call, HealthCheckRequest.parser());
+            this.watch = watch;
         }
-        if (!request.getService().isEmpty()) {
-            observer.onNext(UNKNOWN);
-            return;
+
+        @Override
+        protected void onRequest(HealthCheckRequest request) {
+            if (service != null) {
+                call.finish(Status.INTERNAL.withDescription("Too many requests"));
+            }
+            service = request.getService();
         }
-        ((ServerCallStreamObserver<HealthCheckResponse>) observer).setOnCancelHandler(() -> watches.remove(observer));
-        HealthCheckResponse current = status();
-        observer.onNext(current);
-        watches.put(observer, current);
+
+        @Override
+        public void onHalfClose() {
+            if (service == null) {
+                call.finish(Status.INTERNAL.withDescription("Half-closed without a request"));
+            } else if (learner.getAsBoolean()) {
+                call.finish(Errors.status(ApiError.NOT_FOR_LEARNERS));
+            } else if (!service.isEmpty() && watch) {
+                call.send(ProtoEncoding.frame(call, UNKNOWN));
+            } else if (!service.isEmpty()) {
+                call.finish(Status.NOT_FOUND.withDescription("unknown service"));
+            } else if (watch) {
+                HealthCheckResponse current = status();
+                watches.put(call, current);
+                call.send(ProtoEncoding.frame(call, current));
+            } else {
+                call.sendAndFinish(ProtoEncoding.frame(call, status()));
+            }
+            service = null; // the name is not charged to the call
+        }
+
+        @Override
+        public void onCancel(Status status) {
+            watches.remove(call);
+        }
     }
 }

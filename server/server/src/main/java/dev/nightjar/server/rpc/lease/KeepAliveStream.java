@@ -23,7 +23,6 @@ import dev.nightjar.server.rpc.RequestObserver;
 import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.memory.CallAccount;
 import dev.nightjar.wire.memory.RequestReservation;
-import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import java.time.Duration;
@@ -283,7 +282,7 @@ final class KeepAliveStream implements RawCall.Listener {
         if (!closed) {
             closed = true;
             pending.clear();
-            call.finish(status, new Metadata());
+            call.finish(status);
         }
     }
 

@@ -28,7 +28,6 @@ import dev.nightjar.server.rpc.watch.WatchEncoder.Flags;
 import dev.nightjar.server.rpc.watch.WatchEncoder.ResponseBuffer;
 import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.memory.StreamReservation.Admission;
-import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
@@ -197,7 +196,7 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink, WatcherMem
 
     private void finish(Status status) {
         close();
-        call.finish(status, new Metadata());
+        call.finish(status);
     }
 
     private void close() {
