@@ -12,6 +12,7 @@ import com.google.protobuf.DiscardUnknownFieldsParser;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
 import com.google.protobuf.Parser;
+import com.google.protobuf.UnsafeByteOperations;
 import com.google.protobuf.WireFormat;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -83,6 +84,15 @@ public final class ProtoParser {
     /** See {@link #parse(Parser, ByteBuffer)}. */
     public static <M extends Message> M parse(Parser<M> parser, byte[] bytes) throws InvalidProtocolBufferException {
         return parse(parser, ByteBuffer.wrap(bytes));
+    }
+
+    /** Like {@link #parse(Parser, byte[])}, but bytes fields are views of the array, which must not change. */
+    public static <M extends Message> M parseAliased(Parser<M> parser, byte[] bytes)
+            throws InvalidProtocolBufferException {
+        CodedInputStream in = UnsafeByteOperations.unsafeWrap(bytes).newCodedInput();
+        in.enableAliasing(true);
+        in.setRecursionLimit(MAX_DEPTH);
+        return DiscardUnknownFieldsParser.wrap(parser).parseFrom(in);
     }
 
     private static CodedInputStream input(ByteBuffer bytes) {

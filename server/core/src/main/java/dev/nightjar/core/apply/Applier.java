@@ -14,8 +14,10 @@ import dev.nightjar.api.etcdserverpb.DeleteRangeRequest;
 import dev.nightjar.api.etcdserverpb.DowngradeRequest;
 import dev.nightjar.api.etcdserverpb.LeaseRevokeRequest;
 import dev.nightjar.api.etcdserverpb.Member;
+import dev.nightjar.api.etcdserverpb.PutRequest;
 import dev.nightjar.api.etcdserverpb.TxnRequest;
 import dev.nightjar.core.ApiError;
+import dev.nightjar.core.ProtoParser;
 import dev.nightjar.core.apply.CommandCodec.Command;
 import dev.nightjar.core.apply.LeaseCommand.LeaseRenewals;
 import dev.nightjar.core.auth.Access;
@@ -209,7 +211,7 @@ public final class Applier {
         RequestPermissions permissions = registries.permissions(command.caller());
         kv.setAuthor(command.caller().author());
         return switch (command.type()) {
-            case PUT -> put(PutCommand.parse(body), permissions, reservation);
+            case PUT -> put(ProtoParser.parseAliased(PutRequest.parser(), body), permissions, reservation);
             case DELETE_RANGE -> deleteRange(parse(DeleteRangeRequest.parser(), body), permissions, reservation);
             case TXN -> txn(parse(TxnRequest.parser(), body), permissions, reservation);
             case COMPACTION -> compact(parse(CompactionRequest.parser(), body).getRevision());
@@ -258,12 +260,13 @@ public final class Applier {
         };
     }
 
-    private Result put(PutCommand put, RequestPermissions permissions, Reservation reservation) {
+    private Result put(PutRequest put, RequestPermissions permissions, Reservation reservation) {
         if (alarms.isRaised(AlarmType.NOSPACE)) {
             return new Result.Failed(ApiError.NO_SPACE);
         }
-        ApiError denied = permissions.checkPut(put.key(), put.lease(), put.prevKv());
-        return denied == null ? kv.put(put, reservation) : new Result.Failed(denied);
+        byte[] key = put.getKey().toByteArray();
+        ApiError denied = permissions.checkPut(key, put.getLease(), put.getPrevKv());
+        return denied == null ? kv.put(key, put, reservation) : new Result.Failed(denied);
     }
 
     private Result deleteRange(DeleteRangeRequest request, RequestPermissions permissions, Reservation reservation) {

@@ -11,6 +11,7 @@ import dev.nightjar.api.etcdserverpb.DeleteRangeRequest;
 import dev.nightjar.api.etcdserverpb.DowngradeRequest;
 import dev.nightjar.api.etcdserverpb.LeaseRevokeRequest;
 import dev.nightjar.api.etcdserverpb.Member;
+import dev.nightjar.api.etcdserverpb.PutRequest;
 import dev.nightjar.api.etcdserverpb.TxnRequest;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.ProtoParser;
@@ -243,8 +244,8 @@ public final class CommandCodec {
     private static Object decode(CommandType type, byte[] body) throws IOException {
         return switch (type) {
             case PUT -> {
-                PutCommand put = PutCommand.parse(body);
-                yield requireValid(put, put.check());
+                PutRequest put = ProtoParser.parseAliased(PutRequest.parser(), body);
+                yield requireValid(put, RequestChecks.check(put));
             }
             case DELETE_RANGE -> {
                 DeleteRangeRequest delete = ProtoParser.parse(DeleteRangeRequest.parser(), body);

@@ -98,27 +98,27 @@ final class KvApplier {
         return id == 0 || lessor.find(id) != null;
     }
 
-    Result put(PutCommand put, Reservation reservation) {
-        if (!isValidLease(put.lease())) {
+    Result put(byte[] key, PutRequest put, Reservation reservation) {
+        if (!isValidLease(put.getLease())) {
             return new Result.Failed(ApiError.LEASE_NOT_FOUND);
         }
         WriteTxn txn = begin();
         try {
-            ByteBuffer value = put.value();
-            long lease = put.lease();
-            if (put.ignoreValue() || put.ignoreLease()) {
-                KvView current = txn.get(put.key());
+            ByteBuffer value = put.getValue().asReadOnlyByteBuffer();
+            long lease = put.getLease();
+            if (put.getIgnoreValue() || put.getIgnoreLease()) {
+                KvView current = txn.get(key);
                 if (current == null) {
                     return new Result.Failed(ApiError.KEY_NOT_FOUND);
                 }
-                if (put.ignoreValue() && !tryGrow(current.valueLength())) {
+                if (put.getIgnoreValue() && !tryGrow(current.valueLength())) {
                     return new Result.Failed(ApiError.REQUEST_TOO_LARGE);
                 }
-                value = put.ignoreValue() ? current.value() : value;
-                lease = put.ignoreLease() ? current.lease() : lease;
+                value = put.getIgnoreValue() ? current.value() : value;
+                lease = put.getIgnoreLease() ? current.lease() : lease;
             }
-            putKey(txn, put.key(), value, lease);
-            List<byte[]> previous = put.prevKv()
+            putKey(txn, key, value, lease);
+            List<byte[]> previous = put.getPrevKv()
                     ? TxnResponseBuilder.tryCopy(
                             reservation, () -> Stream.ofNullable(txn.previous()).toList())
                     : List.of();
@@ -127,7 +127,7 @@ final class KvApplier {
                         txn.revision(), previous.isEmpty() ? null : previous.getFirst(), reservation.bytes());
             }
             PutResponse skeleton = PutResponse.getDefaultInstance();
-            return defer(txn, skeleton, RangeQuery.of(put.key()), DeferredResponse.TAG_PUT_PREV_KV, reservation);
+            return defer(txn, skeleton, RangeQuery.of(key), DeferredResponse.TAG_PUT_PREV_KV, reservation);
         } finally {
             txn.end();
         }

@@ -71,7 +71,7 @@ public final class RequestChecks {
         return filtered ? ApiError.RANGE_STREAM_FILTER : null;
     }
 
-    private static @Nullable ApiError check(PutRequest request) {
+    public static @Nullable ApiError check(PutRequest request) {
         if (request.getKey().isEmpty()) {
             return ApiError.EMPTY_KEY;
         }

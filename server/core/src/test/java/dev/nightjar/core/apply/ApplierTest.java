@@ -24,6 +24,7 @@ import dev.nightjar.api.etcdserverpb.PutRequest;
 import dev.nightjar.api.etcdserverpb.TxnResponse;
 import dev.nightjar.api.mvccpb.KeyValue;
 import dev.nightjar.core.ApiError;
+import dev.nightjar.core.ProtoParser;
 import dev.nightjar.core.apply.CommandCodec.EntryOrigin;
 import dev.nightjar.core.mvcc.RangeQuery;
 import java.io.IOException;
@@ -277,7 +278,7 @@ final class ApplierTest {
     @Test
     void put_with_an_unmatched_end_group_tag_is_malformed() {
         byte[] body = {0x0a, 1, 'k', 0x7c};
-        assertThatThrownBy(() -> PutCommand.parse(body)).isInstanceOf(InvalidProtocolBufferException.class);
+        assertThatThrownBy(() -> ProtoParser.parseAliased(PutRequest.parser(), body)).isInstanceOf(InvalidProtocolBufferException.class);
         assertThatThrownBy(() -> PutRequest.parseFrom(body)).isInstanceOf(InvalidProtocolBufferException.class);
     }
 

@@ -40,7 +40,7 @@ final class RequestChecksTest {
     void empty_key_is_rejected_in_every_request() throws Exception {
         assertThat(RequestChecks.check(range("", "").build())).isEqualTo(ApiError.EMPTY_KEY);
         assertThat(RequestChecks.check(DeleteRangeRequest.getDefaultInstance())).isEqualTo(ApiError.EMPTY_KEY);
-        assertThat(PutCommand.parse(put("", "v").build().toByteArray()).check()).isEqualTo(ApiError.EMPTY_KEY);
+        assertThat(RequestChecks.check(put("", "v").build())).isEqualTo(ApiError.EMPTY_KEY);
         assertThat(RequestChecks.check(txn(putOp("")), MAX_OPS)).isEqualTo(ApiError.EMPTY_KEY);
         assertThat(RequestChecks.check(txn(rangeOp("", "")), MAX_OPS)).isEqualTo(ApiError.EMPTY_KEY);
         assertThat(RequestChecks.check(txn(deleteOp("", "")), MAX_OPS)).isEqualTo(ApiError.EMPTY_KEY);
@@ -60,15 +60,12 @@ final class RequestChecksTest {
 
     @Test
     void ignore_flags_conflict_with_a_given_value_or_lease() throws Exception {
-        assertThat(PutCommand.parse(put("a", "v").setIgnoreValue(true).build().toByteArray())
-                        .check())
+        assertThat(RequestChecks.check(put("a", "v").setIgnoreValue(true).build()))
                 .isEqualTo(ApiError.VALUE_PROVIDED);
-        assertThat(PutCommand.parse(put("a", "v")
+        assertThat(RequestChecks.check(put("a", "v")
                                 .setIgnoreLease(true)
                                 .setLease(7)
-                                .build()
-                                .toByteArray())
-                        .check())
+                                .build()))
                 .isEqualTo(ApiError.LEASE_PROVIDED);
         assertThat(RequestChecks.check(txn(op(put("a", "v").setIgnoreValue(true))), MAX_OPS))
                 .isEqualTo(ApiError.VALUE_PROVIDED);
@@ -125,18 +122,6 @@ final class RequestChecksTest {
         TxnRequest request = txn(List.of(putOp("a")), List.of(putOp("b"), nested(txn(putOp("c")))));
         assertThat(RequestChecks.cost(request)).isEqualTo(2 * RequestChecks.putCost(1, 1));
         assertThat(RequestChecks.cost(txn(deleteOp("a", ""), rangeOp("a", "")))).isZero();
-    }
-
-    @Test
-    void put_is_decoded_as_by_generated_code() throws Exception {
-        byte[] request =
-                put("key", "value").setLease(-5).setPrevKv(true).build().toByteArray();
-        PutCommand command = PutCommand.parse(request);
-        assertThat(command.key()).isEqualTo(b("key").toByteArray());
-        assertThat(com.google.protobuf.ByteString.copyFrom(command.value())).isEqualTo(b("value"));
-        assertThat(command.lease()).isEqualTo(-5);
-        assertThat(command.prevKv()).isTrue();
-        assertThat(command.check()).isNull();
     }
 
     @Test

@@ -11,6 +11,9 @@ import org.jspecify.annotations.Nullable;
 /**
  * A path-compressed radix tree of watched prefixes. One descent along a key visits every prefix of it.
  *
+ * <p>A prefix is also an interval, but most watched ranges are prefixes, and an interval tree takes 6 to 20 times as
+ * long to match a key against them.
+ *
  * <p>A child is either an inner node or, to save a node, the range itself. An inner node stands for the first
  * {@code depth} bytes of its {@code path}. It holds the range with exactly that prefix, if any, and its children
  * ordered by their next byte:

@@ -17,7 +17,6 @@ import dev.nightjar.core.ApiError;
 import dev.nightjar.core.ProtoParser;
 import dev.nightjar.core.ProtoParser.TooManyElementsException;
 import dev.nightjar.core.apply.CommandType;
-import dev.nightjar.core.apply.PutCommand;
 import dev.nightjar.core.apply.RangeQueries;
 import dev.nightjar.core.apply.RequestChecks;
 import dev.nightjar.core.apply.Result;
@@ -152,25 +151,24 @@ public final class KvServer implements ServiceRegistry.Service {
 
     private void put(UnaryCall call, ByteBuf message) {
         byte[] received = ByteBufUtil.getBytes(message);
-        PutCommand put;
-        byte[] body;
+        PutRequest put;
         try {
-            put = PutCommand.parse(received);
-            body = put.hasUnknownFields()
-                    ? ProtoParser.parse(PutRequest.parser(), received).toByteArray()
-                    : received;
+            put = ProtoParser.parseAliased(PutRequest.parser(), received); // it has no repeated fields to limit
         } catch (IOException e) {
             call.finish(Errors.malformed(e));
             return;
         }
+        // The sizes differ if unknown fields were discarded.
+        byte[] body = put.getSerializedSize() == received.length ? received : put.toByteArray();
+        byte[] key = put.getKey().toByteArray();
         call.recordRequest(body);
-        ApiError invalid = orTooLarge(put.check(), message);
-        if (!authorizeWrite(call, invalid, permissions -> permissions.checkPut(put.key(), put.lease(), put.prevKv()))) {
+        ApiError invalid = orTooLarge(RequestChecks.check(put), message);
+        if (!authorizeWrite(call, invalid, permissions -> permissions.checkPut(key, put.getLease(), put.getPrevKv()))) {
             return;
         }
-        long cost = RequestChecks.putCost(put.key().length, put.value().remaining());
-        Estimate estimate = invalid == null && put.prevKv() ? newEstimator().estimatePrevKv(put.key()) : Estimate.SMALL;
-        StateGrowth growth = StateGrowth.of(UnsafeByteOperations.unsafeWrap(put.key()), put.lease());
+        long cost = RequestChecks.putCost(key.length, put.getValue().size());
+        Estimate estimate = invalid == null && put.getPrevKv() ? newEstimator().estimatePrevKv(key) : Estimate.SMALL;
+        StateGrowth growth = StateGrowth.of(UnsafeByteOperations.unsafeWrap(key), put.getLease());
         call.afterQuotaCheck(
                 writes,
                 cost,
