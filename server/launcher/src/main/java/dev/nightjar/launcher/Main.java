@@ -114,12 +114,8 @@ public final class Main {
         if (isSubcommand(arguments)) {
             return new RootCommand(out, err, environment).run(arguments);
         }
-        StartRequest request = CommandLine.read(arguments, environment);
-        // Not part of the switch, because a pattern switch generates a class on first use, which slows startup.
-        if (request instanceof StartRequest.Serve serve) {
-            return serve(serve, arguments, new SystemdNotifier(environment));
-        }
-        return switch ((StartRequest.Exit) request) {
+        return switch (CommandLine.read(arguments, environment)) {
+            case StartRequest.Serve serve -> serve(serve, arguments, new SystemdNotifier(environment));
             case StartRequest.Help _ -> {
                 new RootCommand(out, err, environment).printFullHelp();
                 yield EXIT_OK;

@@ -214,9 +214,7 @@ public final class NightjarServer implements AutoCloseable {
             abort();
             return;
         }
-        // Duration.multipliedBy would load BigDecimal, which takes 30 ms.
-        Duration electionTimeout = config.raft().electionTimeout();
-        Duration grace = Duration.ofSeconds(5).plus(electionTimeout).plus(electionTimeout);
+        Duration grace = config.raft().electionTimeout().multipliedBy(2).plusSeconds(5);
         stop(() -> clientListener.drain(grace, loops.all().getFirst()), () -> {
             if (backup != null && failure() == null) {
                 backup.flush();

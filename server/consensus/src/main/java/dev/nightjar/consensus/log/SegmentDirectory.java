@@ -13,6 +13,7 @@ import java.lang.foreign.Arena;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -156,11 +157,7 @@ final class SegmentDirectory {
     /** Durably records that the log extends at least to this segment. */
     void recordLast(RaftSegment segment) throws IOException {
         RaftSegmentHeader header = segment.header;
-        RaftSegmentHeader recorded = recordedLast;
-        // Not equals(): bootstrapping a record's generated methods would slow down the start.
-        if (recorded == null
-                || recorded.generation() != header.generation()
-                || recorded.firstIndex() != header.firstIndex()) {
+        if (!header.equals(recordedLast)) {
             writePosition(last, header.generation(), header.firstIndex());
             recordedLast = header;
         }
@@ -201,8 +198,7 @@ final class SegmentDirectory {
                 opened.add(openOne(name));
             }
         }
-        // Comparator.comparingLong cannot be stored in the AOT cache and would slow down the start.
-        opened.sort((one, other) -> Long.compare(one.firstIndex(), other.firstIndex()));
+        opened.sort(Comparator.comparingLong(RaftSegment::firstIndex));
         return List.copyOf(opened);
     }
 

@@ -5,7 +5,6 @@
 package dev.nightjar.core.storage;
 
 import java.nio.ByteBuffer;
-import org.jspecify.annotations.Nullable;
 
 /**
  * The store's state after a frame.
@@ -19,22 +18,6 @@ public record FrameInfo(long appliedIndex, long appliedTerm, long revision, long
 
     /** The state before the first frame. */
     public static final FrameInfo INITIAL = new FrameInfo(0, 0, 1, -1);
-
-    // Handwritten because bootstrapping a record's generated methods would slow down the start.
-
-    @Override
-    public boolean equals(@Nullable Object other) {
-        return other instanceof FrameInfo info
-                && info.appliedIndex == appliedIndex
-                && info.appliedTerm == appliedTerm
-                && info.revision == revision
-                && info.compactedRevision == compactedRevision;
-    }
-
-    @Override
-    public int hashCode() {
-        return Long.hashCode(appliedIndex);
-    }
 
     /** Writes the four fields at the buffer's position. */
     public ByteBuffer encode(ByteBuffer target) {

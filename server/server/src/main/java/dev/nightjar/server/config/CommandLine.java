@@ -31,7 +31,7 @@ public final class CommandLine {
     private final FlagValues values = new FlagValues();
     private @Nullable String positionalArgument;
     /** The result, if a flag ends parsing early. */
-    private StartRequest.@Nullable Exit exit;
+    private @Nullable StartRequest exit;
 
     private CommandLine() {}
 

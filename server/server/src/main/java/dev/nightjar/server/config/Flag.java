@@ -5,7 +5,6 @@
 package dev.nightjar.server.config;
 
 import java.util.Locale;
-import org.jspecify.annotations.Nullable;
 
 /**
  * The definition of a flag; see {@link Flags}.
@@ -42,17 +41,6 @@ record Flag<T>(Section section, String name, FlagType<T> type, String defaultTex
         String title() {
             return title;
         }
-    }
-
-    // Names are unique. A record's generated equals and hashCode are slow to link and would delay startup.
-    @Override
-    public boolean equals(@Nullable Object other) {
-        return other instanceof Flag<?> flag && flag.name.equals(name);
-    }
-
-    @Override
-    public int hashCode() {
-        return name.hashCode();
     }
 
     boolean isBool() {

@@ -45,22 +45,6 @@ public record ServerUrl(Scheme scheme, String host, int port, String path) {
         }
     }
 
-    // A record's generated equals and hashCode take about 20 ms to link, which would delay startup.
-
-    @Override
-    public boolean equals(@Nullable Object other) {
-        return other instanceof ServerUrl url
-                && scheme == url.scheme
-                && port == url.port
-                && host.equals(url.host)
-                && path.equals(url.path);
-    }
-
-    @Override
-    public int hashCode() {
-        return ((scheme.hashCode() * 31 + port) * 31 + host.hashCode()) * 31 + path.hashCode();
-    }
-
     /** Parses one URL. */
     public static ServerUrl parse(String raw) throws ConfigException {
         String text = raw.strip();

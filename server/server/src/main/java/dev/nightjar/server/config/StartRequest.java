@@ -13,30 +13,27 @@ public sealed interface StartRequest {
     /** Log the notices, then start a server. */
     record Serve(ServerConfig config, List<Notice> notices) implements StartRequest {}
 
-    /** Any result that ends the process without starting a server. */
-    sealed interface Exit extends StartRequest {}
-
     /** Print the version. */
-    record Version() implements Exit {}
+    record Version() implements StartRequest {}
 
     /** Print the {@link Usage}. */
-    record Help() implements Exit {}
+    record Help() implements StartRequest {}
 
     /** A syntax error: print the message and exit with code 2. */
-    record Malformed(String message) implements Exit {}
+    record Malformed(String message) implements StartRequest {}
 
     /** A flag that does not exist, named without dashes: print the message and similar flags, and exit with code 2. */
-    record UnknownFlag(String name) implements Exit {
+    record UnknownFlag(String name) implements StartRequest {
         public String message() {
             return "flag provided but not defined: -" + name;
         }
     }
 
     /** An error on which etcd panics: log the notices, print {@code panic:} and the message, and exit with code 2. */
-    record Panic(List<Notice> notices, String message) implements Exit {}
+    record Panic(List<Notice> notices, String message) implements StartRequest {}
 
     /** A validation error: log the notices, of which the last is the error, and exit with code 1. */
-    record Invalid(List<Notice> notices) implements Exit {}
+    record Invalid(List<Notice> notices) implements StartRequest {}
 
     /** A log message that is deferred until logging has been configured. */
     record Notice(LogLevel level, String message, Map<String, String> fields) {

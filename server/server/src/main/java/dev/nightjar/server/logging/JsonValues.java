@@ -38,27 +38,27 @@ public final class JsonValues {
     }
 
     private static void write(JsonWriter out, @Nullable Object value) throws IOException {
-        // A pattern switch would generate a class on first use and slow down startup.
-        if (value == null
-                || value instanceof Boolean
-                || (value instanceof Number number && Double.isFinite(number.doubleValue()))) {
-            out.jsonValue(String.valueOf(value));
-        } else if (value instanceof Duration duration) {
-            out.value(GoDuration.format(duration));
-        } else if (value instanceof Map<?, ?> map) {
-            out.beginObject();
-            for (Map.Entry<?, ?> entry : map.entrySet()) {
-                write(out.name(String.valueOf(entry.getKey())), entry.getValue());
+        switch (value) {
+            case null -> out.jsonValue("null");
+            case Boolean bool -> out.jsonValue(bool.toString());
+            case Number number when Double.isFinite(number.doubleValue()) -> out.jsonValue(number.toString());
+            case Duration duration -> out.value(GoDuration.format(duration));
+            case Map<?, ?> map -> {
+                out.beginObject();
+                for (Map.Entry<?, ?> entry : map.entrySet()) {
+                    write(out.name(String.valueOf(entry.getKey())), entry.getValue());
+                }
+                out.endObject();
             }
-            out.endObject();
-        } else if (value instanceof Collection<?> items) {
-            out.beginArray();
-            for (Object item : items) {
-                write(out, item);
+            case Collection<?> items -> {
+                out.beginArray();
+                for (Object item : items) {
+                    write(out, item);
+                }
+                out.endArray();
             }
-            out.endArray();
-        } else {
-            out.value(value instanceof Throwable failure ? describe(failure) : value.toString());
+            case Throwable failure -> out.value(describe(failure));
+            default -> out.value(value.toString());
         }
     }
 

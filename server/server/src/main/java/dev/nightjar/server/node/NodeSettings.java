@@ -60,7 +60,6 @@ public record NodeSettings(
 
     /** Returns how long a request may wait for Raft: as in etcd, five seconds plus two election timeouts. */
     public Duration requestTimeout() {
-        // Duration.multipliedBy would initialize BigDecimal, which adds 30 ms to the startup.
-        return Duration.ofSeconds(5).plus(timing.election()).plus(timing.election());
+        return timing.election().multipliedBy(2).plusSeconds(5);
     }
 }

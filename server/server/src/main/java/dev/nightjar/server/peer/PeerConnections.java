@@ -116,15 +116,14 @@ public final class PeerConnections implements PeerNetwork {
         this.observer = observer;
         AtomicLong freeChunkBytes = new AtomicLong(limits.maxIncompleteBytes());
         Duration deadPeerTimeout = limits.deadPeerTimeout();
-        // Duration.dividedBy initializes BigDecimal, which would add 30 ms to startup.
-        this.pingInterval = Duration.ofMillis(deadPeerTimeout.toMillis() / 2);
+        this.pingInterval = deadPeerTimeout.dividedBy(2);
         var client = new StreamClient(
                 eventLoops,
                 lookupExecutor,
                 new StreamClient.Limits(
                         PeerProtocol.MAX_MESSAGE_BYTES,
                         deadPeerTimeout,
-                        Duration.ofMillis(deadPeerTimeout.toMillis() / StreamClient.KEEPALIVE_INTERVALS)));
+                        deadPeerTimeout.dividedBy(StreamClient.KEEPALIVE_INTERVALS)));
         for (PeerChannel channel : PeerChannel.values()) {
             services.put(
                     channel,

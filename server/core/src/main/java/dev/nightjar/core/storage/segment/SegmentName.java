@@ -69,20 +69,4 @@ public record SegmentName(int firstSequence, long firstRevision, int fileId, boo
                 ? Integer.compare(other.fileId, fileId)
                 : Integer.compare(firstSequence, other.firstSequence);
     }
-
-    // Handwritten because bootstrapping a record's generated methods would slow down the start.
-
-    @Override
-    public boolean equals(@Nullable Object other) {
-        return other instanceof SegmentName name
-                && name.firstSequence == firstSequence
-                && name.firstRevision == firstRevision
-                && name.fileId == fileId
-                && name.merged == merged;
-    }
-
-    @Override
-    public int hashCode() {
-        return fileId;
-    }
 }
