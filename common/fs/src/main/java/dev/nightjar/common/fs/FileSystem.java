@@ -9,6 +9,7 @@ import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.function.Predicate;
@@ -19,6 +20,9 @@ import java.util.function.Predicate;
  * <p>Creating, renaming, linking or deleting a file is durable only after {@link #syncDirectory}.
  */
 public interface FileSystem {
+    /** The suffix of a file that is not complete yet. */
+    String TEMPORARY_SUFFIX = ".tmp";
+
     /** Returns the operating system's file system. */
     static FileSystem real() {
         return real(failure -> false);
@@ -63,6 +67,30 @@ public interface FileSystem {
 
     /** Renames a file atomically, replacing the target. */
     void rename(Path source, Path target) throws IOException;
+
+    /**
+     * Creates or replaces a file by renaming {@code <path>.tmp}, so that it has either the old or the new content.
+     *
+     * @param durable whether to sync the file and its directory; otherwise a power loss can leave any content
+     */
+    default void writeAtomically(Path path, boolean durable, ContentWriter content) throws IOException {
+        Path temporary = path.resolveSibling(path.getFileName() + TEMPORARY_SUFFIX);
+        try (FileHandle file = open(temporary, OpenMode.OVERWRITE)) {
+            content.writeTo(file);
+            if (durable) {
+                file.sync();
+            }
+        }
+        rename(temporary, path);
+        if (durable) {
+            syncDirectory(path.resolveSibling(""));
+        }
+    }
+
+    /** Writes a UTF-8 file atomically and durably. */
+    default void writeAtomically(Path path, String text) throws IOException {
+        writeAtomically(path, true, file -> file.writeFully(StandardCharsets.UTF_8.encode(text), 0));
+    }
 
     /** Creates a hard link. */
     void link(Path link, Path existing) throws IOException;
@@ -127,6 +155,12 @@ public interface FileSystem {
     /** Returns how many threads can usefully do large sequential reads at once; at least 1. */
     default int readParallelism() {
         return 1;
+    }
+
+    /** Fills an empty file. */
+    @FunctionalInterface
+    interface ContentWriter {
+        void writeTo(FileHandle file) throws IOException;
     }
 
     /** How {@link FileSystem#open} opens a file. All modes except {@link #READ} allow both reads and writes. */

@@ -19,8 +19,6 @@ import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
 import java.nio.channels.ClosedChannelException;
 import java.nio.channels.FileChannel;
-import java.nio.channels.FileLock;
-import java.nio.channels.OverlappingFileLockException;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
@@ -151,28 +149,7 @@ final class RealFileSystem implements FileSystem {
 
     @Override
     public Closeable lock(Path path) throws IOException {
-        FileChannel channel = OwnerOnlyFiles.open(path, WRITE, CREATE);
-        FileLock lock = null;
-        try {
-            lock = tryLock(channel);
-            if (lock == null) {
-                throw new IOException(path + " is locked: another process uses this directory");
-            }
-            return channel;
-        } finally {
-            if (lock == null) {
-                channel.close();
-            }
-        }
-    }
-
-    private static @Nullable FileLock tryLock(FileChannel channel) throws IOException {
-        try {
-            return channel.tryLock();
-        } catch (OverlappingFileLockException e) {
-            // Held by this process.
-            return null;
-        }
+        return LockFile.exclusive(path);
     }
 
     @Override

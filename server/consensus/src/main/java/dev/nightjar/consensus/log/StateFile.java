@@ -24,7 +24,6 @@ public final class StateFile {
     private static final int VERSION = 1;
     private static final int HEADER_BYTES = 16;
     private static final int SECTOR_BYTES = 512;
-    private static final String TEMPORARY_SUFFIX = ".tmp";
 
     static final int MAX_CONTENT_BYTES = 4096;
 
@@ -77,17 +76,7 @@ public final class StateFile {
     /** Replaces the content, durably if the file was created with {@code fsync}. Takes two syncs. */
     public void write(byte[] content) throws IOException {
         ByteBuffer bytes = encode(content);
-        Path temporary = path.resolveSibling(path.getFileName() + TEMPORARY_SUFFIX);
-        try (FileHandle file = files.open(temporary, OpenMode.OVERWRITE)) {
-            files.writeWithRetry(file, bytes, 0);
-            if (fsync) {
-                file.sync();
-            }
-        }
-        files.rename(temporary, path);
-        if (fsync) {
-            files.syncDirectory(path.resolveSibling(""));
-        }
+        files.writeAtomically(path, fsync, file -> files.writeWithRetry(file, bytes, 0));
     }
 
     /**
@@ -137,6 +126,6 @@ public final class StateFile {
 
     /** Returns whether {@code name} is that of the state file {@code stateFile} or of its temporary file. */
     public static boolean isOwnName(String name, String stateFile) {
-        return name.equals(stateFile) || name.equals(stateFile + TEMPORARY_SUFFIX);
+        return name.equals(stateFile) || name.equals(stateFile + FileSystem.TEMPORARY_SUFFIX);
     }
 }

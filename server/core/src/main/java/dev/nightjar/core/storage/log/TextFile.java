@@ -51,14 +51,7 @@ final class TextFile {
                 (name, value) -> text.append(name).append(' ').append(value).append('\n'));
         String crc = crc(text.toString());
         text.append(CRC).append(crc).append('\n');
-        Path temporary = path.resolveSibling(path.getFileName() + ".tmp");
-        files.deleteIfExists(temporary);
-        try (FileHandle file = files.open(temporary, OpenMode.CREATE_NEW)) {
-            file.writeFully(ByteBuffer.wrap(text.toString().getBytes(StandardCharsets.UTF_8)), 0);
-            file.sync();
-        }
-        files.rename(temporary, path);
-        files.syncDirectory(path.resolveSibling(""));
+        files.writeAtomically(path, text.toString());
     }
 
     static Map<String, String> read(FileSystem files, Path path, String kind) throws IOException {

@@ -5,6 +5,7 @@
 package dev.nightjar.server.node.datadir;
 
 import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.common.fs.LockFile;
 import dev.nightjar.common.fs.OwnerOnlyFiles;
 import dev.nightjar.consensus.MemberId;
 import java.io.IOException;
@@ -72,10 +73,10 @@ public final class DataDirectory implements AutoCloseable {
     private final @Nullable Path logDirectory;
 
     private final Identity identity;
-    private final DirectoryLock lock;
+    private final LockFile lock;
     private final Ownership ownership;
 
-    private DataDirectory(Path root, @Nullable Path logDirectory, Identity initialIdentity, DirectoryLock lock)
+    private DataDirectory(Path root, @Nullable Path logDirectory, Identity initialIdentity, LockFile lock)
             throws IOException, UnusableFilesException {
         if (!Files.exists(root.resolve(FORMAT_FILE))) {
             Ownership.requireUnused(root, logDirectory);
@@ -114,7 +115,7 @@ public final class DataDirectory implements AutoCloseable {
                 requireNoData(dataDir, logDirectory);
                 create(dataDir);
             }
-            DirectoryLock lock = lock(root);
+            LockFile lock = lock(root);
             try {
                 return new DataDirectory(root, logDirectory, initialIdentity, lock);
             } catch (IOException | UnusableFilesException | RuntimeException e) {
@@ -208,8 +209,19 @@ public final class DataDirectory implements AutoCloseable {
         }
     }
 
-    static DirectoryLock lock(Path root) throws IOException, UnusableFilesException {
-        return DirectoryLock.acquire(root, "data", "");
+    static LockFile lock(Path root) throws IOException, UnusableFilesException {
+        return lock(root, "data", "");
+    }
+
+    /** Locks an existing directory. If it is in use, the error names its {@code kind} and ends with the advice. */
+    static LockFile lock(Path directory, String kind, String advice) throws IOException, UnusableFilesException {
+        try {
+            return LockFile.exclusive(directory.resolve(LOCK));
+        } catch (LockFile.HeldException e) {
+            String holder = e.isByThisProcess() ? "server in this process" : "process";
+            throw new UnusableFilesException(
+                    "the " + kind + " directory " + directory + " is used by another " + holder + advice);
+        }
     }
 
     /** Rejects a directory without a {@code format} file that holds the data of etcd or of an incomplete member. */
@@ -255,7 +267,7 @@ public final class DataDirectory implements AutoCloseable {
     static void writeFormat(Path root, Identity identity) throws IOException {
         String text = "nightjar 1\ncluster " + Long.toHexString(identity.clusterId()) + "\nmember "
                 + identity.memberId() + "\n";
-        DurableFiles.writeAtomically(root.resolve(FORMAT_FILE), text);
+        FileSystem.real().writeAtomically(root.resolve(FORMAT_FILE), text);
     }
 
     static Identity readFormat(Path root) throws IOException, UnusableFilesException {

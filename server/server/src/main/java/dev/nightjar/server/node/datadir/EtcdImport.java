@@ -6,7 +6,9 @@ package dev.nightjar.server.node.datadir;
 
 import com.google.gson.JsonParser;
 import dev.nightjar.api.etcdserverpb.Member;
+import dev.nightjar.common.fs.FileHandle;
 import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.common.fs.LockFile;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.jraft.RaftFiles;
 import dev.nightjar.core.backup.DatabaseSummary;
@@ -23,8 +25,10 @@ import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.AtomicMoveNotSupportedException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -115,7 +119,7 @@ public final class EtcdImport implements AutoCloseable {
             }
             verifyAndImport(peers);
         } else if (interrupted && initialized) {
-            try (DirectoryLock _ = DataDirectory.lock(root)) {
+            try (LockFile _ = DataDirectory.lock(root)) {
                 moveOriginal();
             }
         } else if (!initialized) {
@@ -158,7 +162,7 @@ public final class EtcdImport implements AutoCloseable {
                 throw refusal(shortage);
             }
             guard.requireInPlace();
-            try (DirectoryLock _ = DataDirectory.lock(root)) {
+            try (LockFile _ = DataDirectory.lock(root)) {
                 convert(file, database, log, members);
             }
         } catch (MalformedDatabaseException e) {
@@ -292,7 +296,7 @@ public final class EtcdImport implements AutoCloseable {
             member.deleteInitialState();
             requireFreeSpace(database);
             Ownership.requireUnused(root, logDirectory);
-            DurableFiles.writeAtomically(root.resolve(MARKER), "");
+            FileSystem.real().writeAtomically(root.resolve(MARKER), "");
             Database source = Database.open(file, new ProgressLog(database.pageBytes()));
             restored = member.writeInitialState(StoreRestore.from(source, Version.ETCD), 0, origin);
             DataDirectory.writeFormat(root, identity);
@@ -335,17 +339,17 @@ public final class EtcdImport implements AutoCloseable {
             files.createDirectoriesDurably(original.resolve(name));
         }
         if (EtcdData.hasDatabase(root)) {
-            DurableFiles.move(EtcdData.database(root), EtcdData.database(original));
+            move(EtcdData.database(root), EtcdData.database(original));
         }
         Placeholders.write(root, wal);
         for (Path file : EtcdData.snapshots(root)) {
-            DurableFiles.move(file, original.resolve(DataDirectory.SNAP).resolve(file.getFileName()));
+            move(file, original.resolve(DataDirectory.SNAP).resolve(file.getFileName()));
         }
         for (Path file : EtcdData.spareWalFiles(wal)) {
             Files.delete(file);
         }
         for (Path file : EtcdData.walFiles(wal)) {
-            DurableFiles.move(file, original.resolve(DataDirectory.WAL).resolve(file.getFileName()));
+            move(file, original.resolve(DataDirectory.WAL).resolve(file.getFileName()));
         }
         for (Path directory : List.of(
                 original.resolve(DataDirectory.SNAP),
@@ -356,6 +360,23 @@ public final class EtcdImport implements AutoCloseable {
         }
         Files.deleteIfExists(root.resolve(MARKER));
         files.syncDirectory(root);
+    }
+
+    /** Moves a file atomically, also to another file system. The caller syncs both directories. */
+    private static void move(Path source, Path target) throws IOException {
+        try {
+            Files.move(source, target, StandardCopyOption.ATOMIC_MOVE);
+        } catch (AtomicMoveNotSupportedException e) {
+            FileSystem files = FileSystem.real();
+            Path temporary = target.resolveSibling(target.getFileName() + FileSystem.TEMPORARY_SUFFIX);
+            Files.copy(source, temporary, StandardCopyOption.REPLACE_EXISTING, StandardCopyOption.COPY_ATTRIBUTES);
+            try (FileHandle file = files.open(temporary, FileSystem.OpenMode.READ_WRITE)) {
+                file.sync();
+            }
+            files.rename(temporary, target);
+            files.syncDirectory(target.resolveSibling(""));
+            Files.delete(source);
+        }
     }
 
     private UnusableFilesException refusal(String reason) {

@@ -8,6 +8,7 @@ import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.common.ThreadTracker;
 import dev.nightjar.common.fs.FileErrors;
 import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.common.fs.LockFile;
 import dev.nightjar.common.fs.OwnerOnlyFiles;
 import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.MemberId;
@@ -97,7 +98,7 @@ public final class MemberInitializer {
     public Restored restoreAtStart(@Nullable RestoreSource backup, RaftFiles.Origin origin)
             throws IOException, UnusableFilesException {
         DataDirectory.create(dataDir);
-        try (DirectoryLock _ = DataDirectory.lock(root)) {
+        try (LockFile _ = DataDirectory.lock(root)) {
             beginBootstrap();
             Ownership.requireUnused(root, logDirectory);
             Restored restored = writeInitialState(backup, 0, origin);
@@ -134,7 +135,7 @@ public final class MemberInitializer {
                 .toList();
         DataDirectory.create(dataDir);
         boolean needsCleanup = false;
-        try (DirectoryLock _ = DataDirectory.lock(root)) {
+        try (LockFile _ = DataDirectory.lock(root)) {
             requireEmpty(); // a concurrent restore may have finished meanwhile
             Ownership.requireUnused(root, logDirectory);
             needsCleanup = true; // not earlier: files that exist before this point are not ours to delete

@@ -5,13 +5,11 @@
 package dev.nightjar.server.node.datadir;
 
 import dev.nightjar.common.fs.FileErrors;
+import dev.nightjar.common.fs.LockFile;
 import dev.nightjar.server.node.datadir.Ownership.OwnerFile;
 import java.io.IOException;
-import java.nio.channels.FileChannel;
-import java.nio.channels.OverlappingFileLockException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -23,10 +21,10 @@ public final class OfflineDataDirectory implements AutoCloseable {
     private final Path root;
     private final @Nullable Path logDirectory;
     private final Identity identity;
-    private final @Nullable FileChannel lockFile;
+    private final @Nullable LockFile lockFile;
 
     private OfflineDataDirectory(
-            Path root, @Nullable Path logDirectory, Identity identity, @Nullable FileChannel lockFile) {
+            Path root, @Nullable Path logDirectory, Identity identity, @Nullable LockFile lockFile) {
         this.logDirectory = logDirectory;
         this.root = root;
         this.identity = identity;
@@ -70,26 +68,16 @@ public final class OfflineDataDirectory implements AutoCloseable {
     }
 
     /** Takes a shared lock, which excludes a server, admits other readers and needs no write permission. */
-    private static @Nullable FileChannel lock(Path root) throws IOException, UnusableFilesException {
+    private static @Nullable LockFile lock(Path root) throws IOException, UnusableFilesException {
         Path path = root.resolve(DataDirectory.LOCK);
         if (!Files.exists(path)) {
             return null;
         }
-        String inUse = "the data directory " + root + " is used by another process: stop the server first";
-        FileChannel file = FileChannel.open(path, StandardOpenOption.READ);
-        boolean locked = false;
         try {
-            locked = file.tryLock(0, Long.MAX_VALUE, true) != null;
-            if (!locked) {
-                throw new UnusableFilesException(inUse);
-            }
-            return file;
-        } catch (OverlappingFileLockException e) { // locked by a server in this process
-            throw new UnusableFilesException(inUse, e);
-        } finally {
-            if (!locked) {
-                file.close();
-            }
+            return LockFile.shared(path);
+        } catch (LockFile.HeldException _) {
+            throw new UnusableFilesException(
+                    "the data directory " + root + " is used by another process: stop the server first");
         }
     }
 

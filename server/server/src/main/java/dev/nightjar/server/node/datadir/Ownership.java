@@ -5,6 +5,7 @@
 package dev.nightjar.server.node.datadir;
 
 import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.common.fs.LockFile;
 import dev.nightjar.common.fs.ReadOnlyFileSystem;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.log.RaftLog;
@@ -29,9 +30,9 @@ final class Ownership implements Closeable {
     private final Path root;
     private final Path wal;
     private final OwnerFile owner;
-    private final DirectoryLock logLock;
+    private final LockFile logLock;
 
-    private Ownership(Path root, Path wal, OwnerFile owner, DirectoryLock logLock) {
+    private Ownership(Path root, Path wal, OwnerFile owner, LockFile logLock) {
         this.root = root;
         this.wal = wal;
         this.owner = owner;
@@ -88,9 +89,9 @@ final class Ownership implements Closeable {
         }
     }
 
-    private static DirectoryLock lock(Path wal) throws IOException, UnusableFilesException {
+    private static LockFile lock(Path wal) throws IOException, UnusableFilesException {
         FileSystem.real().createDirectoriesDurably(wal);
-        return DirectoryLock.acquire(wal, "log", ". Each server needs a --wal-dir of its own");
+        return DataDirectory.lock(wal, "log", ". Each server needs a --wal-dir of its own");
     }
 
     private static UnusableFilesException missingLog(Path wal, @Nullable OwnerFile recorded) {

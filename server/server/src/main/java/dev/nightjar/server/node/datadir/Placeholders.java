@@ -84,7 +84,7 @@ final class Placeholders {
         // directories.
         for (Path file : List.of(database.resolve(README), root.resolve(README), wal.resolve(WAL_FILE))) {
             if (Files.exists(file.resolveSibling("")) && !Files.exists(file)) {
-                DurableFiles.writeAtomically(file, TEXT);
+                FileSystem.real().writeAtomically(file, TEXT);
             }
         }
     }

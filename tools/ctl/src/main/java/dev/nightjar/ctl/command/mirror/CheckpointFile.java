@@ -6,19 +6,16 @@ package dev.nightjar.ctl.command.mirror;
 
 import com.google.gson.JsonParseException;
 import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.common.fs.LockFile;
 import dev.nightjar.common.fs.OwnerOnlyFiles;
 import dev.nightjar.ctl.client.CtlException;
 import dev.nightjar.ctl.client.ExitCode;
 import java.io.IOException;
-import java.io.OutputStream;
-import java.nio.channels.Channels;
-import java.nio.channels.FileChannel;
 import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.util.Objects;
 import java.util.function.Consumer;
 
@@ -31,11 +28,11 @@ import java.util.function.Consumer;
 final class CheckpointFile implements CheckpointStore {
 
     private final Path file;
-    private final FileChannel lock;
+    private final LockFile lock;
     private final Consumer<String> log;
     private String saved = "";
 
-    private CheckpointFile(Path file, FileChannel lock, Consumer<String> log) {
+    private CheckpointFile(Path file, LockFile lock, Consumer<String> log) {
         this.file = file;
         this.lock = lock;
         this.log = log;
@@ -49,17 +46,10 @@ final class CheckpointFile implements CheckpointStore {
     static CheckpointFile open(Path file, Consumer<String> log) throws IOException {
         OwnerOnlyFiles.createDirectories(
                 Objects.requireNonNull(file.toAbsolutePath().getParent()));
-        FileChannel lock =
-                OwnerOnlyFiles.open(withSuffix(file, ".lock"), StandardOpenOption.CREATE, StandardOpenOption.WRITE);
-        boolean locked = false;
+        LockFile lock;
         try {
-            locked = lock.tryLock() != null;
-        } finally {
-            if (!locked) {
-                lock.close();
-            }
-        }
-        if (!locked) {
+            lock = LockFile.exclusive(file.resolveSibling(file.getFileName() + ".lock"));
+        } catch (LockFile.HeldException _) {
             throw new CtlException(
                     ExitCode.ERROR,
                     "another make-mirror is using " + file
@@ -67,10 +57,6 @@ final class CheckpointFile implements CheckpointStore {
         }
         log.accept("Checkpoint: " + file);
         return new CheckpointFile(file, lock, log);
-    }
-
-    private static Path withSuffix(Path file, String suffix) {
-        return file.resolveSibling(file.getFileName() + suffix);
     }
 
     @Override
@@ -93,16 +79,8 @@ final class CheckpointFile implements CheckpointStore {
         if (json.equals(saved)) {
             return;
         }
-        Path temporary = withSuffix(file, ".tmp");
         try {
-            try (OutputStream out = Channels.newOutputStream(OwnerOnlyFiles.open(
-                    temporary,
-                    StandardOpenOption.CREATE,
-                    StandardOpenOption.TRUNCATE_EXISTING,
-                    StandardOpenOption.WRITE))) {
-                out.write(json.getBytes(StandardCharsets.UTF_8));
-            }
-            FileSystem.real().rename(temporary, file);
+            FileSystem.real().writeAtomically(file, false, out -> out.writeFully(StandardCharsets.UTF_8.encode(json), 0));
         } catch (IOException e) {
             throw failure("write", e);
         }
