@@ -4,9 +4,9 @@
  */
 package dev.nightjar.server.node;
 
+import dev.nightjar.server.node.maintenance.CompactionWaiters.CompactionWaiter;
 import dev.nightjar.server.node.maintenance.StateGrowth;
 import dev.nightjar.server.node.maintenance.StoreMaintenance;
-import dev.nightjar.server.node.maintenance.StoreMaintenance.CompactionWaiter;
 import dev.nightjar.server.node.maintenance.StoreQuota;
 import dev.nightjar.server.node.proposal.PendingWrite;
 import java.util.concurrent.Executor;

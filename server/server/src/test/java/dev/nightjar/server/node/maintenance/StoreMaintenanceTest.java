@@ -14,7 +14,7 @@ import dev.nightjar.core.mvcc.WriteTxn;
 import dev.nightjar.core.storage.log.SegmentLog;
 import dev.nightjar.server.TestStore;
 import dev.nightjar.server.node.TestNodes;
-import dev.nightjar.server.node.maintenance.StoreMaintenance.CompactionWaiter;
+import dev.nightjar.server.node.maintenance.CompactionWaiters.CompactionWaiter;
 import dev.nightjar.server.node.proposal.ManualScheduler;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -251,7 +251,7 @@ final class StoreMaintenanceTest {
     @Test
     void waiters_are_bounded_and_cancelling_releases_one() {
         List<CompactionWaiter> waiters = new ArrayList<>();
-        for (int i = 0; i < StoreMaintenance.MAX_COMPACTION_WAITERS; i++) {
+        for (int i = 0; i < CompactionWaiters.MAX_WAITERS; i++) {
             waiters.add(Objects.requireNonNull(maintenance.newCompactionWaiter(Runnable::run)));
         }
         assertThat(maintenance.newCompactionWaiter(Runnable::run)).isNull();
@@ -311,14 +311,14 @@ final class StoreMaintenanceTest {
     @Test
     void much_garbage_or_a_long_backlog_counts_as_falling_behind() {
         long liveBytes = 100_000;
-        long maxBytes = StoreMaintenance.MAX_THROTTLED_GARBAGE_BYTES + liveBytes + liveBytes / 2;
-        long maxNanos = StoreMaintenance.MAX_THROTTLED_NANOS;
+        long maxBytes = MaintenanceThrottle.MAX_THROTTLED_GARBAGE_BYTES + liveBytes + liveBytes / 2;
+        long maxNanos = MaintenanceThrottle.MAX_THROTTLED_NANOS;
 
-        assertThat(StoreMaintenance.isFallingBehind(maxBytes, liveBytes, maxNanos))
+        assertThat(MaintenanceThrottle.isFallingBehind(maxBytes, liveBytes, maxNanos))
                 .isFalse();
-        assertThat(StoreMaintenance.isFallingBehind(maxBytes + 1, liveBytes, maxNanos))
+        assertThat(MaintenanceThrottle.isFallingBehind(maxBytes + 1, liveBytes, maxNanos))
                 .isTrue();
-        assertThat(StoreMaintenance.isFallingBehind(maxBytes, liveBytes, maxNanos + 1))
+        assertThat(MaintenanceThrottle.isFallingBehind(maxBytes, liveBytes, maxNanos + 1))
                 .isTrue();
     }
 
@@ -355,12 +355,12 @@ final class StoreMaintenanceTest {
         compact(2000);
         maintenance.scheduleCompaction();
         List<Boolean> results = new ArrayList<>();
-        for (int i = 0; i <= StoreMaintenance.MAX_MERGE_WAITERS; i++) {
+        for (int i = 0; i <= MergeJob.MAX_WAITERS; i++) {
             maintenance.mergeAll(failure -> results.add(failure == null));
         }
         scheduler.advance(0);
         assertThat(results).containsExactly(false);
         scheduler.advance(10_000);
-        assertThat(results).hasSize(StoreMaintenance.MAX_MERGE_WAITERS + 1).endsWith(true);
+        assertThat(results).hasSize(MergeJob.MAX_WAITERS + 1).endsWith(true);
     }
 }
