@@ -194,11 +194,6 @@ public final class Applier {
         watches.wake();
     }
 
-    /** Returns the budget that results are charged to. */
-    public ResponseBudget responseBudget() {
-        return budget;
-    }
-
     public OperationCounts counts() {
         return counts;
     }

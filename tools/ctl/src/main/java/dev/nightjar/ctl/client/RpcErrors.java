@@ -5,7 +5,6 @@
 package dev.nightjar.ctl.client;
 
 import io.grpc.Status;
-import io.grpc.StatusException;
 import io.grpc.StatusRuntimeException;
 
 /** Classifies gRPC errors and formats them like etcdctl. */
@@ -19,11 +18,6 @@ public final class RpcErrors {
 
     /** Converts a failed call to a command failure. */
     public static CtlException failure(StatusRuntimeException e) {
-        return new CtlException(ExitCode.ERROR, format(e.getStatus()), e);
-    }
-
-    /** Converts a failed call to a command failure. */
-    public static CtlException failure(StatusException e) {
         return new CtlException(ExitCode.ERROR, format(e.getStatus()), e);
     }
 
