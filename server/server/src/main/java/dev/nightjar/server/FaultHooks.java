@@ -6,12 +6,15 @@ package dev.nightjar.server;
 
 import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.LeaseCommand;
+import dev.nightjar.core.apply.Registries;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.auth.AuthSnapshot;
 import dev.nightjar.core.lease.Lease;
 import dev.nightjar.core.lease.Lessor;
+import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.watch.WatchShard;
-import dev.nightjar.server.node.Node;
+import dev.nightjar.server.node.WatchShards;
+import dev.nightjar.server.node.WritePath;
 import io.netty.channel.EventLoop;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -19,27 +22,33 @@ import java.util.function.Consumer;
 
 /** Fault injection for tests, reachable only from the server's JVM. Thread-safe. */
 public final class FaultHooks {
-    private final Node node;
+    private final MvccStore store;
+    private final Registries registries;
+    private final WritePath writes;
+    private final WatchShards shards;
     private final List<EventLoop> loops;
 
-    FaultHooks(Node node, List<EventLoop> loops) {
-        this.node = node;
+    FaultHooks(MvccStore store, Registries registries, WritePath writes, WatchShards shards, List<EventLoop> loops) {
+        this.store = store;
+        this.registries = registries;
+        this.writes = writes;
+        this.shards = shards;
         this.loops = loops;
     }
 
     /** Returns the newest revision on this member, also after it has stopped. */
     public long revision() {
-        return node.store().publishedRevision();
+        return store.publishedRevision();
     }
 
     /** Returns the users and roles on this member, with their password hashes. */
     public AuthSnapshot auth() {
-        return node.registries().auth().view().snapshot();
+        return registries.auth().view().snapshot();
     }
 
     /** Returns the time on the lease clock; see {@link Lessor#millis}. */
     public long leaseClockMillis() {
-        return node.registries().lessor().millis();
+        return registries.lessor().millis();
     }
 
     /**
@@ -48,14 +57,14 @@ public final class FaultHooks {
      * @return completes with false if this member is not the leader; the caller may then retry on another member
      */
     public CompletableFuture<Boolean> advanceLeaseClockTo(long millis) {
-        Lessor lessor = node.registries().lessor();
+        Lessor lessor = registries.lessor();
         long term = lessor.leaderTerm();
         if (term == 0) {
             return CompletableFuture.completedFuture(false);
         }
         lessor.advanceClockTo(millis);
         CompletableFuture<Boolean> committed = new CompletableFuture<>();
-        node.submitAsLeader(
+        writes.submitAsLeader(
                 term,
                 CommandType.LEASE_CLOCK,
                 new LeaseCommand(0, 0, Lessor.NO_TIME).encode(),
@@ -65,7 +74,7 @@ public final class FaultHooks {
 
     /** Returns the IDs of leases that have expired but have not been revoked yet. Meaningful only on the leader. */
     public List<Long> overdueLeases() {
-        Lessor lessor = node.registries().lessor();
+        Lessor lessor = registries.lessor();
         return lessor.all().stream()
                 .filter(lease -> lessor.remainingMillis(lease) <= 0)
                 .map(Lease::id)
@@ -76,7 +85,7 @@ public final class FaultHooks {
     public CompletableFuture<Boolean> hasDispatched(long revision) {
         return loops.stream()
                 .map(eventLoop -> CompletableFuture.supplyAsync(
-                        () -> node.watchShards().get(eventLoop).hasDispatched(revision), eventLoop))
+                        () -> shards.get(eventLoop).hasDispatched(revision), eventLoop))
                 .reduce((first, second) -> first.thenCombine(second, Boolean::logicalAnd))
                 .orElseThrow();
     }
@@ -97,7 +106,7 @@ public final class FaultHooks {
     private CompletableFuture<Void> onShards(Consumer<WatchShard> action) {
         return CompletableFuture.allOf(loops.stream()
                 .map(eventLoop -> CompletableFuture.runAsync(
-                        () -> action.accept(node.watchShards().get(eventLoop)), eventLoop))
+                        () -> action.accept(shards.get(eventLoop)), eventLoop))
                 .toArray(CompletableFuture[]::new));
     }
 }

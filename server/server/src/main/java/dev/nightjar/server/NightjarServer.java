@@ -161,17 +161,17 @@ public final class NightjarServer implements AutoCloseable {
 
     /** Returns the oldest revision that this member can still read; 0 or less before the first compaction. */
     public long compactedRevision() {
-        return node.store().compactedRevision();
+        return node.store.compactedRevision();
     }
 
     /** Returns the member ID in hexadecimal. */
     public String memberId() {
-        return node.identity().memberId().toString();
+        return node.raft.identity().memberId().toString();
     }
 
     /** Returns the members of the cluster, as far as this member has applied their changes. */
     public List<Member> members() {
-        return node.members().all();
+        return node.registries.members().all();
     }
 
     /** Returns the current term if this member considers itself the leader, otherwise 0. */
@@ -179,13 +179,13 @@ public final class NightjarServer implements AutoCloseable {
         if (failure() != null) {
             return 0;
         }
-        ConsensusStatus status = node.status();
+        ConsensusStatus status = node.raft.status();
         return status.isLeader() ? status.term() : 0;
     }
 
     /** Returns the fault injection hooks for tests. */
     public FaultHooks faultHooks() {
-        return new FaultHooks(node, loops.all());
+        return new FaultHooks(node.store, node.registries, node.writes, node.watchShards, loops.all());
     }
 
     /** Returns a future that completes with the cause when the server cannot continue. It must still be closed. */

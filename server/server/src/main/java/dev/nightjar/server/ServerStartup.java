@@ -7,9 +7,11 @@ package dev.nightjar.server;
 import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.backup.Archive;
 import dev.nightjar.backup.BackupConfig;
+import dev.nightjar.backup.Uploader;
 import dev.nightjar.common.Supervisor;
 import dev.nightjar.common.fs.FileErrors;
 import dev.nightjar.consensus.ConsensusConfig;
+import dev.nightjar.consensus.MemberId;
 import dev.nightjar.core.watch.model.WatchLimits;
 import dev.nightjar.server.audit.AuditFile;
 import dev.nightjar.server.audit.AuditLog;
@@ -35,6 +37,7 @@ import dev.nightjar.server.http.MonitoringHandler;
 import dev.nightjar.server.http.NodeHealth;
 import dev.nightjar.server.http.PeerHandler;
 import dev.nightjar.server.integrity.CorruptionChecker;
+import dev.nightjar.server.integrity.HashExchange;
 import dev.nightjar.server.integrity.Scrubber;
 import dev.nightjar.server.integrity.VersionMonitor;
 import dev.nightjar.server.listener.ClientListener;
@@ -54,6 +57,7 @@ import dev.nightjar.server.node.AutomaticActionObserver;
 import dev.nightjar.server.node.Node;
 import dev.nightjar.server.node.Node.Observers;
 import dev.nightjar.server.node.NodeSettings;
+import dev.nightjar.server.node.NodeThreads;
 import dev.nightjar.server.node.datadir.Identity;
 import dev.nightjar.server.node.datadir.MemberInitializer;
 import dev.nightjar.server.node.datadir.MemberLostException;
@@ -82,6 +86,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -150,22 +155,22 @@ final class ServerStartup {
         Node node = startNode(bootstrap, loops, connections, addresses, tokens);
         BackupCoordinator backup = newBackup(node);
         var maxConnections = ResourceBudget.Connections.ofFreeDescriptors();
-        ResourcePool pool = node.pool();
         ResourcePool peerPool = config.budget().newPeerPool();
-        pool.setLimit(Resource.DESCRIPTORS, maxConnections.clients());
+        node.pool.setLimit(Resource.DESCRIPTORS, maxConnections.clients());
         peerPool.setLimit(Resource.DESCRIPTORS, maxConnections.peers());
         PeerListener peers = servePeers(node, peerLoop, connections, peerPool);
 
         // Serve metrics and health checks while waiting for a quorum.
-        NodeMetrics.bind(metrics, node, config.features());
+        bindMetrics(node);
         InFlightCalls calls = new InFlightCalls(new GrpcMetrics(
                 metrics, ClientServices.methods(), config.monitoring().extensiveMetrics()));
-        MonitoringHandler monitoring = new MonitoringHandler(new NodeHealth(node), metrics, node.metricsExecutor());
+        NodeHealth health = new NodeHealth(node.raft, node.reads, node.registries, node.commits);
+        MonitoringHandler monitoring = new MonitoringHandler(health, metrics, node.threads.scrapes);
         WireServer metricsListener = ClientListener.openMetrics(
-                config, loops, pool, AccessController.sameOriginOnly(config, new CleanPathHandler(monitoring)));
+                config, loops, node.pool, AccessController.sameOriginOnly(config, new CleanPathHandler(monitoring)));
         rollback.push(metricsListener::stopListening);
         publish(node, config.client().advertiseUrls());
-        addresses.enableConnections(node.handshake());
+        addresses.enableConnections(node.identityCheck);
 
         // Serve clients.
         Tracing tracing = startTracing();
@@ -179,7 +184,7 @@ final class ServerStartup {
                 new ClientServices.Hooks((method, handler) -> decorate(method, handler, tracing), auditLog),
                 environment.rootToken());
         HttpHandler http = clientHandler(node, monitoring, services.gateway());
-        ClientListener clients = ClientListener.open(config, loops, pool, services, http);
+        ClientListener clients = ClientListener.open(config, loops, node.pool, services, http);
         maybeDefragment(node);
         NightjarServer server = new NightjarServer(
                 config,
@@ -203,6 +208,17 @@ final class ServerStartup {
             backup.start();
         }
         return server;
+    }
+
+    private void bindMetrics(Node node) {
+        MemberId self = node.raft.identity().memberId();
+        NodeMetrics.bindRaft(metrics, node.raft, node.proposer, node.reads.barrier());
+        NodeMetrics.bindCluster(metrics, self, node.registries, node.cluster, node.clock);
+        NodeMetrics.bindConfig(metrics, config.storage().quotaBytes(), config.features());
+        NodeMetrics.bindStore(metrics, node.store, node.diskReserve);
+        NodeMetrics.bindCounts(metrics, node.counts, node.leaseExpirer);
+        NodeMetrics.bindPool(metrics, node.pool);
+        NodeMetrics.bindWatches(metrics, node.watchShards);
     }
 
     private void openAuditLog() throws StartupException {
@@ -235,8 +251,17 @@ final class ServerStartup {
         if (archive == null) {
             return null;
         }
-        BackupCoordinator backup =
-                new BackupCoordinator(Objects.requireNonNull(config.backup()), archive, node, metrics);
+        int partBytes = config.budget().backupPartBytes();
+        var source = new Uploader.Source(node.store, node.registries, node.clock::millis, partBytes);
+        BackupCoordinator backup = new BackupCoordinator(
+                new Uploader(Objects.requireNonNull(config.backup()), archive, source),
+                node.raft,
+                node.registries.members(),
+                node.cluster.statuses(),
+                node.retentionLimiter,
+                node.diskReserve,
+                node.threads.maintenance,
+                metrics);
         rollback.push(backup::close);
         return backup;
     }
@@ -286,14 +311,14 @@ final class ServerStartup {
                 environment.disk(),
                 observers);
         rollback.push(node::close);
-        addresses.useRegistry(node.members(), node::isRequired);
+        addresses.useRegistry(node.registries.members(), node.consensus.membership()::isRequired);
         // With --force-new-cluster, the former peers must not connect until they have been removed.
         if (!config.cluster().forceNew() || !bootstrap.members().isEmpty()) {
-            addresses.enableConnections(node.handshake());
+            addresses.enableConnections(node.identityCheck);
         }
-        node.schedulePeriodic(TOKEN_MAINTENANCE_INTERVAL, tokens::maintain);
+        NodeThreads.repeat(node.threads.maintenance, TOKEN_MAINTENANCE_INTERVAL.toMillis(), tokens::maintain);
 
-        Scrubber scrubber = new Scrubber(node.store(), node.maintenanceExecutor(), InstantSource.system());
+        Scrubber scrubber = new Scrubber(node.store, node.threads.maintenance, InstantSource.system());
         metrics.scrubbedBytes.bind(scrubber::scrubbedBytes);
         metrics.scrubFailures.bind(scrubber::failedPasses);
         metrics.lastScrub.bind(scrubber::lastPassSeconds);
@@ -359,16 +384,20 @@ final class ServerStartup {
     /** Opens the peer listener and starts the version and corruption checks, which query the other members. */
     private PeerListener servePeers(Node node, EventLoops loops, PeerConnections connections, ResourcePool pool)
             throws StartupException, ConfigException, ListenException {
+        MemberId self = node.raft.identity().memberId();
+        Consumer<Throwable> stop = node.stopped()::complete;
         // Both register their request handlers on construction, which must precede the first peer request.
-        VersionMonitor versions = new VersionMonitor(node, Version.ETCD);
-        CorruptionChecker corruption = new CorruptionChecker(node);
-        String clusterId = Long.toHexString(node.identity().clusterId());
+        var versions = new VersionMonitor(node.raft, node.registries, node.queries, node.writes, stop, Version.ETCD);
+        var hashes = new HashExchange(self, node.store, node.registries.members(), node.queries, node.admin);
+        CorruptionChecker corruption = new CorruptionChecker(
+                hashes, node.store, node.raft, node.registries, node.writes, node.threads.maintenance, stop);
+        String clusterId = Long.toHexString(node.raft.identity().clusterId());
         HttpHandler members = new PeerHandler(
-                node.members()::all,
-                node.members()::isReplica,
+                node.registries.members()::all,
+                node.registries.members()::isReplica,
                 clusterId,
-                node.registries().version()::withPatch);
-        HttpHandler http = new HashKvHandler(clusterId, node.store()::publishedRevision, corruption::hash, members);
+                node.registries.version()::withPatch);
+        HttpHandler http = new HashKvHandler(clusterId, node.store::publishedRevision, corruption::hash, members);
         PeerListener listener = PeerListener.open(
                 config, loops, AccessController.sameOriginOnly(config, new CleanPathHandler(http)), connections, pool);
         rollback.push(listener::close);
@@ -377,9 +406,9 @@ final class ServerStartup {
         if (versions.isTooOld()) {
             throw new StartupException(versions.tooOldMessage());
         }
-        versions.start(checks.downgradeCheckInterval());
+        versions.start(node.threads.maintenance, checks.downgradeCheckInterval());
         if (config.features().isEnabled(FeatureGates.INITIAL_CORRUPT_CHECK) && !corruption.initialCheck()) {
-            String error = node.identity().memberId() + " found data inconsistency with peers";
+            String error = self + " found data inconsistency with peers";
             LOG.atError().addKeyValue("error", error).log("checkInitialHashKV failed");
             throw new StartupException(error);
         }
@@ -433,12 +462,12 @@ final class ServerStartup {
     private HttpHandler clientHandler(Node node, MonitoringHandler monitoring, @Nullable HttpHandler gateway) {
         ServerConfig.Http http = config.http();
         DebugHandler debug = new DebugHandler(
-                () -> DebugHandler.variables(node.identity().memberId().toString(), node.status()),
+                () -> DebugHandler.variables(node.raft.identity().memberId().toString(), node.raft.status()),
                 http.debugEndpoints(),
-                node.metricsExecutor());
-        ConsoleHandler console = http.console() ? new ConsoleHandler(node.metricsExecutor()) : null;
+                node.threads.scrapes);
+        ConsoleHandler console = http.console() ? new ConsoleHandler(node.threads.scrapes) : null;
         HttpHandler routes =
-                new ClientHandler(node.registries().version()::withPatch, monitoring, debug, gateway, console);
+                new ClientHandler(node.registries.version()::withPatch, monitoring, debug, gateway, console);
         return AccessController.forClients(config, new CleanPathHandler(routes));
     }
 
@@ -448,8 +477,8 @@ final class ServerStartup {
         if (thresholdMegabytes == 0) {
             return;
         }
-        long sizeBytes = node.store().sizeBytes();
-        long inUseBytes = node.store().sizeInUseBytes();
+        long sizeBytes = node.store.sizeBytes();
+        long inUseBytes = node.store.sizeInUseBytes();
         if ((sizeBytes - inUseBytes) >> 20 < thresholdMegabytes) {
             LOG.atInfo()
                     .addKeyValue("current-db-size-bytes", sizeBytes)

@@ -6,18 +6,21 @@ package dev.nightjar.server.backup;
 
 import dev.nightjar.api.v1.BackupStatus;
 import dev.nightjar.api.v1.MemberStatus;
-import dev.nightjar.backup.Archive;
-import dev.nightjar.backup.BackupConfig;
 import dev.nightjar.backup.Uploader;
 import dev.nightjar.consensus.MemberId;
+import dev.nightjar.core.cluster.MemberRegistry;
 import dev.nightjar.core.mvcc.Retention;
 import dev.nightjar.server.metrics.Metrics;
-import dev.nightjar.server.node.Node;
+import dev.nightjar.server.node.NodeThreads;
+import dev.nightjar.server.node.RaftStatus;
+import dev.nightjar.server.node.datadir.DiskReserve;
 import dev.nightjar.server.node.maintenance.RetentionLimiter;
 import dev.nightjar.server.node.maintenance.RetentionLimiter.Registration;
+import dev.nightjar.server.node.membership.MemberStatusCollector;
 import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ScheduledExecutorService;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -35,11 +38,13 @@ public final class BackupCoordinator {
     /** A member without a leader or with a storage fault may miss new writes, so it ranks after all others. */
     private static final long STALE_RANK = 1L << 32;
 
-    private static final int PARTS_PER_HEAP = 128;
-    private static final int MAX_PART_BYTES = 8 << 20;
-
-    private final Node node;
     private final Uploader uploader;
+    private final RaftStatus raft;
+    private final MemberRegistry registry;
+    private final MemberStatusCollector collector;
+    private final RetentionLimiter retentionLimiter;
+    private final DiskReserve diskReserve;
+    private final ScheduledExecutorService executor;
 
     // Confined to the maintenance thread.
     private @Nullable Registration backlog;
@@ -49,33 +54,44 @@ public final class BackupCoordinator {
 
     private volatile boolean started;
 
-    /** Starts to retain changes, but uploads nothing until {@link #start}. Takes ownership of the archive. */
-    public BackupCoordinator(BackupConfig config, Archive archive, Node node, Metrics metrics) {
-        this.node = node;
-        int partBytes = (int) Math.min(node.budget().heapBytes() / PARTS_PER_HEAP, MAX_PART_BYTES);
-        uploader = new Uploader(
-                config, archive, new Uploader.Source(node.store(), node.registries(), node.clock()::millis, partBytes));
+    /** Limits what the uploader retains, but uploads nothing until {@link #start}. Takes ownership of it. */
+    public BackupCoordinator(
+            Uploader uploader,
+            RaftStatus raft,
+            MemberRegistry registry,
+            MemberStatusCollector collector,
+            RetentionLimiter retentionLimiter,
+            DiskReserve diskReserve,
+            ScheduledExecutorService executor,
+            Metrics metrics) {
+        this.uploader = uploader;
+        this.raft = raft;
+        this.registry = registry;
+        this.collector = collector;
+        this.retentionLimiter = retentionLimiter;
+        this.diskReserve = diskReserve;
+        this.executor = executor;
         metrics.backupLag.bind(() -> uploader.status().getLagMs() / 1000.0);
         metrics.backupRevision.bind(() -> uploader.status().getRevision());
         metrics.backupUploadedBytes.bind(uploader::uploadedBytes);
         metrics.backupFailures.bind(uploader::failures);
-        node.schedulePeriodic(TICK, this::tick);
+        NodeThreads.repeat(executor, TICK.toMillis(), this::tick);
     }
 
     /** Makes this member a candidate. It must have caught up with the cluster. */
     public void start() {
-        node.setBackupStatus(this::status);
+        collector.setBackupStatus(this::status);
         started = true;
-        if (node.members().all().size() == 1) {
+        if (registry.all().size() == 1) {
             uploader.activate();
         }
     }
 
     private BackupStatus status() {
         BackupStatus status = uploader.status();
-        boolean stale = !node.hasLeader() || node.storageFault() != null;
+        boolean stale = !raft.hasLeader() || raft.storageFault() != null;
         long rank =
-                (stale ? STALE_RANK : 0) + 2 * status.getRank() + (node.status().isLeader() ? 0 : 1);
+                (stale ? STALE_RANK : 0) + 2 * status.getRank() + (raft.status().isLeader() ? 0 : 1);
         return status.toBuilder().setRank(rank).build();
     }
 
@@ -85,7 +101,7 @@ public final class BackupCoordinator {
                 backlog = null;
                 uploader.dropBacklog();
             });
-        } else if (uploader.backlogRetention().deletedBytes() > node.usableDiskBytes()) {
+        } else if (uploader.backlogRetention().deletedBytes() > diskReserve.sampledUsableBytes()) {
             backlog.evict(); // long before the disk is full, which would stop writes
         }
         if (base == null) {
@@ -101,22 +117,18 @@ public final class BackupCoordinator {
             statuses = null;
         }
         if (started && statuses == null && ticks++ % TICKS_PER_ELECTION == 0) {
-            statuses = node.memberStatuses();
+            statuses = collector.collect();
         }
     }
 
     private Registration register(Supplier<Retention> retention, Runnable onEvicted) {
-        return node.retentionLimiter()
-                .register(
-                        node.maintenanceExecutor(),
-                        () -> new RetentionLimiter.Client("", "", "continuous backup"),
-                        retention,
-                        onEvicted);
+        return retentionLimiter.register(
+                executor, () -> new RetentionLimiter.Client("", "", "continuous backup"), retention, onEvicted);
     }
 
     private void elect(Map<MemberId, MemberStatus> members) {
         BackupStatus own = status();
-        long self = node.identity().memberId().value();
+        long self = raft.identity().memberId().value();
         boolean first = true;
         BackupStatus uploading = null;
         for (Map.Entry<MemberId, MemberStatus> member : members.entrySet()) {

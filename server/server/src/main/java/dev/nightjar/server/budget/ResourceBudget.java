@@ -190,6 +190,11 @@ public record ResourceBudget(long heapBytes, long offHeapBytes) {
         return Math.min(heapBytes / 50, 32 << 20);
     }
 
+    /** Returns the size of the parts in which a backup is uploaded. */
+    public int backupPartBytes() {
+        return (int) Math.min(heapBytes / 128, 8 << 20);
+    }
+
     /** Returns the largest in-process response. Its caller holds it three times: serialized, parsed and converted. */
     public long inProcessResponseBytes() {
         return heapBytes / 6;

@@ -7,8 +7,11 @@ package dev.nightjar.server.http;
 import dev.nightjar.api.etcdserverpb.AlarmMember;
 import dev.nightjar.api.etcdserverpb.AlarmType;
 import dev.nightjar.core.ApiError;
+import dev.nightjar.core.apply.Registries;
 import dev.nightjar.core.mvcc.RangeQuery;
-import dev.nightjar.server.node.Node;
+import dev.nightjar.server.node.CommitMonitor;
+import dev.nightjar.server.node.RaftStatus;
+import dev.nightjar.server.node.ReadPath;
 import dev.nightjar.server.node.Watchdog.StorageFault;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -24,22 +27,28 @@ public final class NodeHealth implements HealthSource {
     /** Bounds memory: a waiting check retains its HTTP request even after the client has disconnected. */
     private static final int MAX_WAITING_READS = 128;
 
-    private final Node node;
+    private final RaftStatus raft;
+    private final ReadPath reads;
+    private final Registries registries;
+    private final CommitMonitor commits;
     private final Semaphore waitingReads = new Semaphore(MAX_WAITING_READS);
 
     /** Reported while the limit is reached, so that a flood of checks cannot make a healthy member look unready. */
     private volatile @Nullable String lastReadError;
 
-    public NodeHealth(Node node) {
-        this.node = node;
+    public NodeHealth(RaftStatus raft, ReadPath reads, Registries registries, CommitMonitor commits) {
+        this.raft = raft;
+        this.reads = reads;
+        this.registries = registries;
+        this.commits = commits;
     }
 
     @Override
     public Set<String> alarms() {
-        if (node.store().corruption().isDone()) {
+        if (reads.store().corruption().isDone()) {
             return Set.of(AlarmType.CORRUPT.name()); // local corruption; the member is about to stop
         }
-        return node.alarms().all().stream()
+        return registries.alarms().all().stream()
                 .map(AlarmMember::getAlarm)
                 .map(Enum::name)
                 .collect(Collectors.toSet());
@@ -47,37 +56,37 @@ public final class NodeHealth implements HealthSource {
 
     @Override
     public @Nullable StorageFault storageFault() {
-        return node.storageFault();
+        return raft.storageFault();
     }
 
     @Override
     public boolean hasLeader() {
-        return node.hasLeader();
+        return raft.hasLeader();
     }
 
     @Override
     public boolean isLearner() {
-        return node.isOrdinaryLearner();
+        return raft.isOrdinaryLearner();
     }
 
     @Override
     public CompletableFuture<@Nullable String> serializableRead() {
-        node.store().range(RangeQuery.of(PROBE_KEY).withCountOnly());
+        reads.store().range(RangeQuery.of(PROBE_KEY).withCountOnly());
         return CompletableFuture.completedFuture(null);
     }
 
     @Override
     public CompletableFuture<@Nullable String> linearizableRead() {
-        StorageFault fault = node.storageFault();
+        StorageFault fault = raft.storageFault();
         if (fault != null) {
             return CompletableFuture.completedFuture(fault.reason()); // a read could block until its timeout
         }
         if (!waitingReads.tryAcquire()) {
-            return CompletableFuture.completedFuture(node.hasLeader() ? lastReadError : ApiError.NO_LEADER.text());
+            return CompletableFuture.completedFuture(raft.hasLeader() ? lastReadError : ApiError.NO_LEADER.text());
         }
         CompletableFuture<@Nullable String> barrier = new CompletableFuture<>();
-        node.reads().barrier().await(Runnable::run, error -> barrier.complete(errorText(error)));
-        return barrier.thenCombine(node.checkCommits(), (readError, commitError) -> {
+        reads.barrier().await(Runnable::run, error -> barrier.complete(errorText(error)));
+        return barrier.thenCombine(commits.check(), (readError, commitError) -> {
             String error = readError == null ? commitError : readError;
             lastReadError = error;
             waitingReads.release();

@@ -9,14 +9,20 @@ import dev.nightjar.api.etcdserverpb.AlarmRequest;
 import dev.nightjar.api.etcdserverpb.AlarmType;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.core.apply.CommandType;
+import dev.nightjar.core.apply.Registries;
 import dev.nightjar.core.mvcc.KvHash;
+import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.server.integrity.HashExchange.Comparison;
-import dev.nightjar.server.node.Node;
+import dev.nightjar.server.node.NodeThreads;
+import dev.nightjar.server.node.RaftStatus;
+import dev.nightjar.server.node.WritePath;
 import dev.nightjar.server.peer.PeerQueries.Topic;
 import java.time.Duration;
 import java.util.Iterator;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -37,19 +43,36 @@ import org.slf4j.LoggerFactory;
 public final class CorruptionChecker {
     private static final Logger LOG = LoggerFactory.getLogger(CorruptionChecker.class);
 
-    private final Node node;
     private final HashExchange hashes;
+    private final MvccStore store;
+    private final RaftStatus raft;
+    private final Registries registries;
+    private final WritePath writes;
+    private final ScheduledExecutorService executor;
+    private final Consumer<Throwable> stopMember;
 
-    public CorruptionChecker(Node node) {
-        this.node = node;
-        this.hashes = new HashExchange(node);
+    public CorruptionChecker(
+            HashExchange hashes,
+            MvccStore store,
+            RaftStatus raft,
+            Registries registries,
+            WritePath writes,
+            ScheduledExecutorService executor,
+            Consumer<Throwable> stopMember) {
+        this.hashes = hashes;
+        this.store = store;
+        this.raft = raft;
+        this.registries = registries;
+        this.writes = writes;
+        this.executor = executor;
+        this.stopMember = stopMember;
     }
 
     /**
      * Returns this member's hash up to a revision (0 for the latest), reusing the hash of a compaction if there is one.
      */
     public CompletableFuture<KvHash> hash(long revision) {
-        KvHash stored = node.store().compaction().hash(revision);
+        KvHash stored = store.compaction().hash(revision);
         return stored == null ? hashes.localHash(revision) : CompletableFuture.completedFuture(stored);
     }
 
@@ -58,7 +81,7 @@ public final class CorruptionChecker {
      * this member agrees with a majority.
      */
     public boolean initialCheck() {
-        String self = node.identity().memberId().toString();
+        String self = raft.identity().memberId().toString();
         LOG.atInfo().addKeyValue("local-member-id", self).log("starting initial corruption check");
         KvHash local = hashes.localHash(0).join();
         Comparison comparison = hashes.compare(local, Topic.HASH).join();
@@ -66,7 +89,7 @@ public final class CorruptionChecker {
         if (!corrupt.isEmpty()) {
             logMismatch("found different hash values from remote peer", local, comparison);
         }
-        if (corrupt.contains(node.identity().memberId()) || corrupt.contains(Comparison.UNKNOWN_MEMBER)) {
+        if (corrupt.contains(raft.identity().memberId()) || corrupt.contains(Comparison.UNKNOWN_MEMBER)) {
             return false;
         }
         LOG.atInfo().addKeyValue("local-member-id", self).log("initial corruption checking passed; no corruption");
@@ -76,7 +99,7 @@ public final class CorruptionChecker {
     /** Schedules a comparison of full hashes, which runs while this member is the leader or a read replica. */
     public void startPeriodicCheck(Duration interval) {
         LOG.atInfo()
-                .addKeyValue("local-member-id", node.identity().memberId().toString())
+                .addKeyValue("local-member-id", raft.identity().memberId().toString())
                 .addKeyValue("interval", interval)
                 .log("enabled corruption checking");
         repeat(interval, () -> hashes.localHash(0).thenCompose(this::compareFull));
@@ -94,7 +117,7 @@ public final class CorruptionChecker {
     public void startCompactHashCheck(Duration interval) {
         repeat(
                 interval,
-                () -> compareNext(node.store().compaction().hashes().iterator(), 0)
+                () -> compareNext(store.compaction().hashes().iterator(), 0)
                         .thenAccept(checked -> LOG.atInfo()
                                 .addKeyValue("number-of-hashes-checked", checked)
                                 .log("finished compaction hash check")));
@@ -118,14 +141,14 @@ public final class CorruptionChecker {
      * compare.
      */
     private void repeat(Duration interval, Supplier<CompletableFuture<Void>> check) {
-        node.schedulePeriodic(interval, new Runnable() {
+        NodeThreads.repeat(executor, interval.toMillis(), new Runnable() {
             private CompletableFuture<Void> running = CompletableFuture.completedFuture(null);
 
             @Override
             public void run() {
-                boolean leadsPeers = node.status().isLeader()
-                        && node.members().withoutReplicas().size() > 1;
-                if (running.isDone() && (leadsPeers || node.isReadReplica())) {
+                boolean leadsPeers = raft.status().isLeader()
+                        && registries.members().withoutReplicas().size() > 1;
+                if (running.isDone() && (leadsPeers || raft.isReadReplica())) {
                     running = check.get().whenComplete((_, failure) -> {
                         if (failure != null) {
                             LOG.atWarn()
@@ -145,11 +168,10 @@ public final class CorruptionChecker {
             return false;
         }
         logMismatch("found mismatched hashes between members", local, comparison);
-        if (!node.isReadReplica()) {
+        if (!raft.isReadReplica()) {
             corrupt.forEach(this::raiseAlarm);
-        } else if (comparison.isOutvoted(node.identity().memberId())) {
-            node.stopped()
-                    .complete(new IllegalStateException("the data of this read replica differs from the voters';"
+        } else if (comparison.isOutvoted(raft.identity().memberId())) {
+            stopMember.accept(new IllegalStateException("the data of this read replica differs from the voters';"
                             + " remove it from the cluster, delete its data and add it again"));
         }
         return true;
@@ -169,8 +191,8 @@ public final class CorruptionChecker {
                 .setAlarm(AlarmType.CORRUPT)
                 .build();
         boolean removed =
-                !member.equals(Comparison.UNKNOWN_MEMBER) && node.members().find(member.value()) == null;
-        if (removed || node.alarms().all().contains(alarm)) {
+                !member.equals(Comparison.UNKNOWN_MEMBER) && registries.members().find(member.value()) == null;
+        if (removed || registries.alarms().all().contains(alarm)) {
             return;
         }
         AlarmRequest request = AlarmRequest.newBuilder()
@@ -179,6 +201,6 @@ public final class CorruptionChecker {
                 .setAlarm(AlarmType.CORRUPT)
                 .build();
         // If the proposal fails, the next check raises the alarm again.
-        node.submit(CommandType.ALARM, request.toByteArray(), result -> {});
+        writes.submit(CommandType.ALARM, request.toByteArray(), result -> {});
     }
 }

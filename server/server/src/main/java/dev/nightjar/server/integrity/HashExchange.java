@@ -6,10 +6,13 @@ package dev.nightjar.server.integrity;
 
 import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.consensus.MemberId;
+import dev.nightjar.core.cluster.MemberRegistry;
 import dev.nightjar.core.mvcc.FutureRevisionException;
 import dev.nightjar.core.mvcc.KvHash;
+import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.RevisionCompactedException;
-import dev.nightjar.server.node.Node;
+import dev.nightjar.server.node.MemberAdmin;
+import dev.nightjar.server.peer.PeerQueries;
 import dev.nightjar.server.peer.PeerQueries.Topic;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -35,7 +38,7 @@ import org.slf4j.LoggerFactory;
  * compacted revisions are equal. Compaction hashes are comparable only with each other, because they may include a
  * deleted key that a computed hash does not.
  */
-final class HashExchange {
+public final class HashExchange {
     private static final Logger LOG = LoggerFactory.getLogger(HashExchange.class);
 
     /** The response of a member that has applied the log index but lacks the revision. No hash has this value. */
@@ -49,12 +52,20 @@ final class HashExchange {
 
     private volatile long longestHashNanos;
 
-    private final Node node;
+    private final MemberId self;
+    private final MvccStore store;
+    private final MemberRegistry members;
+    private final PeerQueries queries;
+    private final MemberAdmin admin;
 
-    HashExchange(Node node) {
-        this.node = node;
-        node.queries().serve(Topic.HASH, this::serveHash);
-        node.queries().serve(Topic.COMPACTION_HASH, this::serveCompactionHash);
+    public HashExchange(MemberId self, MvccStore store, MemberRegistry members, PeerQueries queries, MemberAdmin admin) {
+        this.self = self;
+        this.store = store;
+        this.members = members;
+        this.queries = queries;
+        this.admin = admin;
+        queries.serve(Topic.HASH, this::serveHash);
+        queries.serve(Topic.COMPACTION_HASH, this::serveCompactionHash);
     }
 
     /** Computes this member's hash up to a revision (0 for the latest) on the hash thread. */
@@ -63,13 +74,13 @@ final class HashExchange {
             return CompletableFuture.supplyAsync(
                     () -> {
                         long startNanos = System.nanoTime();
-                        KvHash hash = node.store().computeHash(revision, node::isClosing);
+                        KvHash hash = store.computeHash(revision, admin.closing());
                         long elapsedNanos = System.nanoTime() - startNanos;
                         longestHashNanos = Math.max(longestHashNanos, elapsedNanos);
-                        node.observer().onHashKv(elapsedNanos);
+                        admin.observer().onHashKv(elapsedNanos);
                         return hash;
                     },
-                    node.hashExecutor());
+                    admin.hashExecutor());
         } catch (RejectedExecutionException e) {
             return CompletableFuture.failedFuture(e);
         }
@@ -85,19 +96,19 @@ final class HashExchange {
         ByteBuffer request = ByteBuffer.allocate(3 * Long.BYTES)
                 .putLong(localHash.compactedRevision())
                 .putLong(localHash.revision())
-                .putLong(node.store().appliedIndex())
+                .putLong(store.appliedIndex())
                 .flip();
         Map<MemberId, CompletableFuture<ByteBuffer>> responses = new HashMap<>();
-        for (Member member : node.members().withoutReplicas()) {
+        for (Member member : members.withoutReplicas()) {
             MemberId peer = new MemberId(member.getID());
-            if (!peer.equals(node.identity().memberId())) {
+            if (!peer.equals(self)) {
                 responses.put(peer, query(peer, topic, request.duplicate()));
             }
         }
         return CompletableFuture.allOf(responses.values().toArray(CompletableFuture[]::new))
                 .thenApply(_ -> {
                     Map<MemberId, Long> digests = new HashMap<>();
-                    digests.put(node.identity().memberId(), digest(localHash));
+                    digests.put(self, digest(localHash));
                     responses.forEach((member, response) -> {
                         ByteBuffer digest = response.join();
                         if (digest.remaining() == Long.BYTES) {
@@ -110,7 +121,7 @@ final class HashExchange {
 
     private CompletableFuture<ByteBuffer> query(MemberId peer, Topic topic, ByteBuffer request) {
         Duration timeout = BASE_TIMEOUT.plusNanos(PEER_TIME_FACTOR * longestHashNanos);
-        return node.queries().send(peer, topic, request, timeout).exceptionally(failure -> {
+        return queries.send(peer, topic, request, timeout).exceptionally(failure -> {
             LOG.atWarn()
                     .addKeyValue("remote-peer-id", peer.toString())
                     .addKeyValue("error", failure.getMessage())
@@ -133,7 +144,7 @@ final class HashExchange {
 
     private CompletableFuture<ByteBuffer> serveCompactionHash(MemberId from, ByteBuffer request) {
         long compacted = request.getLong();
-        KvHash stored = node.store().compaction().hash(request.getLong());
+        KvHash stored = store.compaction().hash(request.getLong());
         return CompletableFuture.completedFuture(
                 stored != null && stored.compactedRevision() == compacted ? response(digest(stored)) : emptyResponse());
     }
@@ -142,8 +153,8 @@ final class HashExchange {
         long compacted = request.getLong();
         long revision = request.getLong();
         // Read before hashing, so that a revision that is applied meanwhile is not reported as missing.
-        boolean hasRevision = node.store().appliedIndex() >= request.getLong();
-        if (node.store().compactedRevision() != compacted) {
+        boolean hasRevision = store.appliedIndex() >= request.getLong();
+        if (store.compactedRevision() != compacted) {
             return CompletableFuture.completedFuture(emptyResponse());
         }
         return localHash(revision).handle((hash, failure) -> {

@@ -7,9 +7,13 @@ package dev.nightjar.server.integrity;
 import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.core.apply.CommandType;
+import dev.nightjar.core.apply.Registries;
 import dev.nightjar.core.cluster.ClusterVersion;
 import dev.nightjar.core.cluster.ClusterVersion.MinorVersion;
-import dev.nightjar.server.node.Node;
+import dev.nightjar.server.node.NodeThreads;
+import dev.nightjar.server.node.RaftStatus;
+import dev.nightjar.server.node.WritePath;
+import dev.nightjar.server.peer.PeerQueries;
 import dev.nightjar.server.peer.PeerQueries.Topic;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -18,6 +22,8 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -29,11 +35,15 @@ import org.slf4j.LoggerFactory;
 public final class VersionMonitor {
     private static final Logger LOG = LoggerFactory.getLogger(VersionMonitor.class);
 
-    private static final Duration MIN_INTERVAL = Duration.ofMillis(100);
+    private static final long MIN_INTERVAL_MILLIS = 100;
 
     private static final Duration QUERY_TIMEOUT = Duration.ofSeconds(5);
 
-    private final Node node;
+    private final RaftStatus raft;
+    private final Registries registries;
+    private final PeerQueries queries;
+    private final WritePath writes;
+    private final Consumer<Throwable> stopMember;
     private final String version;
     private final MinorVersion localVersion;
     private MinorVersion loggedVersion;
@@ -44,16 +54,23 @@ public final class VersionMonitor {
      *
      * @param version the etcd version that this server implements, such as {@code 3.7.0}
      */
-    public VersionMonitor(Node node, String version) {
-        this.node = node;
+    public VersionMonitor(
+            RaftStatus raft,
+            Registries registries,
+            PeerQueries queries,
+            WritePath writes,
+            Consumer<Throwable> stopMember,
+            String version) {
+        this.raft = raft;
+        this.registries = registries;
+        this.queries = queries;
+        this.writes = writes;
+        this.stopMember = stopMember;
         this.version = version;
         this.localVersion = parse(version);
-        this.loggedVersion = node.registries().version().minor();
+        this.loggedVersion = registries.version().minor();
         ByteBuffer response = ByteBuffer.wrap(version.getBytes(StandardCharsets.US_ASCII));
-        node.queries()
-                .serve(
-                        Topic.VERSION,
-                        (from, request) -> CompletableFuture.completedFuture(response.asReadOnlyBuffer()));
+        queries.serve(Topic.VERSION, (from, request) -> CompletableFuture.completedFuture(response.asReadOnlyBuffer()));
     }
 
     private static MinorVersion parse(String version) {
@@ -65,36 +82,36 @@ public final class VersionMonitor {
     }
 
     /** Schedules the periodic check. */
-    public void start(Duration interval) {
-        node.schedulePeriodic(interval.compareTo(MIN_INTERVAL) < 0 ? MIN_INTERVAL : interval, () -> {
+    public void start(ScheduledExecutorService executor, Duration interval) {
+        NodeThreads.repeat(executor, Math.max(MIN_INTERVAL_MILLIS, interval.toMillis()), () -> {
             var _ = check();
         });
     }
 
     /** Returns whether this member is older than the cluster version. */
     public boolean isTooOld() {
-        return localVersion.compareTo(node.registries().version().minor()) < 0;
+        return localVersion.compareTo(registries.version().minor()) < 0;
     }
 
     /** Returns etcd's error message for a member that is too old. */
     public String tooOldMessage() {
         return "invalid downgrade; server version is lower than determined cluster version: server version " + version
-                + ", cluster version " + node.registries().version().withPatch();
+                + ", cluster version " + registries.version().withPatch();
     }
 
     /** Runs one check; completes when all peers have responded or failed. */
     CompletableFuture<Void> check() {
         logVersionChange();
         if (isTooOld()) {
-            node.stopped().complete(new IllegalStateException(tooOldMessage()));
-        } else if (node.status().isLeader() && pendingQueries.isDone()) {
+            stopMember.accept(new IllegalStateException(tooOldMessage()));
+        } else if (raft.status().isLeader() && pendingQueries.isDone()) {
             pendingQueries = queryPeers();
         }
         return pendingQueries;
     }
 
     private void logVersionChange() {
-        ClusterVersion cluster = node.registries().version();
+        ClusterVersion cluster = registries.version();
         MinorVersion current = cluster.minor();
         if (current.compareTo(loggedVersion) == 0) {
             return;
@@ -114,18 +131,18 @@ public final class VersionMonitor {
 
     /** Queries all peers and proposes a new cluster version if their responses require one. */
     private CompletableFuture<Void> queryPeers() {
-        long term = node.status().term();
+        long term = raft.status().term();
         List<CompletableFuture<MinorVersion>> responses = new ArrayList<>();
         responses.add(CompletableFuture.completedFuture(localVersion));
-        for (Member member : node.members().all()) {
-            if (member.getID() != node.identity().memberId().value()) {
-                CompletableFuture<MinorVersion> response = node.queries()
+        for (Member member : registries.members().all()) {
+            if (member.getID() != raft.identity().memberId().value()) {
+                CompletableFuture<MinorVersion> response = queries
                         .send(new MemberId(member.getID()), Topic.VERSION, ByteBuffer.allocate(0), QUERY_TIMEOUT)
                         .thenApply(bytes ->
                                 parse(StandardCharsets.US_ASCII.decode(bytes).toString()));
                 // An unreachable read replica does not delay the decision; it stops later if it is too old.
                 responses.add(
-                        node.members().isReplica(member.getID())
+                        registries.members().isReplica(member.getID())
                                 ? response.exceptionally(_ -> localVersion)
                                 : response);
             }
@@ -144,7 +161,7 @@ public final class VersionMonitor {
     }
 
     private void decide(long term, List<MinorVersion> versions) {
-        ClusterVersion cluster = node.registries().version();
+        ClusterVersion cluster = registries.version();
         MinorVersion current = cluster.minor();
         MinorVersion oldest = Collections.min(versions);
         MinorVersion newest = Collections.max(versions);
@@ -160,7 +177,7 @@ public final class VersionMonitor {
 
     private void submit(long term, MinorVersion decided) {
         // If the proposal fails, the next check repeats it.
-        node.submitAsLeader(
+        writes.submitAsLeader(
                 term,
                 CommandType.CLUSTER_VERSION,
                 decided.toString().getBytes(StandardCharsets.US_ASCII),

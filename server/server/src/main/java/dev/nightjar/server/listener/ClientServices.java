@@ -24,8 +24,10 @@ import dev.nightjar.server.gateway.Gateway;
 import dev.nightjar.server.metrics.Metrics;
 import dev.nightjar.server.metrics.RequestMetrics;
 import dev.nightjar.server.node.Node;
+import dev.nightjar.server.node.RaftStatus;
 import dev.nightjar.server.node.ReadPath;
 import dev.nightjar.server.node.WatchShards;
+import dev.nightjar.server.node.WritePath;
 import dev.nightjar.server.rpc.Authenticator;
 import dev.nightjar.server.rpc.CallInterceptor;
 import dev.nightjar.server.rpc.ChunkedResponse.MinReadRate;
@@ -122,67 +124,63 @@ public final class ClientServices {
             @Nullable String rootToken) {
         this.config = config;
         this.calls = calls;
-        long memberId = node.identity().memberId().value();
+        RaftStatus raft = node.raft;
+        WritePath writes = node.writes;
+        long memberId = raft.identity().memberId().value();
         ServerConfig.Requests requests = config.requests();
-        ReadPath reads = node.reads();
-        WatchShards shards = node.watchShards();
-        Registries registries = node.registries();
+        ReadPath reads = node.reads;
+        WatchShards shards = node.watchShards;
+        Registries registries = node.registries;
         Supplier<AuthView> authView = registries.auth()::view;
-        HeaderWriter headers = new HeaderWriter(node.identity().clusterId(), memberId, node::term);
+        HeaderWriter headers = new HeaderWriter(raft.identity().clusterId(), memberId, raft::term);
         RequestObserver observer =
-                new RequestMetrics(metrics, node.counts(), config.monitoring().slowApplyThreshold());
-        Authenticator authenticator = new Authenticator(
-                registries,
-                node,
-                reads.barrier(),
-                node.retentionLimiter(),
-                tokens,
-                config.client().tls().verification().certAuth(),
-                rootToken);
+                new RequestMetrics(metrics, node.counts, config.monitoring().slowApplyThreshold());
+        boolean certAuth = config.client().tls().verification().certAuth();
+        Authenticator authenticator = new Authenticator(registries, raft, reads.barrier(), tokens, certAuth, rootToken);
         var passwords = new AuthServer.Passwords(
-                new PasswordHasher(config.client().auth().bcryptCost(), SecureRandom::new), node.passwordExecutor());
+                new PasswordHasher(config.client().auth().bcryptCost(), SecureRandom::new), node.threads.passwords);
         RequestSizeLimit sizeLimit = new RequestSizeLimit(memberId, requests.maxRequestBytes());
         Duration electionTimeout = config.raft().electionTimeout();
         Duration maxDelay = config.maxThrottleDelay();
         LeaseServer leases = new LeaseServer(
-                reads, node, node, registries, node::newLeaseRenewer, headers, observer, electionTimeout);
-        LockQueue locks = new LockQueue(reads, node, shards, authView, leases, sizeLimit);
-        Predicate<String> hasLeader = method -> method.equals(KEEP_ALIVE) ? node.canRenewLeases() : node.hasLeader();
+                reads, writes, raft, registries, node.renewals::newRenewer, headers, observer, electionTimeout);
+        LockQueue locks = new LockQueue(reads, writes, shards, authView, leases, sizeLimit);
+        Predicate<String> hasLeader = method -> method.equals(KEEP_ALIVE) ? raft.canRenewLeases() : raft.hasLeader();
         CallInterceptor interceptor =
-                new CallInterceptor(node::isOrdinaryLearner, hasLeader, metrics::recordClientRequest);
+                new CallInterceptor(raft::isOrdinaryLearner, hasLeader, metrics::recordClientRequest);
 
-        handlers = new ServiceRegistry(
-                        interceptor, authenticator, config.monitoring().slowRequestThreshold())
+        Duration slowThreshold = config.monitoring().slowRequestThreshold();
+        handlers = new ServiceRegistry(interceptor, authenticator, node.retentionLimiter, slowThreshold)
                 .auditTo(hooks.auditLog())
-                .add(new KvServer(reads, node, node, authView, headers, observer, sizeLimit, requests.maxTxnOps()))
+                .add(new KvServer(reads, writes, raft, authView, headers, observer, sizeLimit, requests.maxTxnOps()))
                 .add(new WatchServer(shards, headers, observer))
                 .add(new SubscriptionServer(
                         reads, shards, registries, observer, requests.maxRequestBytes(), MinReadRate.DEFAULT))
                 .add(leases)
-                .add(new LockServer(node.store(), headers, locks))
+                .add(new LockServer(node.store, headers, locks))
                 .add(new ElectionServer(reads, shards, headers, locks))
-                .add(new AuthServer(reads, node, authView, headers, observer, tokens, passwords, sizeLimit))
-                .add(new MaintenanceServer(node, reads, node, node, registries, node.observer(), headers, maxDelay))
+                .add(new AuthServer(reads, writes, authView, headers, observer, tokens, passwords, sizeLimit))
+                .add(new MaintenanceServer(node.admin, reads, writes, raft, registries, headers, maxDelay))
                 .add(new ClusterServer(
-                        node,
-                        node.members(),
-                        node,
+                        node.cluster,
+                        registries.members(),
+                        raft,
                         reads.barrier(),
                         headers,
                         config.cluster().reconfig(),
                         InstantSource.system(),
                         observer))
-                .add(new WatcherListServer(memberId, node::watchStats, node.metricsExecutor()))
+                .add(new WatcherListServer(memberId, node.watchShards::stats, node.threads.scrapes))
                 .add(new UsageServer(
-                        memberId, node.store(), node.pool(), node.reportedQuotaBytes(), reads.executor(), maxDelay))
+                        memberId, node.store, node.pool, node.admin.reportedQuotaBytes(), reads.executor(), maxDelay))
                 .add(new HistoryServer(reads, maxDelay))
                 .handlers();
         handlers.replaceAll(hooks.decorator());
-        health = new HealthService(node::isOrdinaryLearner, () -> node.storageFault() == null);
+        health = new HealthService(raft::isOrdinaryLearner, () -> raft.storageFault() == null);
         standardHandlers = newStandardHandlers(interceptor, authenticator);
         gateway = config.http().gateway()
                 ? new Gateway(
-                        handlers, calls, requests.maxMessageBytes(), node.jsonExecutor(), authenticator::isEnabled)
+                        handlers, calls, requests.maxMessageBytes(), node.threads.json, authenticator::isEnabled)
                 : null;
 
         long periodMillis = electionTimeout.toMillis();

@@ -6,10 +6,18 @@ package dev.nightjar.server.metrics;
 
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.core.apply.OperationCounts;
+import dev.nightjar.core.apply.Registries;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.server.config.FeatureGates;
-import dev.nightjar.server.node.Node;
+import dev.nightjar.server.node.ClusterAdmin;
+import dev.nightjar.server.node.RaftStatus;
+import dev.nightjar.server.node.WatchShards;
 import dev.nightjar.server.node.Watchdog.StorageFault;
+import dev.nightjar.server.node.datadir.DiskReserve;
+import dev.nightjar.server.node.proposal.ClusterClock;
+import dev.nightjar.server.node.proposal.LeaseExpirer;
+import dev.nightjar.server.node.proposal.Proposer;
+import dev.nightjar.server.node.proposal.ReadBarrier;
 import dev.nightjar.wire.memory.Resource;
 import dev.nightjar.wire.memory.ResourcePool;
 import dev.nightjar.wire.memory.Use;
@@ -22,49 +30,56 @@ import java.util.stream.Collectors;
 public final class NodeMetrics {
     private NodeMetrics() {}
 
-    public static void bind(Metrics metrics, Node node, FeatureGates features) {
-        metrics.hasLeader.bind(() -> node.hasLeader() ? 1 : 0);
-        metrics.isLeader.bind(() -> node.status().isLeader() ? 1 : 0);
-        metrics.isLearner.bind(() -> node.isLearner() ? 1 : 0);
-        metrics.isReadReplica.bind(() -> node.isReadReplica() ? 1 : 0);
+    public static void bindRaft(Metrics metrics, RaftStatus raft, Proposer proposer, ReadBarrier barrier) {
+        metrics.hasLeader.bind(() -> raft.hasLeader() ? 1 : 0);
+        metrics.isLeader.bind(() -> raft.status().isLeader() ? 1 : 0);
+        metrics.isLearner.bind(() -> raft.isLearner() ? 1 : 0);
+        metrics.isReadReplica.bind(() -> raft.isReadReplica() ? 1 : 0);
         metrics.stalled.bind(() -> {
-            StorageFault fault = node.storageFault();
+            StorageFault fault = raft.storageFault();
             return fault != null && fault.stalled() ? 1 : 0;
         });
-        metrics.diskFull.bind(() -> node.isDiskFull() ? 1 : 0);
-        metrics.clockSkew.bind(node.clock()::skewSeconds);
-        metrics.leaderChangesSeen.bind(node::leaderChanges);
-        metrics.proposalsCommitted.bind(() -> node.status().committedIndex());
-        metrics.proposalsApplied.bind(() -> node.status().appliedIndex());
-        metrics.proposalsPending.bind(node::pendingWrites);
-        metrics.slowReadIndexes.bind(node::readBarrierTimeouts);
-        metrics.readIndexesFailed.bind(node::readBarrierRetries);
-        metrics.quotaBackendBytes.bind(node::quotaBytes);
-        metrics.leasesExpired.bind(node::expiredLeases);
-        metrics.leases.bind(() -> node.lessor().all().size());
-        metrics.authRevision.bind(() -> node.registries().auth().view().revision());
-        metrics.serverId.labelValues(node.identity().memberId().toString()).set(1);
+        metrics.leaderChangesSeen.bind(raft::leaderChanges);
+        metrics.proposalsCommitted.bind(() -> raft.status().committedIndex());
+        metrics.proposalsApplied.bind(() -> raft.status().appliedIndex());
+        metrics.proposalsPending.bind(proposer::pendingWrites);
+        metrics.slowReadIndexes.bind(barrier::timeoutCount);
+        metrics.readIndexesFailed.bind(barrier::retryCount);
+    }
+
+    public static void bindCluster(
+            Metrics metrics, MemberId self, Registries registries, ClusterAdmin cluster, ClusterClock clock) {
+        metrics.clockSkew.bind(clock::skewSeconds);
+        metrics.leases.bind(() -> registries.lessor().all().size());
+        metrics.authRevision.bind(() -> registries.auth().view().revision());
+        metrics.serverId.labelValues(self.toString()).set(1);
         metrics.clusterVersion.bind(() -> {
-            String version = node.registries().version().current();
+            String version = registries.version().current();
             return version.isEmpty() ? Set.of() : Set.of(List.of(version));
         });
-        metrics.knownPeers.bind(() -> peerLabels(node, _ -> true));
-        metrics.activePeers.bind(() -> peerLabels(node, member -> node.connectedSinceNanos(member) != 0));
-        metrics.alarms.bind(() -> node.alarms().all().stream()
+        metrics.knownPeers.bind(() -> peerLabels(self, registries, _ -> true));
+        Predicate<MemberId> connected = member -> cluster.connectedSinceNanos().applyAsLong(member) != 0;
+        metrics.activePeers.bind(() -> peerLabels(self, registries, connected));
+        metrics.alarms.bind(() -> registries.alarms().all().stream()
                 .map(alarm -> List.of(
                         new MemberId(alarm.getMemberID()).toString(),
                         alarm.getAlarm().name()))
                 .collect(Collectors.toSet()));
+    }
+
+    public static void bindConfig(Metrics metrics, long quotaBytes, FeatureGates features) {
+        metrics.quotaBackendBytes.bind(() -> quotaBytes);
         FeatureGates.stages()
                 .forEach((name, stage) ->
                         metrics.features.labelValues(name, stage).set(features.isEnabled(name) ? 1 : 0));
-        bindStore(metrics, node.store());
-        bindCounts(metrics, node.counts());
-        bindPool(metrics, node.pool());
-        new WatchLagMetrics(() -> node.watchStats(0), WatchLagMetrics.COLLECT_TIMEOUT).bind(metrics);
     }
 
-    private static void bindStore(Metrics metrics, MvccStore store) {
+    public static void bindWatches(Metrics metrics, WatchShards watchShards) {
+        new WatchLagMetrics(() -> watchShards.stats(0), WatchLagMetrics.COLLECT_TIMEOUT).bind(metrics);
+    }
+
+    public static void bindStore(Metrics metrics, MvccStore store, DiskReserve reserve) {
+        metrics.diskFull.bind(() -> reserve.isFull() ? 1 : 0);
         metrics.dbTotalSize.bind(store::sizeBytes);
         metrics.dbTotalSizeInUse.bind(store::sizeInUseBytes);
         metrics.indexBytes.bind(store::indexBytes);
@@ -76,7 +91,7 @@ public final class NodeMetrics {
         metrics.openReads.bind(store::pinnedRevisions);
     }
 
-    private static void bindPool(Metrics metrics, ResourcePool pool) {
+    public static void bindPool(Metrics metrics, ResourcePool pool) {
         for (Resource resource : Resource.values()) {
             metrics.resourceLimit.bind(() -> pool.limit(resource), resource.label());
             metrics.resourceLongLivedLimit.bind(() -> pool.longLivedLimit(resource), resource.label());
@@ -90,7 +105,8 @@ public final class NodeMetrics {
         }
     }
 
-    private static void bindCounts(Metrics metrics, OperationCounts counts) {
+    public static void bindCounts(Metrics metrics, OperationCounts counts, LeaseExpirer expirer) {
+        metrics.leasesExpired.bind(expirer::expiredCount);
         metrics.ranges.bind(counts.ranges::sum);
         metrics.puts.bind(counts.puts::sum);
         metrics.deletes.bind(counts.deletes::sum);
@@ -101,12 +117,11 @@ public final class NodeMetrics {
     }
 
     /** Returns the local and remote ID for each member that matches. */
-    private static Set<List<String>> peerLabels(Node node, Predicate<MemberId> filter) {
-        String localId = node.identity().memberId().toString();
-        return node.members().all().stream()
+    private static Set<List<String>> peerLabels(MemberId self, Registries registries, Predicate<MemberId> filter) {
+        return registries.members().all().stream()
                 .map(member -> new MemberId(member.getID()))
                 .filter(filter)
-                .map(id -> List.of(localId, id.toString()))
+                .map(id -> List.of(self.toString(), id.toString()))
                 .collect(Collectors.toSet());
     }
 }

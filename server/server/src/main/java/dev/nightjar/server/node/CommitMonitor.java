@@ -21,7 +21,7 @@ import org.slf4j.LoggerFactory;
  * Detects that writes are pending and none is being committed. Reads do not reveal this, because they need only
  * heartbeats. {@link #tick} is confined to one thread; {@link #check} is thread-safe.
  */
-final class CommitMonitor {
+public final class CommitMonitor {
     private static final Logger LOG = LoggerFactory.getLogger(CommitMonitor.class);
 
     /** Four election timeouts, counted in the watchdog's ticks so that a pause of this process is not a stall. */
@@ -81,7 +81,7 @@ final class CommitMonitor {
      * Completes with an error text if this member or its leader is stalled, and otherwise with null. A leader that does
      * not respond is left to the read barrier.
      */
-    CompletableFuture<@Nullable String> check() {
+    public CompletableFuture<@Nullable String> check() {
         ConsensusStatus status = consensus.status();
         MemberId leader = status.leader();
         if (stalled || leader == null || status.isLeader()) {

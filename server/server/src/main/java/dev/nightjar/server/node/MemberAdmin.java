@@ -4,25 +4,22 @@
  */
 package dev.nightjar.server.node;
 
-import dev.nightjar.consensus.MemberId;
-import java.util.concurrent.CompletableFuture;
+import dev.nightjar.consensus.Consensus;
+import dev.nightjar.server.node.maintenance.Defragmenter;
+import dev.nightjar.server.node.maintenance.MaintenanceObserver;
 import java.util.concurrent.Executor;
-import java.util.function.Consumer;
-import org.jspecify.annotations.Nullable;
+import java.util.function.BooleanSupplier;
 
-/** Maintenance operations on this member, which are not replicated. Thread-safe. */
-public interface MemberAdmin {
-    /** Reclaims disk space; calls back with null or the failure, on one of the node's threads. */
-    void defragment(Consumer<@Nullable Exception> callback);
-
-    /** Transfers leadership to another voter; completes when this member follows it. */
-    CompletableFuture<Void> transferLeadership(MemberId target);
-
-    /** Returns the quota as the API reports it: -1 if there is none. */
-    long reportedQuotaBytes();
-
-    Executor hashExecutor();
-
-    /** Returns whether the member is shutting down, so that long tasks can abort. */
-    boolean isClosing();
-}
+/**
+ * What runs the maintenance operations on this member, which are not replicated.
+ *
+ * @param reportedQuotaBytes the quota as the API reports it: -1 if there is none
+ * @param closing whether the member is shutting down, so that long tasks can abort
+ */
+public record MemberAdmin(
+        Defragmenter defragmenter,
+        Consensus consensus,
+        long reportedQuotaBytes,
+        Executor hashExecutor,
+        BooleanSupplier closing,
+        MaintenanceObserver observer) {}

@@ -22,7 +22,7 @@ import org.slf4j.LoggerFactory;
  * The thread pools of a member, apart from the event loops and JRaft's threads. Each kind of work has its own pool, so
  * that a backlog of one cannot starve another. The queues for calls need no limit, because a task stays charged to its call.
  */
-final class NodeThreads implements AutoCloseable {
+public final class NodeThreads implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(NodeThreads.class);
 
     /** Long reads of cached data are mostly copying; more threads would only take CPU time from the event loops. */
@@ -50,23 +50,23 @@ final class NodeThreads implements AutoCloseable {
     final ExecutorService coldReaders = new ReaderPool(READER_THREADS, named("nightjar-cold-reader"));
 
     /** Collects metrics. */
-    final ExecutorService scrapes = bounded(1, MAX_QUEUED_SCRAPES, "nightjar-scrape");
+    public final ExecutorService scrapes = bounded(1, MAX_QUEUED_SCRAPES, "nightjar-scrape");
 
     /** Hashes the store, one request at a time. */
     final ExecutorService hashes = bounded(1, Integer.MAX_VALUE, "nightjar-hash");
 
     /** Hashes and verifies passwords. After a restart, all clients wait for it. */
-    final ExecutorService passwords =
+    public final ExecutorService passwords =
             bounded(Runtime.getRuntime().availableProcessors(), Integer.MAX_VALUE, "nightjar-password");
 
     /** Runs the history scans of unsynced watchers. The watch shards bound how many are queued. */
     final ExecutorService history = new ReaderPool(HISTORY_THREADS, named("nightjar-history"));
 
     /** Converts large messages to and from JSON. The queue needs no bound, as a call has at most two tasks in it. */
-    final ExecutorService json = bounded(CPU_BOUND_THREADS, Integer.MAX_VALUE, "nightjar-json");
+    public final ExecutorService json = bounded(CPU_BOUND_THREADS, Integer.MAX_VALUE, "nightjar-json");
 
     /** Runs compaction, syncs and other background file I/O. */
-    final ScheduledExecutorService maintenance = scheduled("nightjar-maintenance");
+    public final ScheduledExecutorService maintenance = scheduled("nightjar-maintenance");
 
     /** Runs short periodic tasks. A hung disk can block this thread on one of JRaft's locks. */
     final ScheduledExecutorService ticker = scheduled("nightjar-ticker");
@@ -101,7 +101,7 @@ final class NodeThreads implements AutoCloseable {
     }
 
     /** Runs a task with a fixed delay until the executor is shut down. An exception is logged and does not cancel it. */
-    static void repeat(ScheduledExecutorService executor, long delayMillis, Runnable task) {
+    public static void repeat(ScheduledExecutorService executor, long delayMillis, Runnable task) {
         Runnable guarded = () -> {
             try {
                 task.run();
@@ -110,7 +110,8 @@ final class NodeThreads implements AutoCloseable {
                 LOG.atError().setCause(e).log("a periodic task failed");
             }
         };
-        var _ = executor.scheduleWithFixedDelay(guarded, delayMillis, delayMillis, TimeUnit.MILLISECONDS);
+        long millis = Math.max(1, delayMillis);
+        var _ = executor.scheduleWithFixedDelay(guarded, millis, millis, TimeUnit.MILLISECONDS);
     }
 
     private ExecutorService bounded(int threads, int maxQueued, String name) {

@@ -4,21 +4,94 @@
  */
 package dev.nightjar.server.node;
 
+import dev.nightjar.consensus.Consensus;
 import dev.nightjar.consensus.ConsensusStatus;
+import dev.nightjar.consensus.MemberId;
+import dev.nightjar.core.cluster.MemberRegistry;
+import dev.nightjar.server.node.Watchdog.StorageFault;
 import dev.nightjar.server.node.datadir.Identity;
+import dev.nightjar.server.node.maintenance.StateLimit;
+import dev.nightjar.server.node.membership.MemberLifecycle;
+import org.jspecify.annotations.Nullable;
 
-/** This member's role in the Raft group. Thread-safe. */
-public interface RaftStatus {
-    Identity identity();
+/** This member's role in the Raft group, and whether it can fill that role. Thread-safe. */
+public final class RaftStatus {
+    private static final StorageFault REPLICA_OUT_OF_MEMORY =
+            new StorageFault("the data exceeds this read replica's memory limit", false);
 
-    ConsensusStatus status();
+    private final Identity identity;
+    private final Consensus consensus;
+    private final MemberRegistry members;
+    private final MemberLifecycle lifecycle;
+    private final NodeEvents events;
+    private final Watchdog watchdog;
+    private final StateLimit stateLimit;
+
+    RaftStatus(
+            Identity identity,
+            Consensus consensus,
+            MemberRegistry members,
+            MemberLifecycle lifecycle,
+            NodeEvents events,
+            Watchdog watchdog,
+            StateLimit stateLimit) {
+        this.identity = identity;
+        this.consensus = consensus;
+        this.members = members;
+        this.lifecycle = lifecycle;
+        this.events = events;
+        this.watchdog = watchdog;
+        this.stateLimit = stateLimit;
+    }
+
+    public Identity identity() {
+        return identity;
+    }
+
+    public ConsensusStatus status() {
+        return consensus.status();
+    }
+
+    /** Returns the term of the last leadership change; cheaper than {@link #status}. */
+    public long term() {
+        return events.term();
+    }
+
+    /** Returns the number of leader changes, including the first election. */
+    public long leaderChanges() {
+        return events.leaderChanges();
+    }
 
     /** Returns whether a leader is known and this member is not stalled behind it. */
-    boolean hasLeader();
+    public boolean hasLeader() {
+        return events.leader() != null && !watchdog.isLeftBehind();
+    }
+
+    /** Returns whether renewals can reach a leader. A stalled follower still relays them, as that needs no disk. */
+    public boolean canRenewLeases() {
+        if (hasLeader()) {
+            return true;
+        }
+        MemberId leader = status().leader();
+        return leader != null && !leader.equals(identity.memberId());
+    }
 
     /** Returns whether this member does not vote, which includes a read replica. */
-    boolean isLearner();
+    public boolean isLearner() {
+        return lifecycle.isLearner();
+    }
+
+    public boolean isReadReplica() {
+        return members.isReplica(identity.memberId().value());
+    }
 
     /** Returns whether this member is a learner as in etcd, which rejects most requests, and not a read replica. */
-    boolean isOrdinaryLearner();
+    public boolean isOrdinaryLearner() {
+        return isLearner() && !isReadReplica();
+    }
+
+    /** Returns why this member cannot write, or null if it can. */
+    public @Nullable StorageFault storageFault() {
+        return stateLimit.isReplicaOutOfMemory() ? REPLICA_OUT_OF_MEMORY : watchdog.fault();
+    }
 }

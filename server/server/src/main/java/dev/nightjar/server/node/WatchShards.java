@@ -4,14 +4,18 @@
  */
 package dev.nightjar.server.node;
 
+import dev.nightjar.common.TaskRunner;
 import dev.nightjar.core.watch.WatchEnvironment;
 import dev.nightjar.core.watch.WatchShard;
 import dev.nightjar.core.watch.WatchableStore;
+import dev.nightjar.core.watch.stats.WatchStats;
 import dev.nightjar.server.node.maintenance.RetentionLimiter;
 import io.netty.channel.EventLoop;
+import java.time.Duration;
 import java.util.IdentityHashMap;
 import java.util.Objects;
 import java.util.SplittableRandom;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
@@ -23,11 +27,13 @@ import java.util.function.Consumer;
  * key with many watchers therefore does not delay the writes to it.
  */
 public final class WatchShards {
+    private static final Duration STATS_TIMEOUT = Duration.ofSeconds(30);
     private static final RetentionLimiter.Client LAGGING_WATCHERS =
             new RetentionLimiter.Client("lagging watchers", "", "etcdserverpb.Watch/Watch");
 
     private final WatchableStore watches;
     private final Executor history;
+    private final TaskRunner tasks;
     private final RetentionLimiter retentionLimiter;
     private final Consumer<Throwable> onFailure;
     private final IdentityHashMap<EventLoop, WatchShard> shards = new IdentityHashMap<>();
@@ -40,10 +46,12 @@ public final class WatchShards {
     WatchShards(
             WatchableStore watches,
             Executor history,
+            TaskRunner tasks,
             RetentionLimiter retentionLimiter,
             Consumer<Throwable> onFailure) {
         this.watches = watches;
         this.history = history;
+        this.tasks = tasks;
         this.retentionLimiter = retentionLimiter;
         this.onFailure = onFailure;
     }
@@ -71,6 +79,11 @@ public final class WatchShards {
     /** Returns the shard that is confined to the given event loop. */
     public WatchShard get(EventLoop eventLoop) {
         return Objects.requireNonNull(shards.get(eventLoop), "not an event loop of this server");
+    }
+
+    /** See {@link WatchableStore#collectStats}. */
+    public CompletableFuture<WatchStats> stats(int maxWatchers) {
+        return tasks.orTimeout(watches.collectStats(maxWatchers), STATS_TIMEOUT);
     }
 
     private void schedule(EventLoop eventLoop, Runnable task, long delayNanos) {

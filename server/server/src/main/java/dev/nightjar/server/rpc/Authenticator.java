@@ -11,7 +11,6 @@ import dev.nightjar.core.auth.Caller;
 import dev.nightjar.core.auth.RequestPermissions;
 import dev.nightjar.core.stamp.Author;
 import dev.nightjar.server.node.RaftStatus;
-import dev.nightjar.server.node.maintenance.RetentionLimiter;
 import dev.nightjar.server.node.proposal.ReadBarrier;
 import dev.nightjar.server.security.tls.CertificateNames;
 import dev.nightjar.server.security.token.AuthHeaders;
@@ -21,7 +20,6 @@ import io.netty.handler.codec.http2.Http2Headers;
 import java.time.Duration;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
-import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -45,8 +43,6 @@ public final class Authenticator {
     }
 
     private final Registries registries;
-    private final RetentionLimiter retentionLimiter;
-    private final LongSupplier appliedIndex;
     private final RaftStatus raft;
     private final ReadBarrier readBarrier;
     private final TokenProvider tokens;
@@ -61,22 +57,15 @@ public final class Authenticator {
             Registries registries,
             RaftStatus raft,
             ReadBarrier readBarrier,
-            RetentionLimiter retentionLimiter,
             TokenProvider tokens,
             boolean certificateAuth,
             @Nullable String rootToken) {
         this.registries = registries;
-        this.appliedIndex = () -> raft.status().appliedIndex();
-        this.retentionLimiter = retentionLimiter;
         this.raft = raft;
         this.readBarrier = readBarrier;
         this.tokens = tokens;
         this.certificateAuth = certificateAuth;
         this.rootToken = rootToken;
-    }
-
-    RetentionLimiter retentionLimiter() {
-        return retentionLimiter;
     }
 
     CallCredentials credentials(RawCall call, Http2Headers headers, AccessPolicy policy) {
@@ -182,7 +171,7 @@ public final class Authenticator {
             }
             Caller caller = tokens.verify(presented, view.revision());
             if (caller == null) {
-                ahead = tokens.loginIndex(presented) > appliedIndex.getAsLong();
+                ahead = tokens.loginIndex(presented) > raft.status().appliedIndex();
                 if (ahead) {
                     return null;
                 }

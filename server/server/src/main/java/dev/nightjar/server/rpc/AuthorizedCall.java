@@ -96,6 +96,7 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
     private final ConnectionAccount connection;
     private final Method method;
     private final Authenticator authenticator;
+    private final RetentionLimiter readers;
     private final CallCredentials credentials;
     private final AccessPolicy policy;
     private final boolean bidirectional;
@@ -130,12 +131,13 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
     }
 
     private AuthorizedCall(
-            RawCall call, Http2Headers headers, Method method, Authenticator authenticator, Handler handler) {
+            RawCall call, Http2Headers headers, Method method, Authenticator authenticator, RetentionLimiter readers, Handler handler) {
         super(call);
         this.transport = call;
         this.connection = call.memory().connection();
         this.method = method;
         this.authenticator = authenticator;
+        this.readers = readers;
         this.policy = method.policy;
         this.credentials = authenticator.credentials(call, headers, policy);
         this.bidirectional = method.bidirectional;
@@ -147,9 +149,9 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
      * Wraps the handler of a method. That of a bidirectional stream starts at once and must {@link #check} each message; any
      * other starts once its request is authorized.
      */
-    static RawHandler wrap(Method method, Authenticator authenticator, Handler handler) {
+    static RawHandler wrap(Method method, Authenticator authenticator, RetentionLimiter readers, Handler handler) {
         return (call, headers) -> {
-            AuthorizedCall authorized = new AuthorizedCall(call, headers, method, authenticator, handler);
+            AuthorizedCall authorized = new AuthorizedCall(call, headers, method, authenticator, readers, handler);
             if (method.bidirectional) {
                 AuthView view = authenticator.view();
                 authorized.markConnection(view, authorized.credentials.caller(view));
@@ -195,7 +197,7 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
 
     @Override
     public Registration limitRetention(Supplier<Retention> retention, Runnable onEvicted) {
-        return authenticator.retentionLimiter().register(eventLoop(), this::client, retention, onEvicted);
+        return readers.register(eventLoop(), this::client, retention, onEvicted);
     }
 
     private RetentionLimiter.Client client() {

@@ -7,6 +7,7 @@ package dev.nightjar.server.rpc;
 import com.google.protobuf.Message;
 import com.google.protobuf.Parser;
 import dev.nightjar.server.audit.AuditLog;
+import dev.nightjar.server.node.maintenance.RetentionLimiter;
 import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.RawHandler;
 import io.grpc.MethodDescriptor;
@@ -30,14 +31,16 @@ public final class ServiceRegistry {
 
     private final CallInterceptor interceptor;
     private final Authenticator authenticator;
+    private final RetentionLimiter readers;
     private final Duration slowThreshold;
     private final Map<String, RawHandler> handlers = new LinkedHashMap<>();
     private @Nullable AuditLog auditLog;
 
     /** @param slowThreshold unary calls that take longer are logged as warnings */
-    public ServiceRegistry(CallInterceptor interceptor, Authenticator authenticator, Duration slowThreshold) {
+    public ServiceRegistry(CallInterceptor interceptor, Authenticator authenticator, RetentionLimiter readers, Duration slowThreshold) {
         this.interceptor = interceptor;
         this.authenticator = authenticator;
+        this.readers = readers;
         this.slowThreshold = slowThreshold;
     }
 
@@ -94,7 +97,7 @@ public final class ServiceRegistry {
     }
 
     private void put(MethodDescriptor<?, ?> method, boolean stream, AccessPolicy policy, Authorization.Handler start) {
-        RawHandler handler = AuthorizedCall.wrap(AuthorizedCall.Method.of(method, policy), authenticator, start);
+        RawHandler handler = AuthorizedCall.wrap(AuthorizedCall.Method.of(method, policy), authenticator, readers, start);
         if (auditLog != null) {
             RawHandler authorized = handler;
             Function<RawCall, AuditedCall> audit = AuditedCall.factory(auditLog, method);

@@ -48,7 +48,7 @@ class HashExchangeTest {
         byte[] body = switch (type) {
             case COMPACTION ->
                 CompactionRequest.newBuilder()
-                        .setRevision(node.store().publishedRevision() - random.nextInt(3))
+                        .setRevision(node.store.publishedRevision() - random.nextInt(3))
                         .build()
                         .toByteArray();
             case PUT ->
@@ -59,7 +59,7 @@ class HashExchangeTest {
                         .toByteArray();
             default -> DeleteRangeRequest.newBuilder().setKey(key).build().toByteArray();
         };
-        node.submit(type, body, result -> {
+        node.writes.submit(type, body, result -> {
             if (written.incrementAndGet() < WRITES) {
                 write(node, random);
             }
@@ -68,7 +68,8 @@ class HashExchangeTest {
 
     private static List<HashExchange> exchanges(ThreeNodeCluster cluster) {
         return ThreeNodeCluster.ALL.stream()
-                .map(member -> new HashExchange(cluster.node(member)))
+                .map(cluster::node)
+                .map(node -> new HashExchange(node.raft.identity().memberId(), node.store, node.registries.members(), node.queries, node.admin))
                 .toList();
     }
 
@@ -94,7 +95,7 @@ class HashExchangeTest {
                 Node node = cluster.node(ThreeNodeCluster.ALL.get(i % 3));
                 HashExchange exchange = exchanges.get(i % 3);
                 computed += compare(exchange, exchange.localHash(0).join(), Topic.HASH);
-                for (KvHash hash : node.store().compaction().hashes()) {
+                for (KvHash hash : node.store.compaction().hashes()) {
                     stored += compare(exchange, hash, Topic.COMPACTION_HASH);
                 }
             }

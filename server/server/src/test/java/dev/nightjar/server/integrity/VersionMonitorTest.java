@@ -30,7 +30,8 @@ class VersionMonitorTest {
     private final Map<MemberId, VersionMonitor> monitors = new TreeMap<>();
 
     private void runVersion(ThreeNodeCluster cluster, MemberId member, String version) {
-        monitors.put(member, new VersionMonitor(cluster.node(member), version));
+        Node node = cluster.node(member);
+        monitors.put(member, new VersionMonitor(node.raft, node.registries, node.queries, node.writes, node.stopped()::complete, version));
     }
 
     /** Runs one check on every member and waits for the leader's queries to finish. */
@@ -41,7 +42,7 @@ class VersionMonitorTest {
     }
 
     private static ClusterVersion version(ThreeNodeCluster cluster, MemberId member) {
-        return cluster.node(member).registries().version();
+        return cluster.node(member).registries.version();
     }
 
     private void awaitVersion(ThreeNodeCluster cluster, String version) {
@@ -54,7 +55,7 @@ class VersionMonitorTest {
 
     private static void downgrade(Node node, String target) {
         CompletableFuture<Void> done = new CompletableFuture<>();
-        node.submit(
+        node.writes.submit(
                 CommandType.DOWNGRADE,
                 DowngradeRequest.newBuilder()
                         .setAction(DowngradeAction.ENABLE)

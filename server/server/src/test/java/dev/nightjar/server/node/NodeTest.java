@@ -104,9 +104,9 @@ final class NodeTest {
     @Test
     void published_member_appears_in_the_registry() throws Exception {
         try (Node node = start(1 << 30)) {
-            assertThat(node.hasLeader()).isTrue();
-            assertThat(node.leaderChanges()).isEqualTo(1);
-            assertThat(node.members().all())
+            assertThat(node.raft.hasLeader()).isTrue();
+            assertThat(node.raft.leaderChanges()).isEqualTo(1);
+            assertThat(node.registries.members().all())
                     .containsExactly(
                             Member.newBuilder().setName("m").setID(SELF.value()).build());
         }
@@ -119,12 +119,12 @@ final class NodeTest {
         while (applied < snapshotCount) {
             try (Node node = start(1 << 30, snapshotCount)) {
                 long before = applied;
-                applied = node.status().appliedIndex();
+                applied = node.raft.status().appliedIndex();
                 assertThat(applied - before).isLessThan(snapshotCount);
             }
         }
         try (Node node = start(1 << 30, snapshotCount)) {
-            Polling.await().until(() -> node.status().snapshotIndex() > 0);
+            Polling.await().until(() -> node.raft.status().snapshotIndex() > 0);
         }
     }
 
@@ -175,7 +175,7 @@ final class NodeTest {
         Map<String, byte[]> older = contents(wal);
         long applied;
         try (Node node = start(1 << 30)) {
-            applied = node.store().appliedIndex();
+            applied = node.store.appliedIndex();
         }
         Map<String, byte[]> newer = contents(wal);
         Map<String, byte[]> vote = contents(data.resolve("member/snap"));
@@ -240,7 +240,7 @@ final class NodeTest {
                 .hasMessage("no such loop, on purpose");
         ServerThreads.awaitExitExceptEventLoops();
         try (Node node = start(1 << 30)) {
-            assertThat(node.hasLeader()).isTrue();
+            assertThat(node.raft.hasLeader()).isTrue();
         }
     }
 
@@ -249,7 +249,7 @@ final class NodeTest {
         Node node = start(1 << 30);
         node.close();
         List<@Nullable ApiError> errors = new ArrayList<>();
-        node.reads().barrier().await(Runnable::run, errors::add);
+        node.reads.barrier().await(Runnable::run, errors::add);
         assertThat(errors).containsExactly(ApiError.STOPPED);
     }
 
@@ -257,11 +257,11 @@ final class NodeTest {
     void exceeded_quota_rejects_the_write_and_raises_the_alarm() throws Exception {
         try (Node node = start(1)) {
             CompletableFuture<@Nullable ApiError> error = new CompletableFuture<>();
-            assertThat(node.requestSpace(0)).isNull();
-            assertThat(Objects.requireNonNull(node.requestSpace(1)).tryComplete(Runnable::run, error::complete))
+            assertThat(node.writes.requestSpace(0)).isNull();
+            assertThat(Objects.requireNonNull(node.writes.requestSpace(1)).tryComplete(Runnable::run, error::complete))
                     .isTrue();
             assertThat(error.get()).isEqualTo(ApiError.NO_SPACE);
-            assertThat(node.alarms().all().iterator().next().getMemberID()).isEqualTo(SELF.value());
+            assertThat(node.registries.alarms().all().iterator().next().getMemberID()).isEqualTo(SELF.value());
         }
     }
 }

@@ -61,7 +61,7 @@ final class RestrictedFileSystemTest {
         ThreeNodeCluster.await(() -> {
             CompletableFuture<Result> result = new CompletableFuture<>();
             EventLoop loop = cluster.loop(member);
-            loop.execute(() -> cluster.node(member).submit(PendingWrite.of(type, request, loop, result::complete)));
+            loop.execute(() -> cluster.node(member).writes.submit(PendingWrite.of(type, request, loop, result::complete)));
             return !(result.join() instanceof Result.Failed);
         });
     }
@@ -70,12 +70,12 @@ final class RestrictedFileSystemTest {
     private static void putAndSnapshot(ThreeNodeCluster cluster, MemberId member, String key) {
         Node node = cluster.node(member);
         put(cluster, member, key);
-        long before = node.status().snapshotIndex();
+        long before = node.raft.status().snapshotIndex();
         ThreeNodeCluster.await(() -> {
             CompletableFuture<@Nullable Exception> defragmented = new CompletableFuture<>();
-            node.defragment(defragmented::complete);
+            node.admin.defragmenter().defragment(defragmented::complete);
             assertThat(defragmented.join()).isNull();
-            return node.status().snapshotIndex() > before;
+            return node.raft.status().snapshotIndex() > before;
         });
     }
 
@@ -119,7 +119,7 @@ final class RestrictedFileSystemTest {
             for (int i = 0; i < 4; i++) {
                 put(cluster, leader, "key");
                 CompactionRequest compaction = CompactionRequest.newBuilder()
-                        .setRevision(cluster.node(leader).store().currentRevision())
+                        .setRevision(cluster.node(leader).store.currentRevision())
                         .build();
                 submit(cluster, leader, CommandType.COMPACTION, compaction.toByteArray());
                 for (MemberId member : others) {

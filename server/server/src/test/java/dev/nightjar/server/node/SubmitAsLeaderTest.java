@@ -29,13 +29,13 @@ class SubmitAsLeaderTest {
 
     private static Result submit(Node node, CommandType type, LeaseCommand command) {
         CompletableFuture<Result> result = new CompletableFuture<>();
-        node.submit(type, command.encode(), result::complete);
+        node.writes.submit(type, command.encode(), result::complete);
         return result.join();
     }
 
     private static Result expire(Node node, long term, LeaseCommand command) {
         CompletableFuture<Result> result = new CompletableFuture<>();
-        node.submitAsLeader(term, CommandType.LEASE_EXPIRE, command.encode(), result::complete);
+        node.writes.submitAsLeader(term, CommandType.LEASE_EXPIRE, command.encode(), result::complete);
         return result.join();
     }
 
@@ -47,16 +47,16 @@ class SubmitAsLeaderTest {
             MemberId second = ThreeNodeCluster.ALL.get((ThreeNodeCluster.ALL.indexOf(first) + 1) % 3);
             Node deposed = cluster.node(first);
             Node successor = cluster.node(second);
-            long oldTerm = deposed.status().term();
+            long oldTerm = deposed.raft.status().term();
             assertThat(submit(successor, CommandType.LEASE_GRANT, new LeaseCommand(LEASE, 600, Lessor.NO_TIME)))
                     .isInstanceOf(Result.Leased.class);
-            Lease lease = Objects.requireNonNull(successor.lessor().find(LEASE));
+            Lease lease = Objects.requireNonNull(successor.registries.lessor().find(LEASE));
             assertThat(lease.recordedMillis()).as("stamped by the leader").isPositive();
             LeaseCommand expiry = new LeaseCommand(LEASE, 0, lease.recordedMillis());
 
-            deposed.transferLeadership(second).join();
-            ThreeNodeCluster.await(() -> successor.lessor().leaderTerm() > oldTerm);
-            long newTerm = successor.lessor().leaderTerm();
+            deposed.consensus.transferLeadership(second).join();
+            ThreeNodeCluster.await(() -> successor.registries.lessor().leaderTerm() > oldTerm);
+            long newTerm = successor.registries.lessor().leaderTerm();
 
             Result refused = new Result.Failed(ApiError.NOT_LEADER);
             assertThat(expire(deposed, oldTerm, expiry)).isEqualTo(refused);

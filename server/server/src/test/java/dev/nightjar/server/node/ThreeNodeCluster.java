@@ -142,7 +142,7 @@ public final class ThreeNodeCluster implements AutoCloseable {
     private Optional<MemberId> findLeader(@Nullable MemberId excluded) {
         return running.entrySet().stream()
                 .filter(entry -> !entry.getKey().equals(excluded)
-                        && entry.getValue().status().isLeader())
+                        && entry.getValue().raft.status().isLeader())
                 .map(Map.Entry::getKey)
                 .findFirst();
     }
@@ -155,12 +155,12 @@ public final class ThreeNodeCluster implements AutoCloseable {
     List<String> contents(MemberId member) {
         CompletableFuture<@Nullable ApiError> barrier = new CompletableFuture<>();
         EventLoop loop = loop(member);
-        loop.execute(() -> node(member).reads().barrier().await(loop, barrier::complete));
+        loop.execute(() -> node(member).reads.barrier().await(loop, barrier::complete));
         ApiError error = barrier.join();
         if (error != null) {
             throw new IllegalStateException(error.text());
         }
-        return node(member).store().range(RangeQuery.range(new byte[] {0}, new byte[] {0})).kvs().stream()
+        return node(member).store.range(RangeQuery.range(new byte[] {0}, new byte[] {0})).kvs().stream()
                 .map(ThreeNodeCluster::text)
                 .toList();
     }

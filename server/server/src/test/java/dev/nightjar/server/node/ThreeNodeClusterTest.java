@@ -68,7 +68,7 @@ final class ThreeNodeClusterTest {
             result.complete(new Result.Failed(ApiError.STOPPED));
         } else {
             loop.execute(
-                    () -> node.submit(PendingWrite.of(CommandType.PUT, request.toByteArray(), loop, result::complete)));
+                    () -> node.writes.submit(PendingWrite.of(CommandType.PUT, request.toByteArray(), loop, result::complete)));
         }
         return result;
     }
@@ -109,10 +109,10 @@ final class ThreeNodeClusterTest {
             ThreeNodeCluster.ALL.stream()
                     .filter(member -> !member.equals(alone))
                     .forEach(cluster::stop);
-            ThreeNodeCluster.await(() -> !cluster.node(alone).hasLeader());
+            ThreeNodeCluster.await(() -> !cluster.node(alone).raft.hasLeader());
             CompletableFuture<Result> waiting = put(cluster, alone, "after");
             CompletableFuture<String> defragmented = new CompletableFuture<>();
-            cluster.node(alone).defragment(failure -> defragmented.complete(String.valueOf(failure)));
+            cluster.node(alone).admin.defragmenter().defragment(failure -> defragmented.complete(String.valueOf(failure)));
             assertThat(defragmented.join()).isEqualTo("null");
             assertThat(waiting).isNotDone();
         }
@@ -138,11 +138,11 @@ final class ThreeNodeClusterTest {
         Node node = cluster.running(member);
         if (node != null) {
             EventLoop loop = cluster.loop(member);
-            loop.execute(() -> node.reads().barrier().await(loop, error -> {
+            loop.execute(() -> node.reads.barrier().await(loop, error -> {
                 RangeQuery query = RangeQuery.of(key.getBytes(StandardCharsets.UTF_8));
-                if (error == null && !node.isClosing()) {
+                if (error == null && !node.admin.closing().getAsBoolean()) {
                     reads.incrementAndGet();
-                    if (node.store().range(query).count() == 0) {
+                    if (node.store.range(query).count() == 0) {
                         missing.add(key + " on " + member);
                     }
                 }
@@ -176,7 +176,7 @@ final class ThreeNodeClusterTest {
             }
             finished = true;
             ThreeNodeCluster.await(() -> ThreeNodeCluster.ALL.stream()
-                    .allMatch(member -> cluster.node(member).pendingWrites() == 0));
+                    .allMatch(member -> cluster.node(member).proposer.pendingWrites() == 0));
             assertAgreement(cluster);
             assertThat(failed).isEmpty();
             assertThat(missing).isEmpty();
@@ -200,7 +200,7 @@ final class ThreeNodeClusterTest {
             }
             finished = true;
             ThreeNodeCluster.await(() -> ThreeNodeCluster.ALL.stream()
-                    .allMatch(member -> cluster.node(member).pendingWrites() == 0));
+                    .allMatch(member -> cluster.node(member).proposer.pendingWrites() == 0));
             assertAgreement(cluster);
             assertThat(failed).allMatch(failure -> failure.endsWith(": " + ApiError.STOPPED));
             assertThat(missing).isEmpty();
@@ -211,7 +211,8 @@ final class ThreeNodeClusterTest {
     void every_member_fails_its_health_check_while_heartbeats_pass_but_entries_do_not() throws Exception {
         try (ThreeNodeCluster cluster = new ThreeNodeCluster(directory)) {
             List<NodeHealth> members = ThreeNodeCluster.ALL.stream()
-                    .map(id -> new NodeHealth(cluster.node(id)))
+                    .map(cluster::node)
+                .map(node -> new NodeHealth(node.raft, node.reads, node.registries, node.commits))
                     .toList();
             members.forEach(
                     member -> assertThat(member.linearizableRead().join()).isNull());

@@ -245,10 +245,10 @@ class LayeringTest {
     }
 
     @Test
-    void rpc_services_do_not_depend_on_the_node() {
+    void only_the_wiring_depends_on_the_node() {
         noClasses()
                 .that()
-                .resideInAPackage("dev.nightjar.server.rpc..")
+                .haveNameNotMatching(".*\\.(Node|ServerStartup|NightjarServer|ClientServices)(\\$.*)?")
                 .should()
                 .dependOnClassesThat()
                 .haveFullyQualifiedName(ALL.get("dev.nightjar.server.node.Node").getName())

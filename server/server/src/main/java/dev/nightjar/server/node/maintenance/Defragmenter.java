@@ -20,6 +20,7 @@ import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -42,15 +43,18 @@ public final class Defragmenter {
     private final NodeFiles files;
     private final StoreMaintenance maintenance;
     private final Consensus consensus;
+    private final BooleanSupplier hasLeader;
     private final Proposer proposer;
     private final Executor ticker;
     private final TaskRunner tasks;
     private final MaintenanceObserver observer;
 
+    /** @param hasLeader while false, only the segments that are already sealed are merged and no snapshot is taken */
     public Defragmenter(
             NodeFiles files,
             StoreMaintenance maintenance,
             Consensus consensus,
+            BooleanSupplier hasLeader,
             Proposer proposer,
             Executor ticker,
             TaskRunner tasks,
@@ -58,6 +62,7 @@ public final class Defragmenter {
         this.files = files;
         this.maintenance = maintenance;
         this.consensus = consensus;
+        this.hasLeader = hasLeader;
         this.proposer = proposer;
         this.ticker = ticker;
         this.tasks = tasks;
@@ -67,10 +72,9 @@ public final class Defragmenter {
     /**
      * Starts a defragmentation.
      *
-     * @param hasLeader if false, only the segments that are already sealed are merged and no snapshot is taken
      * @param callback receives null or the failure, on one of the node's threads
      */
-    public void defragment(boolean hasLeader, Consumer<@Nullable Exception> callback) {
+    public void defragment(Consumer<@Nullable Exception> callback) {
         long startNanos = System.nanoTime();
         long startBytes = files.store().sizeBytes();
         long startBytesInUse = files.store().sizeInUseBytes();
@@ -88,7 +92,7 @@ public final class Defragmenter {
             observer.onDefragmentFinished(tookNanos);
             callback.accept(failure);
         };
-        if (!hasLeader) {
+        if (!hasLeader.getAsBoolean()) {
             maintenance.mergeAll(onFinished);
             return;
         }

@@ -7,6 +7,7 @@ package dev.nightjar.server.node.membership;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.InvalidProtocolBufferException;
 import dev.nightjar.api.etcdserverpb.Member;
+import dev.nightjar.api.v1.BackupStatus;
 import dev.nightjar.api.v1.MemberStatus;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.core.ProtoParser;
@@ -43,6 +44,7 @@ public final class MemberStatusCollector {
     private final PeerQueries queries;
     private final Supplier<MemberStatus> localStatus;
     private final LongSupplier nanoClock;
+    private volatile @Nullable Supplier<BackupStatus> backupStatus;
 
     @GuardedBy("this")
     private @Nullable CompletableFuture<Map<MemberId, MemberStatus>> round;
@@ -69,7 +71,18 @@ public final class MemberStatusCollector {
         queries.serve(
                 Topic.STATUS,
                 (_, _) -> CompletableFuture.completedFuture(
-                        ByteBuffer.wrap(localStatus.get().toByteArray())));
+                        ByteBuffer.wrap(status().toByteArray())));
+    }
+
+    /** Adds the state of the continuous backup to this member's status. */
+    public void setBackupStatus(Supplier<BackupStatus> status) {
+        backupStatus = status;
+    }
+
+    private MemberStatus status() {
+        MemberStatus status = localStatus.get();
+        Supplier<BackupStatus> backup = backupStatus;
+        return backup == null ? status : status.toBuilder().setBackup(backup.get()).build();
     }
 
     /** Returns the status of each member that responds in time. The future never fails. */
@@ -84,7 +97,7 @@ public final class MemberStatusCollector {
 
     private CompletableFuture<Map<MemberId, MemberStatus>> queryAll() {
         Map<MemberId, MemberStatus> statuses = new ConcurrentHashMap<>();
-        statuses.put(self, localStatus.get());
+        statuses.put(self, status());
         CompletableFuture<?>[] responses = members.get().stream()
                 .map(member -> new MemberId(member.getID()))
                 .filter(member -> !member.equals(self))

@@ -118,7 +118,7 @@ public final class ClusterServer implements ServiceRegistry.Service {
 
     private void describeCluster(UnaryCall call) {
         call.reauthorizeBeforeResponse(Authorization.Check.NONE);
-        var _ = admin.memberStatuses()
+        var _ = admin.statuses().collect()
                 .thenAcceptAsync(
                         statuses -> call.runStep(() -> call.respond(clusterDescription(statuses))), call.eventLoop());
     }
@@ -253,7 +253,7 @@ public final class ClusterServer implements ServiceRegistry.Service {
         return rule.apply(new StrictReconfigCheck(
                 memberRegistry.all(),
                 raft.identity().memberId(),
-                admin::connectedSinceNanos,
+                admin.connectedSinceNanos(),
                 System.nanoTime() + afterNanos));
     }
 
@@ -293,7 +293,7 @@ public final class ClusterServer implements ServiceRegistry.Service {
                 throw new IllegalStateException("unexpected result of a membership change: " + result, failure);
             }
         });
-        var _ = admin.changeMembers(change).whenCompleteAsync(onComplete, call.eventLoop());
+        var _ = admin.membership().submit(change).whenCompleteAsync(onComplete, call.eventLoop());
     }
 
     private void recordPromotion(MemberChange change, @Nullable ApiError error) {

@@ -93,7 +93,6 @@ public final class MaintenanceServer implements ServiceRegistry.Service {
             WritePath writes,
             RaftStatus raft,
             Registries registries,
-            MaintenanceObserver observer,
             HeaderWriter headers,
             Duration maxThrottleDelay) {
         this.admin = admin;
@@ -101,7 +100,7 @@ public final class MaintenanceServer implements ServiceRegistry.Service {
         this.writes = writes;
         this.raft = raft;
         this.registries = registries;
-        this.observer = observer;
+        this.observer = admin.observer();
         this.headers = headers;
         this.maxThrottleDelay = maxThrottleDelay;
     }
@@ -213,7 +212,7 @@ public final class MaintenanceServer implements ServiceRegistry.Service {
             long revision = reads.store().publishedRevision();
             var _ = call.limitRetention(() -> reads.store().retentionAt(revision));
         }
-        BooleanSupplier canceled = () -> aborted.get() || admin.isClosing();
+        BooleanSupplier canceled = () -> aborted.get() || admin.closing().getAsBoolean();
         Supplier<Runnable> work = () -> {
             try {
                 if (canceled.getAsBoolean()) {
@@ -238,13 +237,13 @@ public final class MaintenanceServer implements ServiceRegistry.Service {
     }
 
     private ApiError rejectionError() {
-        return admin.isClosing() ? ApiError.STOPPED : ApiError.TOO_MANY_REQUESTS;
+        return admin.closing().getAsBoolean() ? ApiError.STOPPED : ApiError.TOO_MANY_REQUESTS;
     }
 
     /** Responds, without a header as in etcd, once the disk space has been freed. */
     private void defragment(UnaryCall call) {
         LOG.info("starting defragment");
-        admin.defragment(failure -> {
+        admin.defragmenter().defragment(failure -> {
             if (failure != null) {
                 LOG.atWarn().addKeyValue("error", failure.toString()).log("failed to defragment");
                 Status status = failure instanceof RejectedExecutionException
@@ -281,7 +280,7 @@ public final class MaintenanceServer implements ServiceRegistry.Service {
                 call.fail(ApiError.TRANSFER_TIMEOUT);
             }
         };
-        var _ = admin.transferLeadership(target).whenCompleteAsync(onComplete, call.eventLoop());
+        var _ = admin.consensus().transferLeadership(target).whenCompleteAsync(onComplete, call.eventLoop());
     }
 
     /** The response carries the cluster version from before the change. */

@@ -68,10 +68,10 @@ final class MemberInitializerTest {
                         TestNodes.noNetwork(),
                         MemberDisk.REAL,
                         TestNodes.NO_OBSERVERS)) {
-            assertThat(node.identity()).isEqualTo(SELF);
-            assertThat(node.members().all()).containsAll(MEMBERS);
+            assertThat(node.raft.identity()).isEqualTo(SELF);
+            assertThat(node.registries.members().all()).containsAll(MEMBERS);
             node.publish(List.of()).get();
-            assertThat(node.members().all()).isEqualTo(MEMBERS);
+            assertThat(node.registries.members().all()).isEqualTo(MEMBERS);
         }
     }
 

@@ -32,14 +32,14 @@ final class MembershipReconcilerTest {
             Member member = Member.newBuilder().setID(removed.value()).build();
             CompletableFuture<Result> result = new CompletableFuture<>();
             cluster.node(removed)
-                    .submit(
+                    .writes.submit(
                             CommandType.MEMBER_CHANGE,
                             new MemberChange(MemberChange.Kind.REMOVE, member, 0).encode(),
                             result::complete);
             assertThat(result.get()).isInstanceOf(Result.MembersChanged.class);
 
             Node successor = cluster.node(cluster.awaitLeader(removed));
-            ThreeNodeCluster.await(() -> !successor.isRequired(removed));
+            ThreeNodeCluster.await(() -> !successor.consensus.membership().isRequired(removed));
         }
     }
 }

@@ -75,7 +75,7 @@ final class SlowSubscriberTest {
 
             member.compact(revision, true);
 
-            assertThat(member.node.store().pinnedRevisions()).isZero();
+            assertThat(member.node.store.pinnedRevisions()).isZero();
             assertThat(describe(subscription.readTo(revision)))
                     .hasSizeLessThanOrEqualTo(3)
                     .endsWith("reset COMPACTED", "synced @" + revision);
@@ -115,7 +115,7 @@ final class SlowSubscriberTest {
 
             member.compact(revision, true);
 
-            assertThat(member.node.store().pinnedRevisions()).isZero();
+            assertThat(member.node.store.pinnedRevisions()).isZero();
         }
     }
 
@@ -174,7 +174,7 @@ final class SlowSubscriberTest {
             member.compact(member.put("b", "1"), true);
             member.defragment();
 
-            Polling.await().until(() -> member.node.store().deletedBytes() == 0);
+            Polling.await().until(() -> member.node.store.deletedBytes() == 0);
             Polling.await().until(() -> watch.poll() == null && watch.status() != null);
             assertThat(String.valueOf(watch.status())).contains("UNAVAILABLE", "read too slowly");
         }
@@ -186,7 +186,7 @@ final class SlowSubscriberTest {
             member.fill("a", 2000, 1000);
             TestSubscription subscription = member.subscribe(prefixes("a"));
             subscription.next();
-            assertThat(member.node.store().pinnedRevisions()).isOne();
+            assertThat(member.node.store.pinnedRevisions()).isOne();
 
             subscription.responses.cancel();
 
@@ -227,7 +227,7 @@ final class SlowSubscriberTest {
                 member.compact(revision, true);
                 member.defragment();
             }
-            Polling.await().until(() -> member.node.reads().store().deletedBytes() <= 8 << 20);
+            Polling.await().until(() -> member.node.reads.store().deletedBytes() <= 8 << 20);
             subscription.responses.setPaused(false);
 
             assertThat(describe(subscription.next())).isEqualTo("reset COMPACTED");
@@ -253,7 +253,7 @@ final class SlowSubscriberTest {
             member.compact(first, true);
             member.defragment(); // moves the previous value, so that only the index finds it
             // Until the history from before that compaction is released, it has the value at its old address.
-            Polling.await().until(() -> member.node.store().deletedBytes() == 0);
+            Polling.await().until(() -> member.node.store.deletedBytes() == 0);
             member.compact(revision, true);
             member.defragment();
 

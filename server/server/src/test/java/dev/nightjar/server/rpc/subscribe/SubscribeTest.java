@@ -76,7 +76,7 @@ final class SubscribeTest {
                 .extracting(response -> response.getResumeToken().isEmpty())
                 .containsExactly(true, true, false);
         assertThat(describe(subscription.next())).isEqualTo("changes c=2 ab=2 @3");
-        assertThat(member.node.store().pinnedRevisions()).isZero();
+        assertThat(member.node.store.pinnedRevisions()).isZero();
     }
 
     @Test
@@ -152,7 +152,7 @@ final class SubscribeTest {
                     .setAlarm(AlarmType.CORRUPT)
                     .build();
             CompletableFuture<Result> applied = new CompletableFuture<>();
-            member.node.submit(CommandType.ALARM, request.toByteArray(), applied::complete);
+            member.node.writes.submit(CommandType.ALARM, request.toByteArray(), applied::complete);
             assertThat(applied.join()).isInstanceOf(Result.Alarms.class);
         }
         member.put("a", "1");
@@ -365,7 +365,7 @@ final class SubscribeTest {
 
         assertThat(status.getCode()).isEqualTo(Status.Code.UNAVAILABLE);
         assertThat(status.getDescription()).contains("no memory for more streams");
-        assertThat(member.node.store().pinnedRevisions()).isZero();
+        assertThat(member.node.store.pinnedRevisions()).isZero();
     }
 
     @Test

@@ -113,21 +113,21 @@ final class TestMember implements AutoCloseable {
         node = Node.start(
                 settings(directory, quotaBytes), loops.all(), TestNodes.noNetwork(), MemberDisk.REAL, observers);
         node.publish(List.of()).join();
-        ReadPath reads = node.reads();
-        WatchShards shards = node.watchShards();
-        Registries registries = node.registries();
+        ReadPath reads = node.reads;
+        WatchShards shards = node.watchShards;
+        Registries registries = node.registries;
         Supplier<AuthView> authView = registries.auth()::view;
-        HeaderWriter headers = new HeaderWriter(CLUSTER_ID, SELF.value(), node::term);
+        HeaderWriter headers = new HeaderWriter(CLUSTER_ID, SELF.value(), node.raft::term);
         RequestObserver observer = new NoopRequestObserver();
         RequestSizeLimit sizeLimit = new RequestSizeLimit(SELF.value(), MAX_REQUEST_BYTES);
-        var passwords = new AuthServer.Passwords(new PasswordHasher(4, SecureRandom::new), node.passwordExecutor());
+        var passwords = new AuthServer.Passwords(new PasswordHasher(4, SecureRandom::new), node.threads.passwords);
         Map<String, RawHandler> handlers = new ServiceRegistry(
                         new CallInterceptor(() -> false, _ -> true, (_, _) -> {}),
-                        new Authenticator(
-                                registries, node, reads.barrier(), node.retentionLimiter(), tokens, false, null),
+                        new Authenticator(registries, node.raft, reads.barrier(), tokens, false, null),
+                        node.retentionLimiter,
                         Duration.ofHours(1))
-                .add(new KvServer(reads, node, node, authView, headers, observer, sizeLimit, 10_000))
-                .add(new AuthServer(reads, node, authView, headers, observer, tokens, passwords, sizeLimit))
+                .add(new KvServer(reads, node.writes, node.raft, authView, headers, observer, sizeLimit, 10_000))
+                .add(new AuthServer(reads, node.writes, authView, headers, observer, tokens, passwords, sizeLimit))
                 .add(new WatchServer(shards, headers, observer))
                 .add(new SubscriptionServer(reads, shards, registries, observer, MAX_REQUEST_BYTES, minReadRate))
                 .handlers();
@@ -275,7 +275,7 @@ final class TestMember implements AutoCloseable {
     /** Removes the records that compaction has dropped from the files. */
     void defragment() {
         CompletableFuture<@Nullable Exception> failure = new CompletableFuture<>();
-        node.defragment(failure::complete);
+        node.admin.defragmenter().defragment(failure::complete);
         assertThat(failure.join()).isNull();
     }
 
