@@ -27,7 +27,7 @@
     <module>server/server</module>
     <module>tools/cli-support</module>
     <module>server/launcher</module>
-    <module>tests/testkit</module>
+    <module>server/testkit</module>
     <module>build-support/published</module>
     <module>libraries/store</module>
     <module>libraries/rpc</module>

@@ -14,7 +14,7 @@ import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerUrl;
 import dev.nightjar.server.http.PeerHandler;
 import dev.nightjar.server.node.datadir.MemberJsonParser;
-import dev.nightjar.server.node.datadir.MemberLostException;
+import dev.nightjar.server.node.handshake.MemberLostException;
 import dev.nightjar.server.security.tls.TlsEndpoint;
 import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.client.SimpleHttpClient;

@@ -14,7 +14,7 @@ import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.storage.FrameInfo;
 import dev.nightjar.core.storage.RecordStore.PendingCheckpoint;
 import dev.nightjar.core.storage.log.Checkpoint;
-import dev.nightjar.server.node.datadir.PeerIdentities;
+import dev.nightjar.server.node.handshake.PeerIdentities;
 import dev.nightjar.server.node.maintenance.MaintenanceObserver;
 import dev.nightjar.server.node.proposal.PendingProposals;
 import java.io.IOException;

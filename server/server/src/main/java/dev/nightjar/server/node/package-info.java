@@ -7,8 +7,7 @@
  * files and threads of both. This corresponds to etcd's {@code etcdserver} package.
  *
  * <p>Start at {@link dev.nightjar.server.node.Node}; {@link dev.nightjar.server.node.NodeStateMachine} is the apply
- * loop. The sub-packages {@code proposal}, {@code datadir}, {@code maintenance} and {@code membership} do not depend on
- * this one.
+ * loop. The sub-packages do not depend on this one.
  */
 @org.jspecify.annotations.NullMarked
 package dev.nightjar.server.node;

@@ -33,7 +33,7 @@ class CitedTestsTest {
                 "server/core",
                 "server/launcher",
                 "server/server",
-                "tests/testkit",
+                "server/testkit",
                 "tests/verify")) {
             try (Stream<Path> files = Files.walk(ROOT.resolve(module).resolve("src/test/java"))) {
                 files.forEach(sources::add);

@@ -6,6 +6,7 @@ package dev.nightjar.server.node.datadir;
 
 import dev.nightjar.consensus.LogCorruptException;
 import dev.nightjar.core.storage.CorruptStoreException;
+import dev.nightjar.server.node.handshake.MemberLostException;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 

@@ -8,6 +8,7 @@ import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.common.fs.LockFile;
 import dev.nightjar.common.fs.OwnerOnlyFiles;
 import dev.nightjar.consensus.MemberId;
+import dev.nightjar.server.node.handshake.PeerIdentities;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.DirectoryStream;

@@ -10,6 +10,7 @@ import dev.nightjar.consensus.log.RaftLog;
 import dev.nightjar.consensus.log.StateFile;
 import dev.nightjar.core.storage.log.SegmentLog;
 import dev.nightjar.server.node.datadir.Ownership.OwnerFile;
+import dev.nightjar.server.node.handshake.PeerIdentities;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

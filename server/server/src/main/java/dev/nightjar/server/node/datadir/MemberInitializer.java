@@ -26,6 +26,7 @@ import dev.nightjar.core.lease.LeaseTable;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.storage.log.SegmentLog;
 import dev.nightjar.server.node.datadir.Ownership.OwnerFile;
+import dev.nightjar.server.node.handshake.PeerIdentities;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;

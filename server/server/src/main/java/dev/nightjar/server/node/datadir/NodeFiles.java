@@ -22,6 +22,8 @@ import dev.nightjar.core.lease.LeaseTable;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.storage.log.SegmentLog;
 import dev.nightjar.server.budget.ResourceBudget;
+import dev.nightjar.server.node.handshake.MemberLostException;
+import dev.nightjar.server.node.handshake.PeerIdentities;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -10,6 +10,7 @@ import dev.nightjar.common.fs.ReadOnlyFileSystem;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.log.RaftLog;
 import dev.nightjar.consensus.log.StateFile;
+import dev.nightjar.server.node.handshake.MemberLostException;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;

@@ -4,10 +4,10 @@
  */
 /**
  * A member's files: the layout and locking of the data directory, its initialization and restore, the reserve for a
- * full disk, and the checks that keep a member with lost or foreign data out of the cluster.
+ * full disk, and the checks that the files belong together.
  *
  * <p>Start at {@link dev.nightjar.server.node.datadir.DataDirectory} for the layout and
- * {@link dev.nightjar.server.node.datadir.NodeFiles} for startup. Depends on no other package of {@code server.node}.
+ * {@link dev.nightjar.server.node.datadir.NodeFiles} for startup. Depends on {@code node.handshake}.
  */
 @org.jspecify.annotations.NullMarked
 package dev.nightjar.server.node.datadir;

@@ -45,7 +45,7 @@ import dev.nightjar.server.rpc.NoopRequestObserver;
 import dev.nightjar.server.rpc.RequestObserver;
 import dev.nightjar.server.rpc.RequestSizeLimit;
 import dev.nightjar.server.rpc.ServiceRegistry;
-import dev.nightjar.server.rpc.admin.AuthServer;
+import dev.nightjar.server.rpc.auth.AuthServer;
 import dev.nightjar.server.rpc.kv.KvServer;
 import dev.nightjar.server.rpc.watch.WatchServer;
 import dev.nightjar.server.security.token.PasswordHasher;

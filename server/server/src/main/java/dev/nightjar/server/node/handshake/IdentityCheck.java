@@ -2,7 +2,7 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.server.node.datadir;
+package dev.nightjar.server.node.handshake;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.nightjar.api.etcdserverpb.Member;
@@ -10,8 +10,8 @@ import dev.nightjar.common.Supervisor;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.StateMachine.Applied;
 import dev.nightjar.core.cluster.MemberRegistry;
-import dev.nightjar.server.node.datadir.PeerIdentities.Hello;
-import dev.nightjar.server.node.datadir.PeerIdentities.Run;
+import dev.nightjar.server.node.handshake.PeerIdentities.Hello;
+import dev.nightjar.server.node.handshake.PeerIdentities.Run;
 import dev.nightjar.server.peer.Handshake;
 import dev.nightjar.server.peer.PeerChannel;
 import dev.nightjar.server.peer.PeerException;

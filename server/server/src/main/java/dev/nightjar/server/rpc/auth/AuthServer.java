@@ -2,7 +2,7 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.server.rpc.admin;
+package dev.nightjar.server.rpc.auth;
 
 import com.google.protobuf.Message;
 import dev.nightjar.api.etcdserverpb.AuthEnableResponse;

@@ -2,12 +2,13 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.server.node.datadir;
+package dev.nightjar.server.node.handshake;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.nightjar.common.ThreadTracker;
 import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.consensus.log.StateFile;
+import dev.nightjar.server.node.handshake.IdentityCheck;
 import java.io.IOException;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
@@ -31,7 +32,7 @@ import org.slf4j.LoggerFactory;
 public final class PeerIdentities implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(PeerIdentities.class);
 
-    static final String NAME = "peers";
+    public static final String NAME = "peers";
 
     /** These limits keep the content within a state file, and the hello within a request header. */
     private static final int MAX_RUNS = 128;
@@ -68,7 +69,7 @@ public final class PeerIdentities implements AutoCloseable {
     /**
      * One start of a member.
      *
-     * @param incarnation identifies the data directory, see {@link Ownership}
+     * @param incarnation identifies the data directory, see {@code Ownership}
      * @param number counts the starts on that directory from 1; 0 if the start could not be recorded
      * @param id a random number, so that starts on two copies of a directory differ
      */
@@ -104,7 +105,7 @@ public final class PeerIdentities implements AutoCloseable {
     }
 
     /** Creates the file for a member that is restored from a snapshot. */
-    static void createRestored(FileSystem files, Path directory) throws IOException {
+    public static void createRestored(FileSystem files, Path directory) throws IOException {
         PeerIdentities identities = new PeerIdentities(files, directory, 0);
         synchronized (identities) {
             identities.restored = true;
@@ -118,7 +119,7 @@ public final class PeerIdentities implements AutoCloseable {
      * @param hasEntries whether the log has entries; if the file is missing, as after failed writes on a full
      *     disk, the member then counts as joined
      */
-    static PeerIdentities open(FileSystem files, Path directory, long incarnation, boolean hasEntries)
+    public static PeerIdentities open(FileSystem files, Path directory, long incarnation, boolean hasEntries)
             throws IOException {
         PeerIdentities identities = new PeerIdentities(files, directory, incarnation);
         byte[] content = identities.file.read();

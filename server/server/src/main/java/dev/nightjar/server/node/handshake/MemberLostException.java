@@ -2,7 +2,7 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.server.node.datadir;
+package dev.nightjar.server.node.handshake;
 
 import dev.nightjar.consensus.LogCorruptException;
 import dev.nightjar.consensus.LostStateException;
@@ -17,7 +17,7 @@ public final class MemberLostException extends Exception {
             + " and start it with --initial-cluster-state=existing. If the cluster has no quorum without it, restore a"
             + " snapshot or start an intact member with --force-new-cluster";
 
-    MemberLostException(String reason, @Nullable Throwable cause) {
+    public MemberLostException(String reason, @Nullable Throwable cause) {
         super(withRemedy(reason), cause);
     }
 
