@@ -6,12 +6,12 @@ package dev.nightjar.embedded;
 
 import dev.nightjar.UnavailableException;
 import dev.nightjar.rpc.Call;
+import dev.nightjar.rpc.CallTransport;
 import dev.nightjar.rpc.Credentials;
 import dev.nightjar.rpc.Login;
 import dev.nightjar.rpc.Request;
 import dev.nightjar.rpc.Router;
 import dev.nightjar.rpc.RpcException;
-import dev.nightjar.rpc.Transport;
 import dev.nightjar.server.NightjarServer;
 import dev.nightjar.wire.inprocess.InProcessChannel;
 import dev.nightjar.wire.inprocess.InProcessResponses;
@@ -32,7 +32,7 @@ public final class InProcessRouter implements Router {
     }
 
     @Override
-    public Transport route() {
+    public CallTransport route() {
         try {
             return new InProcessTransport(server.get().inProcess(), login);
         } catch (UnavailableException e) {
@@ -45,7 +45,7 @@ public final class InProcessRouter implements Router {
         return server.get().compactedRevision();
     }
 
-    private record InProcessTransport(InProcessChannel channel, Login login) implements Transport {
+    private record InProcessTransport(InProcessChannel channel, Login login) implements CallTransport {
         @Override
         public Call start(Request request, Map<String, String> headers) {
             return new InProcessCall(channel.call(request.method(), headers, request.message()));

@@ -14,7 +14,7 @@ public interface Router {
      *
      * @throws RpcException if there is none
      */
-    Transport route();
+    CallTransport route();
 
     /** Returns whether a failed member is replaced. If so, requests are retried and streams resumed. */
     default boolean failsOver() {

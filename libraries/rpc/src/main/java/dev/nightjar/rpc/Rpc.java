@@ -104,7 +104,7 @@ public record Rpc(Router router, CallbackThreads threads, Duration timeout) {
     }
 
     /** Returns the token for a member, which is empty if none is needed. Logs in if necessary. */
-    public CompletableFuture<String> token(Transport member, boolean requireLeader) {
+    public CompletableFuture<String> token(CallTransport member, boolean requireLeader) {
         return member.login().token(message -> {
             Operation login = new Operation(
                     Request.of(AuthGrpc.getAuthenticateMethod(), message, Request.Kind.IDEMPOTENT, requireLeader));
@@ -205,7 +205,7 @@ public record Rpc(Router router, CallbackThreads threads, Duration timeout) {
             }
         }
 
-        private void authenticate(Transport member) {
+        private void authenticate(CallTransport member) {
             hasPassword = member.login().hasPassword();
             var unused = token(member, request.requireLeader())
                     .thenAccept(token -> send(member, token, status -> onError(member, token, status)))
@@ -216,7 +216,7 @@ public record Rpc(Router router, CallbackThreads threads, Duration timeout) {
                     });
         }
 
-        void send(Transport member, String token, Consumer<Status> onError) {
+        void send(CallTransport member, String token, Consumer<Status> onError) {
             Call call;
             synchronized (this) {
                 if (failed) {
@@ -269,7 +269,7 @@ public record Rpc(Router router, CallbackThreads threads, Duration timeout) {
                     : error;
         }
 
-        private void onError(Transport member, String token, Status status) {
+        private void onError(CallTransport member, String token, Status status) {
             if (mayBeApplied() || !member.login().invalidate(token, status)) {
                 retry(status);
             } else if (logins++ < MAX_IMMEDIATE_LOGINS) {

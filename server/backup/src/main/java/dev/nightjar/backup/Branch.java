@@ -106,7 +106,7 @@ public final class Branch {
     }
 
     /** Returns the end of the last upload that is wholly before a target, or -1 if there is none. */
-    long indexBefore(Target target) {
+    long indexBefore(RestoreTarget target) {
         return entries.stream()
                 .map(Entry::upload)
                 .filter(target::isAfter)
@@ -136,7 +136,7 @@ public final class Branch {
      *
      * @throws IOException if there is none
      */
-    Chain plan(Target target, Predicate<Entry> usable) throws IOException {
+    Chain plan(RestoreTarget target, Predicate<Entry> usable) throws IOException {
         if (target.revision() > newest().revision()) {
             throw new IOException(
                     "revision " + target.revision() + " is not backed up; the backup ends at " + newest().describe());

@@ -29,7 +29,7 @@ final class ChainReader implements BackupRecord.Cursor, AutoCloseable {
     private static final long MAX_BYTES_AHEAD = 4 << 20;
 
     private final Archive archive;
-    private final Target target;
+    private final RestoreTarget target;
     private final long indexBeforeTarget;
     private final LongConsumer onRead;
     private final ExecutorService executor = Executors.newFixedThreadPool(
@@ -52,7 +52,7 @@ final class ChainReader implements BackupRecord.Cursor, AutoCloseable {
     private record Download(Future<Content> content, long bytes) {}
 
     /** @param onRead receives the size of each file */
-    ChainReader(Archive archive, Branch.Chain chain, Target target, long indexBeforeTarget, LongConsumer onRead) {
+    ChainReader(Archive archive, Branch.Chain chain, RestoreTarget target, long indexBeforeTarget, LongConsumer onRead) {
         this.archive = archive;
         this.remaining = new ArrayDeque<>(chain.entries());
         this.target = target;

@@ -34,7 +34,7 @@ import org.jspecify.annotations.Nullable;
 public final class Restore {
     private final Archive archive;
     private final Branch branch;
-    private final Target target;
+    private final RestoreTarget target;
     private final Listener listener;
     private final Map<Upload, String> damaged = new LinkedHashMap<>();
 
@@ -72,7 +72,7 @@ public final class Restore {
      */
     public record Verified(long keys, @Nullable KvHash hash) {}
 
-    public Restore(Archive archive, Branch branch, Target target, Listener listener) {
+    public Restore(Archive archive, Branch branch, RestoreTarget target, Listener listener) {
         this.archive = archive;
         this.branch = branch;
         this.target = target;

@@ -213,7 +213,7 @@ abstract class ArchiveFixture implements Restore.Listener {
 
     // ---- Restores
 
-    final Restore restore(Target target) throws IOException {
+    final Restore restore(RestoreTarget target) throws IOException {
         return new Restore(archive(), catalog().select(null), target, this);
     }
 
@@ -223,11 +223,11 @@ abstract class ArchiveFixture implements Restore.Listener {
                 .written();
     }
 
-    final void assertRestores(Target target) throws IOException {
+    final void assertRestores(RestoreTarget target) throws IOException {
         assertRestores(member, catalog().select(null), target);
     }
 
-    final void assertRestores(TestMember source, Branch branch, Target target) throws IOException {
+    final void assertRestores(TestMember source, Branch branch, RestoreTarget target) throws IOException {
         try (ScratchStore restored = run(new Restore(archive(), branch, target, this))) {
             MvccStore store = restored.store();
             assertThat(TestMember.state(store, restored.registries()))
@@ -244,22 +244,22 @@ abstract class ArchiveFixture implements Restore.Listener {
     final void assertRestoresFrom(long revision) throws IOException {
         Branch branch = catalog().select(null);
         for (long next = revision; next <= member.revision(); next++) {
-            assertRestores(member, branch, Target.ofRevision(next));
+            assertRestores(member, branch, RestoreTarget.ofRevision(next));
         }
-        assertRestores(member, branch, Target.LATEST);
-        assertThat(restore(Target.LATEST).verify(directory).written().hash()).isNotNull();
+        assertRestores(member, branch, RestoreTarget.LATEST);
+        assertThat(restore(RestoreTarget.LATEST).verify(directory).written().hash()).isNotNull();
     }
 
-    final AbstractThrowableAssert<?, ?> assertRestoreFails(Target target) {
+    final AbstractThrowableAssert<?, ?> assertRestoreFails(RestoreTarget target) {
         return assertThatThrownBy(() -> run(restore(target)).close()).isInstanceOf(IOException.class);
     }
 
     /** Checks that a restore fails and names the last good point, and that this point can be restored. */
-    final void assertLastGoodPoint(Target target, long revision) throws IOException {
+    final void assertLastGoodPoint(RestoreTarget target, long revision) throws IOException {
         assertRestoreFails(target)
                 .hasMessageContaining("the last good point is revision " + revision + " ")
                 .hasMessageContaining("--at=" + revision + " ");
-        assertRestores(Target.ofRevision(revision));
+        assertRestores(RestoreTarget.ofRevision(revision));
     }
 
     @Override

@@ -21,14 +21,14 @@ class BranchTest extends ArchiveFixture {
     private List<String> assertBranches(TestMember... members) throws IOException {
         List<String> names = catalog().branches().stream().map(Branch::name).toList();
         assertThat(names).hasSameSizeAs(members);
-        assertRestoreFails(Target.LATEST)
+        assertRestoreFails(RestoreTarget.LATEST)
                 .hasMessageContaining("select one with --history")
                 .hasMessageContainingAll(names.toArray(String[]::new));
         for (int i = 0; i < members.length; i++) {
             Branch branch =
                     catalog().select(names.get(i).substring(0, names.get(i).length() - 4));
-            assertRestores(members[i], branch, Target.LATEST);
-            assertThat(new Restore(archive(), branch, Target.LATEST, this)
+            assertRestores(members[i], branch, RestoreTarget.LATEST);
+            assertThat(new Restore(archive(), branch, RestoreTarget.LATEST, this)
                             .verify(directory)
                             .written()
                             .hash())
@@ -59,7 +59,7 @@ class BranchTest extends ArchiveFixture {
     @ValueSource(longs = {0, 1_000_000_000})
     void restored_copy_has_a_history_of_its_own(long raisedRevision) throws IOException {
         putAndBackUp(member, "1");
-        Target target = Target.ofRevision(putAndBackUp(member, "2"));
+        RestoreTarget target = RestoreTarget.ofRevision(putAndBackUp(member, "2"));
         putAndBackUp(member, "3");
         TestMember copy = closeLater(restore(target)
                 .run(raisedRevision, source -> TestMember.restore(directory.resolve("copy"), clock, source, 1))
@@ -74,8 +74,8 @@ class BranchTest extends ArchiveFixture {
 
     @Test
     void copied_data_directory_forks_the_history_and_shares_the_files_before_it() throws IOException {
-        Target shared = Target.ofRevision(putAndBackUp(member, "1"));
-        Target beforeCopy = Target.ofRevision(member.put("key", "not uploaded before the copy"));
+        RestoreTarget shared = RestoreTarget.ofRevision(putAndBackUp(member, "1"));
+        RestoreTarget beforeCopy = RestoreTarget.ofRevision(member.put("key", "not uploaded before the copy"));
         TestMember copy = closeLater(member.copy(directory.resolve("copy")));
         for (int i = 0; i < 2; i++) {
             putAndBackUp(member, "original" + i);
@@ -88,7 +88,7 @@ class BranchTest extends ArchiveFixture {
         String history = names.getFirst().substring(0, 16);
         assertThat(names).allMatch(name -> name.matches(history + "/[0-9a-f]{16}"));
         assertThatThrownBy(() -> catalog().select(history)).hasMessageContaining("more than one history");
-        for (Target target : List.of(shared, beforeCopy, Target.ofRevision(beforeCopy.revision() + 1))) {
+        for (RestoreTarget target : List.of(shared, beforeCopy, RestoreTarget.ofRevision(beforeCopy.revision() + 1))) {
             assertRestores(member, catalog().select(names.get(0)), target);
             assertRestores(copy, catalog().select(names.get(1)), target);
         }
@@ -104,7 +104,7 @@ class BranchTest extends ArchiveFixture {
         putAndBackUp(copy, "copy 2");
         Files.delete(lost);
 
-        Restore restore = new Restore(archive(), catalog().branches().getLast(), Target.LATEST, this);
+        Restore restore = new Restore(archive(), catalog().branches().getLast(), RestoreTarget.LATEST, this);
 
         assertThatThrownBy(restore::plan).hasMessageContaining("the last good point is revision " + lastGood);
     }
@@ -112,10 +112,10 @@ class BranchTest extends ArchiveFixture {
     @Test
     void member_that_restores_itself_continues_the_branch_at_a_new_revision_each_time() throws IOException {
         putAndBackUp(member, "1");
-        Target original = Target.ofRevision(putAndBackUp(member, "2"));
+        RestoreTarget original = RestoreTarget.ofRevision(putAndBackUp(member, "2"));
         TestMember resumed = member;
         for (int i = 1; i <= 3; i++) {
-            Restore restore = restore(Target.LATEST);
+            Restore restore = restore(RestoreTarget.LATEST);
             Path data = directory.resolve("resumed" + i);
             resumed = closeLater(restore.resume(
                             catalog().nextRevision(),
@@ -129,13 +129,13 @@ class BranchTest extends ArchiveFixture {
         }
 
         assertThat(bases()).hasSize(1);
-        assertRestores(resumed, catalog().select(null), Target.LATEST);
-        assertThat(restore(Target.LATEST).verify(directory).written().hash()).isNotNull();
+        assertRestores(resumed, catalog().select(null), RestoreTarget.LATEST);
+        assertThat(restore(RestoreTarget.LATEST).verify(directory).written().hash()).isNotNull();
         assertRestores(original);
-        assertRestoreFails(Target.ofRevision(1000)).hasMessageContaining("revision 1000 has never existed");
+        assertRestoreFails(RestoreTarget.ofRevision(1000)).hasMessageContaining("revision 1000 has never existed");
         addBase(resumed);
-        assertRestores(resumed, catalog().select(null), Target.LATEST);
-        assertThat(restore(Target.LATEST).verify(directory).written().hash()).isNotNull();
+        assertRestores(resumed, catalog().select(null), RestoreTarget.LATEST);
+        assertThat(restore(RestoreTarget.LATEST).verify(directory).written().hash()).isNotNull();
     }
 
     /** As after {@code --force-new-cluster} on a member that has missed the last entry. */
@@ -149,7 +149,7 @@ class BranchTest extends ArchiveFixture {
         survivor.put("other", "only in the survivor");
         putAndBackUp(survivor, "2");
 
-        assertRestores(survivor, catalog().branches().getLast(), Target.LATEST);
+        assertRestores(survivor, catalog().branches().getLast(), RestoreTarget.LATEST);
         assertBranches(member, survivor);
     }
 
@@ -157,9 +157,9 @@ class BranchTest extends ArchiveFixture {
     void member_that_restores_itself_with_a_slow_clock_keeps_earlier_times_exact() throws IOException {
         putAndBackUp(member, "1");
         putAndBackUp(member, "2");
-        Target beforeSecond = new Target(0, clock.get());
+        RestoreTarget beforeSecond = new RestoreTarget(0, clock.get());
 
-        restore(Target.LATEST)
+        restore(RestoreTarget.LATEST)
                 .resume(catalog().nextRevision(), 1000, source -> ScratchStore.restore(directory, source, 0))
                 .written()
                 .close();

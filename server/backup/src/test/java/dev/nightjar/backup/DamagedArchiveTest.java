@@ -86,7 +86,7 @@ class DamagedArchiveTest extends ArchiveFixture {
     }
 
     private AbstractThrowableAssert<?, ?> assertVerifyFails() {
-        return assertThatThrownBy(() -> restore(Target.LATEST).verify(directory))
+        return assertThatThrownBy(() -> restore(RestoreTarget.LATEST).verify(directory))
                 .isInstanceOf(IOException.class);
     }
 
@@ -100,8 +100,8 @@ class DamagedArchiveTest extends ArchiveFixture {
         Path file = file(deltas().get(1));
         damage(file, damage);
 
-        assertRestoreFails(Target.LATEST).hasMessageStartingWith("the file " + name(file) + " " + damage.message);
-        assertLastGoodPoint(Target.LATEST, lastGood);
+        assertRestoreFails(RestoreTarget.LATEST).hasMessageStartingWith("the file " + name(file) + " " + damage.message);
+        assertLastGoodPoint(RestoreTarget.LATEST, lastGood);
         assertVerifyFails().hasMessageContaining(name(file));
         assertThat(directory).isDirectoryNotContaining("glob:**/nightjar-restore-*");
     }
@@ -117,7 +117,7 @@ class DamagedArchiveTest extends ArchiveFixture {
         putAndBackUp(member, "3");
         damage(file(deltas().getLast()), Damage.EMPTY);
 
-        assertLastGoodPoint(Target.LATEST, lastGood);
+        assertLastGoodPoint(RestoreTarget.LATEST, lastGood);
     }
 
     @Test
@@ -128,8 +128,8 @@ class DamagedArchiveTest extends ArchiveFixture {
         Path file = file(deltas().getFirst());
         Files.delete(file);
 
-        assertRestoreFails(Target.LATEST).hasMessageStartingWith("the file " + name(file) + " is missing");
-        assertLastGoodPoint(Target.LATEST, lastGood);
+        assertRestoreFails(RestoreTarget.LATEST).hasMessageStartingWith("the file " + name(file) + " is missing");
+        assertLastGoodPoint(RestoreTarget.LATEST, lastGood);
     }
 
     @Test
@@ -139,9 +139,9 @@ class DamagedArchiveTest extends ArchiveFixture {
         Path base = file(bases().getFirst());
 
         damage(base, Damage.FLIPPED_BIT);
-        assertRestoreFails(Target.LATEST).hasMessageContainingAll(name(base), "has no intact base");
+        assertRestoreFails(RestoreTarget.LATEST).hasMessageContainingAll(name(base), "has no intact base");
         Files.delete(base);
-        assertRestoreFails(Target.LATEST).hasMessageContaining("has no intact base");
+        assertRestoreFails(RestoreTarget.LATEST).hasMessageContaining("has no intact base");
     }
 
     @Test
@@ -151,7 +151,7 @@ class DamagedArchiveTest extends ArchiveFixture {
         putAndBackUp(member, "2");
         damage(base, Damage.CUT_AT_THE_END);
 
-        assertRestores(Target.LATEST);
+        assertRestores(RestoreTarget.LATEST);
 
         assertThat(warnings).singleElement().asString().contains(name(base), "using other files");
         assertVerifyFails().hasMessageContainingAll("can be restored, but", name(base));
@@ -166,7 +166,7 @@ class DamagedArchiveTest extends ArchiveFixture {
         byte[] bytes = Files.readAllBytes(old);
         Files.write(old, withValidChecksum(flip(bytes, bytes.length - 10, 1)));
 
-        assertRestores(Target.LATEST);
+        assertRestores(RestoreTarget.LATEST);
 
         assertThat(warnings).isEmpty();
         assertVerifyFails().hasMessageContainingAll("not all earlier points", name(old));
@@ -177,7 +177,7 @@ class DamagedArchiveTest extends ArchiveFixture {
         member.putMany(80);
         backUp(member);
         addBase(member);
-        Restore listedBefore = restore(Target.LATEST);
+        Restore listedBefore = restore(RestoreTarget.LATEST);
         Path old = file(bases().getFirst());
         Files.delete(old);
 
@@ -208,21 +208,21 @@ class DamagedArchiveTest extends ArchiveFixture {
         int compactedRevisionOffset = 10 + name(file).length();
         Files.write(file, withValidChecksum(flip(bytes, inHeader ? compactedRevisionOffset : bytes.length - 30, 1)));
 
-        assertRestoreFails(Target.LATEST).hasMessageContaining(name(file) + " is altered: it cannot be decrypted");
-        assertLastGoodPoint(Target.LATEST, lastGood);
+        assertRestoreFails(RestoreTarget.LATEST).hasMessageContaining(name(file) + " is altered: it cannot be decrypted");
+        assertLastGoodPoint(RestoreTarget.LATEST, lastGood);
     }
 
     @Test
     void wrong_missing_and_superfluous_keys_are_told_apart() throws IOException {
-        Target plain = Target.ofRevision(putAndBackUp(member, "1"));
+        RestoreTarget plain = RestoreTarget.ofRevision(putAndBackUp(member, "1"));
         useKey("right");
         putAndBackUp(member, "2");
 
         assertRestoreFails(plain).hasMessageEndingWith("is not encrypted; omit --backup-key-file");
         useKey("wrong");
-        assertRestoreFails(Target.LATEST).hasMessageContaining("is encrypted with another key");
+        assertRestoreFails(RestoreTarget.LATEST).hasMessageContaining("is encrypted with another key");
         keyFile = null;
-        assertRestoreFails(Target.LATEST).hasMessageEndingWith("is encrypted; pass its key with --backup-key-file");
+        assertRestoreFails(RestoreTarget.LATEST).hasMessageEndingWith("is encrypted; pass its key with --backup-key-file");
     }
 
     @Test
@@ -235,7 +235,7 @@ class DamagedArchiveTest extends ArchiveFixture {
         assertThatThrownBy(this::archive).hasMessageStartingWith("cannot read the key file");
         for (String lineBreak : List.of("", "\r\n")) {
             Files.writeString(file, "k".repeat(32) + lineBreak);
-            assertRestores(Target.LATEST);
+            assertRestores(RestoreTarget.LATEST);
         }
         Files.writeString(file, "k".repeat(31));
         assertThatThrownBy(this::archive).hasMessageContaining("must have 32 to 4096 random bytes");

@@ -39,12 +39,12 @@ class ExpiryTest extends ArchiveFixture {
         assertThat(bases()).containsExactly(second, third);
         assertThat(deltas()).hasSize(1);
         assertRestoresFrom(second.upload().revision());
-        assertRestoreFails(Target.ofRevision(first)).hasMessageContaining("it starts at");
+        assertRestoreFails(RestoreTarget.ofRevision(first)).hasMessageContaining("it starts at");
 
         setClock(third, RETENTION.multipliedBy(100));
         inspect(member);
         assertThat(files()).containsExactly(file(third));
-        assertRestores(Target.LATEST);
+        assertRestores(RestoreTarget.LATEST);
     }
 
     @Test
@@ -61,7 +61,7 @@ class ExpiryTest extends ArchiveFixture {
 
         await(() -> assertThat(bases()).hasSize(2).doesNotContain(first));
         awaitBackup(uploader, member);
-        assertRestores(new Target(0, clock.get() - RETENTION.toMillis()));
+        assertRestores(new RestoreTarget(0, clock.get() - RETENTION.toMillis()));
     }
 
     @Test
@@ -113,7 +113,7 @@ class ExpiryTest extends ArchiveFixture {
         advanceClock(RETENTION);
         inspect(member);
 
-        assertRestores(Target.LATEST);
+        assertRestores(RestoreTarget.LATEST);
     }
 
     @Test
@@ -137,7 +137,7 @@ class ExpiryTest extends ArchiveFixture {
 
         assertThat(files()).containsExactlyInAnyOrderElementsOf(kept);
         assertThat(catalog().foreignFiles()).isEqualTo(3);
-        assertRestores(member, catalog().branches().getLast(), Target.LATEST);
+        assertRestores(member, catalog().branches().getLast(), RestoreTarget.LATEST);
     }
 
     @Test
@@ -153,14 +153,14 @@ class ExpiryTest extends ArchiveFixture {
         inspect(member);
         assertThat(bases()).contains(shared);
         assertThat(deltas()).hasSize(2);
-        assertRestores(copy, catalog().branches().getFirst(), Target.LATEST);
+        assertRestores(copy, catalog().branches().getFirst(), RestoreTarget.LATEST);
 
         inspect(copy); // takes a base
         advanceClock(RETENTION);
         inspect(member);
         assertThat(bases()).hasSize(2).doesNotContain(shared);
-        assertRestores(member, catalog().branches().getFirst(), Target.LATEST);
-        assertRestores(copy, catalog().branches().getLast(), Target.LATEST);
+        assertRestores(member, catalog().branches().getFirst(), RestoreTarget.LATEST);
+        assertRestores(copy, catalog().branches().getLast(), RestoreTarget.LATEST);
     }
 
     @Test
@@ -173,7 +173,7 @@ class ExpiryTest extends ArchiveFixture {
         start(member);
 
         await(() -> assertThat(faults.faults()).isPositive());
-        assertRestores(Target.LATEST);
+        assertRestores(RestoreTarget.LATEST);
     }
 
     /** As with an object lock, or an old base in cold storage. */
@@ -194,7 +194,7 @@ class ExpiryTest extends ArchiveFixture {
         member.put("key", "2");
         awaitBackup(uploader, member);
 
-        assertRestores(Target.LATEST);
+        assertRestores(RestoreTarget.LATEST);
         await(() -> assertThat(uploader.status().getError()).isEqualTo("injected failure"));
         assertThat(files()).containsAll(before);
         faults.heal();

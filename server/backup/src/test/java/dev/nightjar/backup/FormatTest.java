@@ -33,7 +33,7 @@ class FormatTest extends ArchiveFixture {
         }
     }
 
-    private String describe(Target target) throws IOException {
+    private String describe(RestoreTarget target) throws IOException {
         try (ScratchStore restored = run(restore(target))) {
             MvccStore store = restored.store();
             List<String> lines = new ArrayList<>(TestMember.state(store, restored.registries()));
@@ -51,7 +51,7 @@ class FormatTest extends ArchiveFixture {
             useKey("k");
         }
 
-        assertThat(describe(Target.ofRevision(3))).isEqualTo("""
+        assertThat(describe(RestoreTarget.ofRevision(3))).isEqualTo("""
                 revision 3
                 key a=1 create=2 mod=2 version=1 lease=0
                 key b=2 create=3 mod=3 version=1 lease=1
@@ -62,7 +62,7 @@ class FormatTest extends ArchiveFixture {
                 compacted 2
                 3.0 put b at 2027-01-01T00:00:00.080Z by client8
                 """);
-        assertThat(describe(Target.ofRevision(6))).isEqualTo("""
+        assertThat(describe(RestoreTarget.ofRevision(6))).isEqualTo("""
                 revision 6
                 key a=4 create=2 mod=5 version=2 lease=0
                 key c=3 create=4 mod=4 version=1 lease=2
@@ -76,7 +76,7 @@ class FormatTest extends ArchiveFixture {
                 5.0 put a at 2027-01-01T00:00:00.180Z by root
                 6.0 delete b at 2027-01-01T00:00:00.190Z by 0000000000000001
                 """);
-        assertThat(describe(Target.LATEST)).isEqualTo("""
+        assertThat(describe(RestoreTarget.LATEST)).isEqualTo("""
                 revision 1000000000
                 key a=4 create=2 mod=5 version=2 lease=0
                 key c=3 create=4 mod=4 version=1 lease=2
@@ -86,7 +86,7 @@ class FormatTest extends ArchiveFixture {
                 auth enabled=true revision=11
                 compacted 1000000000
                 """);
-        assertThat(restore(Target.ofRevision(6)).verify(directory).written().hash())
+        assertThat(restore(RestoreTarget.ofRevision(6)).verify(directory).written().hash())
                 .isNotNull();
     }
 }

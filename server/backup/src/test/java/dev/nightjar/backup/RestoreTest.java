@@ -53,7 +53,7 @@ class RestoreTest extends ArchiveFixture {
     private void assertRestoresTimes(int step) throws IOException {
         Branch branch = catalog().select(null);
         for (int i = 1; i < member.points().size(); i += step) {
-            assertRestores(member, branch, new Target(0, member.points().get(i).millis()));
+            assertRestores(member, branch, new RestoreTarget(0, member.points().get(i).millis()));
         }
     }
 
@@ -83,8 +83,8 @@ class RestoreTest extends ArchiveFixture {
         backUp(member);
 
         assertThat(deltas()).isEmpty();
-        assertRestores(Target.LATEST);
-        try (ScratchStore restored = run(restore(Target.LATEST))) {
+        assertRestores(RestoreTarget.LATEST);
+        try (ScratchStore restored = run(restore(RestoreTarget.LATEST))) {
             assertThat(restored.store().compactedRevision()).isNegative();
         }
     }
@@ -157,7 +157,7 @@ class RestoreTest extends ArchiveFixture {
         }
 
         assertRestoresFrom(first);
-        assertRestores(new Target(0, clock.get() + 1));
+        assertRestores(new RestoreTarget(0, clock.get() + 1));
     }
 
     @Test
@@ -204,7 +204,7 @@ class RestoreTest extends ArchiveFixture {
         member.compactAndMerge();
         backUp(member);
         long compacted = member.revision();
-        assertRestores(Target.LATEST);
+        assertRestores(RestoreTarget.LATEST);
         putAndBackUp(member, "1");
 
         assertRestoresFrom(compacted);
@@ -237,7 +237,7 @@ class RestoreTest extends ArchiveFixture {
 
         assertThat(bases()).hasSize(2);
         assertThat(catalog().select(null).periods()).hasSize(1);
-        assertRestores(new Target(0, idleMillis));
+        assertRestores(new RestoreTarget(0, idleMillis));
     }
 
     @Test
@@ -245,10 +245,10 @@ class RestoreTest extends ArchiveFixture {
         member.put("key", "1");
         long revision = putAndBackUp(member, "2");
 
-        assertRestoreFails(Target.ofRevision(revision + 1))
+        assertRestoreFails(RestoreTarget.ofRevision(revision + 1))
                 .hasMessageContaining("is not backed up; the backup ends at revision " + revision);
-        assertRestoreFails(Target.ofRevision(revision - 1)).hasMessageContaining("it starts at revision " + revision);
-        assertRestoreFails(new Target(0, clock.get() - 1)).hasMessageContaining("it starts at revision " + revision);
+        assertRestoreFails(RestoreTarget.ofRevision(revision - 1)).hasMessageContaining("it starts at revision " + revision);
+        assertRestoreFails(new RestoreTarget(0, clock.get() - 1)).hasMessageContaining("it starts at revision " + revision);
     }
 
     @Test
@@ -256,7 +256,7 @@ class RestoreTest extends ArchiveFixture {
         putAndBackUp(member, "1");
         String start = bases().getFirst().upload().describe().replaceAll(".*\\(|\\)", "");
 
-        assertRestores(Target.ofTime(Instant.parse(start)));
+        assertRestores(RestoreTarget.ofTime(Instant.parse(start)));
     }
 
     @Test
@@ -265,11 +265,11 @@ class RestoreTest extends ArchiveFixture {
         backUp(member);
         long raised = catalog().nextRevision();
 
-        try (ScratchStore restored = restore(Target.LATEST)
+        try (ScratchStore restored = restore(RestoreTarget.LATEST)
                 .run(raised, source -> ScratchStore.restore(directory, source, 0))
                 .written()) {
             List<String> expected =
-                    new ArrayList<>(member.expected(Target.LATEST).state());
+                    new ArrayList<>(member.expected(RestoreTarget.LATEST).state());
             expected.set(0, "revision 1000000000");
             assertThat(TestMember.state(restored.store(), restored.registries()))
                     .isEqualTo(expected);
@@ -287,7 +287,7 @@ class RestoreTest extends ArchiveFixture {
         lagging.replicate(member, member.store().appliedIndex(), 1);
         member.put("key", "2");
         member.put("key", "3");
-        Target beforeLast = new Target(0, clock.get());
+        RestoreTarget beforeLast = new RestoreTarget(0, clock.get());
         advanceClock(BASE_INTERVAL);
 
         try (Uploader uploader = start(lagging)) {
@@ -306,7 +306,7 @@ class RestoreTest extends ArchiveFixture {
         advanceClock(BASE_INTERVAL.multipliedBy(2));
         member.put("key", "1");
         member.put("key", "2");
-        Target beforeLast = new Target(0, clock.get());
+        RestoreTarget beforeLast = new RestoreTarget(0, clock.get());
         advanceClock(BASE_INTERVAL.negated());
         faults.fail("put .*base");
         backUp(member);

@@ -292,7 +292,7 @@ final class TestMember implements AutoCloseable {
     }
 
     /** Returns the state that a restore to a target must have. */
-    Point expected(Target target) {
+    Point expected(RestoreTarget target) {
         return target.revision() == 0
                 ? points.reversed().stream()
                         .filter(point -> point.millis < target.millis())

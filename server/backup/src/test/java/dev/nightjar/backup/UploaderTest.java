@@ -61,7 +61,7 @@ class UploaderTest extends ArchiveFixture {
         uploader.flush(Duration.ofSeconds(30));
 
         assertThat(deltas()).hasSize(2);
-        assertRestores(Target.LATEST);
+        assertRestores(RestoreTarget.LATEST);
     }
 
     @Test
@@ -154,9 +154,9 @@ class UploaderTest extends ArchiveFixture {
         awaitBackup(uploader, member);
 
         assertThat(catalog().select(null).periods()).hasSize(2);
-        assertRestores(Target.LATEST);
-        assertLastGoodPoint(Target.ofRevision(lost), lastGood);
-        assertLastGoodPoint(new Target(0, lostMillis + 1), lastGood);
+        assertRestores(RestoreTarget.LATEST);
+        assertLastGoodPoint(RestoreTarget.ofRevision(lost), lastGood);
+        assertLastGoodPoint(new RestoreTarget(0, lostMillis + 1), lastGood);
     }
 
     @Test
@@ -169,8 +169,8 @@ class UploaderTest extends ArchiveFixture {
 
         backUp(member);
 
-        assertRestores(Target.LATEST);
-        assertLastGoodPoint(Target.ofRevision(lost), lastGood);
+        assertRestores(RestoreTarget.LATEST);
+        assertLastGoodPoint(RestoreTarget.ofRevision(lost), lastGood);
     }
 
     @Test
@@ -217,14 +217,14 @@ class UploaderTest extends ArchiveFixture {
         putAndBackUp(member, "4");
         Uploader uploader = start(member);
         Files.delete(file(deltas().get(1)));
-        assertLastGoodPoint(Target.LATEST, lastGood);
+        assertLastGoodPoint(RestoreTarget.LATEST, lastGood);
 
         member.put("key", "5");
         await(() -> assertThat(bases()).hasSize(2));
         awaitBackup(uploader, member);
 
-        assertRestores(Target.LATEST);
-        assertLastGoodPoint(Target.ofRevision(lost), lastGood);
+        assertRestores(RestoreTarget.LATEST);
+        assertLastGoodPoint(RestoreTarget.ofRevision(lost), lastGood);
     }
 
     @Test
@@ -237,7 +237,7 @@ class UploaderTest extends ArchiveFixture {
         awaitBackup(uploader, member);
         await(() -> assertThat(bases()).hasSize(1));
 
-        assertRestores(Target.LATEST);
+        assertRestores(RestoreTarget.LATEST);
     }
 
     @Test
@@ -258,7 +258,7 @@ class UploaderTest extends ArchiveFixture {
     void changed_key_leads_to_a_new_base_and_each_period_needs_its_key() throws IOException {
         useKey("old");
         putAndBackUp(member, "1");
-        Target old = Target.ofRevision(putAndBackUp(member, "2"));
+        RestoreTarget old = RestoreTarget.ofRevision(putAndBackUp(member, "2"));
         useKey("new");
         putAndBackUp(member, "3");
         putAndBackUp(member, "4");
@@ -280,12 +280,12 @@ class UploaderTest extends ArchiveFixture {
 
         assertThat(uploader.status().getRevision()).isZero();
         assertThat(uploader.status().getLagMs()).isPositive();
-        assertRestoreFails(Target.LATEST).hasMessageEndingWith("holds no backup");
+        assertRestoreFails(RestoreTarget.LATEST).hasMessageEndingWith("holds no backup");
         faults.heal();
         awaitBackup(uploader, member);
 
         assertThat(bases()).hasSize(1);
-        assertRestores(Target.LATEST);
+        assertRestores(RestoreTarget.LATEST);
     }
 
     @Test
@@ -307,7 +307,7 @@ class UploaderTest extends ArchiveFixture {
         faults.heal();
         awaitBackup(uploader, member);
         await(() -> assertThat(bases()).singleElement().matches(Catalog.Entry::isComplete));
-        assertRestores(Target.LATEST);
+        assertRestores(RestoreTarget.LATEST);
     }
 
     @Test
@@ -417,13 +417,13 @@ class UploaderTest extends ArchiveFixture {
         putAndBackUp(member, "2");
         useKey("old");
         putAndBackUp(member, "3");
-        Target retained = Target.ofRevision(putAndBackUp(member, "4"));
+        RestoreTarget retained = RestoreTarget.ofRevision(putAndBackUp(member, "4"));
 
         advanceClock(RETENTION.minusMillis(20));
         inspect(member);
 
         assertRestores(retained);
-        assertRestores(new Target(0, clock.get() - RETENTION.toMillis() + 20));
+        assertRestores(new RestoreTarget(0, clock.get() - RETENTION.toMillis() + 20));
     }
 
     @Test

@@ -8,8 +8,8 @@ import dev.nightjar.backup.Archive;
 import dev.nightjar.backup.Branch;
 import dev.nightjar.backup.Catalog;
 import dev.nightjar.backup.Restore;
+import dev.nightjar.backup.RestoreTarget;
 import dev.nightjar.backup.ScratchStore;
-import dev.nightjar.backup.Target;
 import dev.nightjar.backup.Upload;
 import dev.nightjar.backup.storage.ArchiveUrl;
 import dev.nightjar.cli.Moment;
@@ -201,7 +201,7 @@ final class BackupCommand extends Subcommand {
             Path directory = createScratch(scratchDirectory);
             for (Branch branch : history == null ? catalog.nonEmptyBranches() : List.of(catalog.select(history))) {
                 Restore.Result<Restore.Verified> result =
-                        verify(new Restore(archive, branch, Target.LATEST, this), directory);
+                        verify(new Restore(archive, branch, RestoreTarget.LATEST, this), directory);
                 List<Branch.Chain> periods = branch.periods();
                 for (int i = 1; i < periods.size(); i++) {
                     Upload end = periods.get(i - 1).end();
@@ -290,7 +290,7 @@ final class BackupCommand extends Subcommand {
                 throw usageError("--snapshot and --data-dir cannot be used together");
             }
             Bootstrap bootstrap = member.bootstrap(this);
-            Target target = target();
+            RestoreTarget target = target();
             Branch branch = catalog.select(history);
             Restore restore = new Restore(archive, branch, target, this);
             Branch.Chain chain = restore.plan();
@@ -326,7 +326,7 @@ final class BackupCommand extends Subcommand {
                             chain.end().history(),
                             target.millis(),
                             target.revision(),
-                            target.equals(Target.LATEST) ? chain.end().to() : 0,
+                            target.equals(RestoreTarget.LATEST) ? chain.end().to() : 0,
                             raised,
                             added);
             Identity identity = new Identity(
@@ -343,16 +343,16 @@ final class BackupCommand extends Subcommand {
                     + path + (revision == result.revision() ? "" : "; the revision is raised to " + revision));
         }
 
-        private Target target() {
+        private RestoreTarget target() {
             if (at == null) {
-                return Target.LATEST;
+                return RestoreTarget.LATEST;
             }
             try {
                 Moment moment = Moment.parse(at);
                 if (moment.time() != null) {
-                    return Target.ofTime(moment.time());
+                    return RestoreTarget.ofTime(moment.time());
                 } else if (moment.revision() > 0) {
-                    return Target.ofRevision(moment.revision());
+                    return RestoreTarget.ofRevision(moment.revision());
                 }
                 throw new IllegalArgumentException("not a revision");
             } catch (IllegalArgumentException _) {

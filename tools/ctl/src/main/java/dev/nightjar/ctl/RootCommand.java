@@ -32,7 +32,7 @@ import dev.nightjar.ctl.command.kv.GetCommand;
 import dev.nightjar.ctl.command.kv.PutCommand;
 import dev.nightjar.ctl.command.kv.TxnCommand;
 import dev.nightjar.ctl.command.lease.ElectCommand;
-import dev.nightjar.ctl.command.lease.LeaseCommand;
+import dev.nightjar.ctl.command.lease.LeaseCommands;
 import dev.nightjar.ctl.command.lease.LockCommand;
 import dev.nightjar.ctl.command.mirror.MakeMirrorCommand;
 import dev.nightjar.ctl.command.watch.SubscribeCommand;
@@ -67,7 +67,7 @@ final class RootCommand extends CommandGroup {
             Map.entry("log", LogCommand.class),
             Map.entry("diff", DiffCommand.class),
             Map.entry("revert", RevertCommand.class),
-            Map.entry("lease", LeaseCommand.class),
+            Map.entry("lease", LeaseCommands.class),
             Map.entry("lock", LockCommand.class),
             Map.entry("elect", ElectCommand.class),
             Map.entry("compaction", CompactionCommand.class),

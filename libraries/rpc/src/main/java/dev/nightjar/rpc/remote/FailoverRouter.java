@@ -16,13 +16,13 @@ import dev.nightjar.api.etcdserverpb.RangeResponse;
 import dev.nightjar.common.Heap;
 import dev.nightjar.rpc.Backoff;
 import dev.nightjar.rpc.Call;
+import dev.nightjar.rpc.CallTransport;
 import dev.nightjar.rpc.CallbackThreads;
 import dev.nightjar.rpc.Errors;
 import dev.nightjar.rpc.Request;
 import dev.nightjar.rpc.Router;
 import dev.nightjar.rpc.Rpc;
 import dev.nightjar.rpc.RpcException;
-import dev.nightjar.rpc.Transport;
 import io.grpc.Status;
 import io.netty.channel.EventLoopGroup;
 import io.netty.channel.MultiThreadIoEventLoopGroup;
@@ -276,7 +276,7 @@ public final class FailoverRouter implements Router, AutoCloseable {
 
     private CompletableFuture<Health> check(MemberConnection connection) {
         // A wrong password is not tried again for each health check: the server would hash it every time.
-        Transport member = connection.login().isRefused() ? connection.anonymous() : connection;
+        CallTransport member = connection.login().isRefused() ? connection.anonymous() : connection;
         Rpc rpc = new Rpc(() -> member, threads, options.timeout().multipliedBy(MAX_TIMEOUTS));
         return rpc.start(HEALTH_CHECK)
                 .thenApply(response -> Rpc.parse(MemberListResponse.parser(), response.message()))
@@ -327,7 +327,7 @@ public final class FailoverRouter implements Router, AutoCloseable {
         } else if (connected) {
             LOG.warn("{} is unavailable, trying all endpoints: {}", connection.endpoint(), describe(error));
             recordError(connection.endpoint(), error);
-            if (connection.server() == WatchStream.Server.PROXY) {
+            if (connection.server() == WatchMultiplexer.Server.PROXY) {
                 restartStreams(connection);
             }
             startSearch();

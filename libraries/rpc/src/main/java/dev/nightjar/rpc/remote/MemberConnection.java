@@ -5,11 +5,11 @@
 package dev.nightjar.rpc.remote;
 
 import dev.nightjar.rpc.Call;
+import dev.nightjar.rpc.CallTransport;
 import dev.nightjar.rpc.CallbackThreads;
 import dev.nightjar.rpc.Credentials;
 import dev.nightjar.rpc.Login;
 import dev.nightjar.rpc.Request;
-import dev.nightjar.rpc.Transport;
 import io.grpc.ConnectivityState;
 import io.grpc.ManagedChannel;
 import io.grpc.Metadata;
@@ -38,7 +38,7 @@ import java.util.function.Consumer;
  * fails, it is lost, and is replaced rather than used again. It has its own token, because its successor may reach a member
  * that has restarted or was restored. Thread-safe.
  */
-public final class MemberConnection implements Transport {
+public final class MemberConnection implements CallTransport {
     /** Fixed, because gRPC's automatic tuning would let each stalled watch buffer 8 MiB. */
     private static final int STREAM_WINDOW_BYTES = 1 << 20;
 
@@ -74,9 +74,9 @@ public final class MemberConnection implements Transport {
     private final Map<ManagedChannel, Integer> channels = new LinkedHashMap<>();
 
     /** Guarded by itself. */
-    private final List<WatchStream> sharedWatchStreams = new ArrayList<>();
+    private final List<WatchMultiplexer> sharedWatchStreams = new ArrayList<>();
 
-    private volatile WatchStream.Server server = WatchStream.Server.UNKNOWN;
+    private volatile WatchMultiplexer.Server server = WatchMultiplexer.Server.UNKNOWN;
 
     /**
      * Prepares a connection, which the first call opens.
@@ -148,8 +148,8 @@ public final class MemberConnection implements Transport {
     }
 
     /** Returns a view that sends no token. */
-    Transport anonymous() {
-        return new Transport() {
+    CallTransport anonymous() {
+        return new CallTransport() {
             @Override
             public Call start(Request request, Map<String, String> headers) {
                 return MemberConnection.this.start(request, headers);
@@ -187,16 +187,16 @@ public final class MemberConnection implements Transport {
 
     private Call startWatcher(Request request, Map<String, String> headers) {
         synchronized (sharedWatchStreams) {
-            sharedWatchStreams.removeIf(WatchStream::isClosed);
+            sharedWatchStreams.removeIf(WatchMultiplexer::isClosed);
             if (request.kind() == Request.Kind.SHARED_WATCH) {
-                for (WatchStream stream : sharedWatchStreams) {
+                for (WatchMultiplexer stream : sharedWatchStreams) {
                     Call watcher = stream.tryAdd(request, headers);
                     if (watcher != null) {
                         return watcher;
                     }
                 }
             }
-            var stream = new WatchStream(
+            var stream = new WatchMultiplexer(
                     request, headers, threads, first -> startCall(first, headers), known -> server = known);
             if (request.kind() == Request.Kind.SHARED_WATCH) {
                 sharedWatchStreams.add(stream);
@@ -245,7 +245,7 @@ public final class MemberConnection implements Transport {
     }
 
     /** Returns what the last watcher has found at the other end. */
-    WatchStream.Server server() {
+    WatchMultiplexer.Server server() {
         return server;
     }
 

@@ -43,7 +43,7 @@ public final class Database {
 
     @FunctionalInterface
     private interface LeafVisitor {
-        void visit(Page leaf, int index, byte[] key) throws IOException;
+        void visit(BboltPage leaf, int index, byte[] key) throws IOException;
     }
 
     private Database(MemorySegment file, Meta meta, LongConsumer onRead) {
@@ -77,14 +77,14 @@ public final class Database {
         return database;
     }
 
-    private void readBucketRoot(Page leaf, int index, byte[] key) throws IOException {
+    private void readBucketRoot(BboltPage leaf, int index, byte[] key) throws IOException {
         MemorySegment value = leaf.value(index);
-        if (!leaf.isBucket(index) || value.byteSize() < Page.BUCKET_HEADER_BYTES) {
+        if (!leaf.isBucket(index) || value.byteSize() < BboltPage.BUCKET_HEADER_BYTES) {
             throw MalformedDatabaseException.forPage(leaf.id(), "a root element is not a bucket");
         }
-        MemorySegment inlinePage = value.asSlice(Page.BUCKET_HEADER_BYTES);
-        BucketRoot root = new BucketRoot(value.get(Page.LONG, 0), leaf.id(), inlinePage);
-        if (root.page == 0 && inlinePage.byteSize() < Page.HEADER_BYTES) {
+        MemorySegment inlinePage = value.asSlice(BboltPage.BUCKET_HEADER_BYTES);
+        BucketRoot root = new BucketRoot(value.get(BboltPage.LONG, 0), leaf.id(), inlinePage);
+        if (root.page == 0 && inlinePage.byteSize() < BboltPage.HEADER_BYTES) {
             throw MalformedDatabaseException.forPage(leaf.id(), "a bucket is truncated");
         }
         buckets.put(new String(key, StandardCharsets.UTF_8), root);
@@ -115,7 +115,7 @@ public final class Database {
         if (root.page != 0) {
             tree.read(root.page);
         } else {
-            tree.readInline(Page.of(root.parentPage, root.bytes));
+            tree.readInline(BboltPage.of(root.parentPage, root.bytes));
         }
     }
 
@@ -127,19 +127,19 @@ public final class Database {
             return;
         }
         MemorySegment list = bytes(meta.freeList());
-        long count = Short.toUnsignedLong(list.get(Page.SHORT, Page.COUNT));
-        long pos = Page.HEADER_BYTES;
+        long count = Short.toUnsignedLong(list.get(BboltPage.SHORT, BboltPage.COUNT));
+        long pos = BboltPage.HEADER_BYTES;
         if (count == 0xffff) { // the count overflows into the first element
-            count = list.get(Page.LONG, pos);
+            count = list.get(BboltPage.LONG, pos);
             pos += Long.BYTES;
         }
-        if (list.get(Page.SHORT, Page.FLAGS) != Page.FREE_LIST
+        if (list.get(BboltPage.SHORT, BboltPage.FLAGS) != BboltPage.FREE_LIST
                 || count < 0
                 || count > (list.byteSize() - pos) / Long.BYTES) {
             throw MalformedDatabaseException.forPage(meta.freeList(), "it is not a valid freelist");
         }
         for (long i = 0; i < count; i++) {
-            long free = list.get(Page.LONG, pos + i * Long.BYTES);
+            long free = list.get(BboltPage.LONG, pos + i * Long.BYTES);
             if (free < 0 || free >= meta.pages() || used.get((int) free)) {
                 throw MalformedDatabaseException.forPage(meta.freeList(), "page " + free + " is not free");
             }
@@ -157,10 +157,10 @@ public final class Database {
                     "the file is damaged: it refers to page " + id + ", and has " + meta.pages());
         }
         long start = id * meta.pageBytes();
-        if (file.get(Page.LONG, start + Page.ID) != id) {
+        if (file.get(BboltPage.LONG, start + BboltPage.ID) != id) {
             throw MalformedDatabaseException.forPage(id, "its header has a different page ID");
         }
-        long end = id + 1 + Integer.toUnsignedLong(file.get(Page.INT, start + Page.OVERFLOW));
+        long end = id + 1 + Integer.toUnsignedLong(file.get(BboltPage.INT, start + BboltPage.OVERFLOW));
         if (end > meta.pages()) {
             throw MalformedDatabaseException.forPage(id, "it extends past the end of the file");
         }
@@ -187,10 +187,10 @@ public final class Database {
         }
 
         void read(long firstPage) throws IOException {
-            read(Page.of(firstPage, bytes(firstPage)), MAX_HEIGHT, new byte[0], null);
+            read(BboltPage.of(firstPage, bytes(firstPage)), MAX_HEIGHT, new byte[0], null);
         }
 
-        void readInline(Page page) throws IOException {
+        void readInline(BboltPage page) throws IOException {
             if (!page.isLeaf()) {
                 throw MalformedDatabaseException.forPage(page.id(), "an inline bucket is not a leaf");
             }
@@ -198,7 +198,7 @@ public final class Database {
         }
 
         /** Reads a subtree whose keys must be in {@code [lowest, end)}; a null {@code end} is unbounded. */
-        private void read(Page page, int height, byte[] lowest, byte @Nullable [] end) throws IOException {
+        private void read(BboltPage page, int height, byte[] lowest, byte @Nullable [] end) throws IOException {
             if (page.isLeaf()) {
                 readLeaf(page, lowest, end);
                 return;
@@ -216,12 +216,12 @@ public final class Database {
                     throw MalformedDatabaseException.forPage(page.id(), "its keys are out of order");
                 }
                 long child = page.child(i);
-                read(Page.of(child, bytes(child)), height - 1, key, next == null ? end : next);
+                read(BboltPage.of(child, bytes(child)), height - 1, key, next == null ? end : next);
                 key = next == null ? key : next;
             }
         }
 
-        private void readLeaf(Page page, byte[] lowest, byte @Nullable [] end) throws IOException {
+        private void readLeaf(BboltPage page, byte[] lowest, byte @Nullable [] end) throws IOException {
             for (int i = 0; i < page.count(); i++) {
                 byte[] key = page.key(i);
                 if (Arrays.compareUnsigned(previous, key) >= 0

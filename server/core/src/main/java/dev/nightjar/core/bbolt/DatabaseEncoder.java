@@ -133,11 +133,11 @@ public final class DatabaseEncoder {
 
         /** Encodes a bucket header. An empty bucket has an inline leaf instead of a root page. */
         private static byte[] bucketHeader(long firstPage) {
-            int length = Page.BUCKET_HEADER_BYTES + (firstPage == 0 ? Page.HEADER_BYTES : 0);
+            int length = BboltPage.BUCKET_HEADER_BYTES + (firstPage == 0 ? BboltPage.HEADER_BYTES : 0);
             ByteBuffer header = ByteBuffer.allocate(length).order(ByteOrder.LITTLE_ENDIAN);
             header.putLong(0, firstPage);
             if (firstPage == 0) {
-                header.putShort(Page.BUCKET_HEADER_BYTES + Page.FLAGS, (short) Page.LEAF);
+                header.putShort(BboltPage.BUCKET_HEADER_BYTES + BboltPage.FLAGS, (short) BboltPage.LEAF);
             }
             return header.array();
         }

@@ -48,24 +48,24 @@ record Meta(int pageBytes, long root, long freeList, long pages, long transactio
 
     /** Decodes the meta page at a file offset, or returns null if it is invalid. */
     static @Nullable Meta decode(MemorySegment file, long page) {
-        long pos = page + Page.HEADER_BYTES;
+        long pos = page + BboltPage.HEADER_BYTES;
         if (file.byteSize() - pos < BYTES
-                || file.get(Page.INT, pos) != MAGIC
-                || file.get(Page.INT, pos + 4) != VERSION) {
+                || file.get(BboltPage.INT, pos) != MAGIC
+                || file.get(BboltPage.INT, pos + 4) != VERSION) {
             return null;
         }
-        int pageBytes = file.get(Page.INT, pos + 8);
+        int pageBytes = file.get(BboltPage.INT, pos + 8);
         boolean validPageSize =
                 pageBytes >= MIN_PAGE_BYTES && pageBytes <= MAX_PAGE_BYTES && Integer.bitCount(pageBytes) == 1;
-        if (file.get(Page.LONG, pos + CHECKSUM) != checksum(file, pos) || !validPageSize) {
+        if (file.get(BboltPage.LONG, pos + CHECKSUM) != checksum(file, pos) || !validPageSize) {
             return null;
         }
         return new Meta(
                 pageBytes,
-                file.get(Page.LONG, pos + 16),
-                file.get(Page.LONG, pos + 32),
-                file.get(Page.LONG, pos + 40),
-                file.get(Page.LONG, pos + 48));
+                file.get(BboltPage.LONG, pos + 16),
+                file.get(BboltPage.LONG, pos + 32),
+                file.get(BboltPage.LONG, pos + 40),
+                file.get(BboltPage.LONG, pos + 48));
     }
 
     /** Returns the newer of the file's valid meta pages, or null if both are invalid. */

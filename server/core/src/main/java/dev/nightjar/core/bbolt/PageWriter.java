@@ -64,7 +64,7 @@ final class PageWriter {
 
     /** Returns the space that an element takes in a page. */
     static long bytes(Pair element) {
-        return (long) Page.ELEMENT_BYTES + element.key().length + element.valueLength();
+        return (long) BboltPage.ELEMENT_BYTES + element.key().length + element.valueLength();
     }
 
     /** Returns the number of pages so far, including the meta pages. */
@@ -93,9 +93,9 @@ final class PageWriter {
     void writeMetaPages(Meta meta) {
         for (int id = 0; id < META_PAGES; id++) {
             int start = reserve(PAGE_BYTES);
-            writeHeader(start, id, Page.META, 0);
+            writeHeader(start, id, BboltPage.META, 0);
             new Meta(meta.pageBytes(), meta.root(), meta.freeList(), meta.pages(), meta.transaction() - id)
-                    .encode(buffer, start + Page.HEADER_BYTES);
+                    .encode(buffer, start + BboltPage.HEADER_BYTES);
         }
     }
 
@@ -106,41 +106,41 @@ final class PageWriter {
      */
     long writePage(int flags, List<Pair> elements, long elementBytes) {
         long id = nextId;
-        long count = Math.ceilDiv(Page.HEADER_BYTES + elementBytes, PAGE_BYTES);
+        long count = Math.ceilDiv(BboltPage.HEADER_BYTES + elementBytes, PAGE_BYTES);
         nextId += count;
         if (!countOnly) {
             int start = reserve(Math.toIntExact(count * PAGE_BYTES));
             writeHeader(start, id, flags, elements.size());
-            buffer.putInt(start + Page.OVERFLOW, (int) count - 1);
-            writeElements(flags, start + Page.HEADER_BYTES, elements);
+            buffer.putInt(start + BboltPage.OVERFLOW, (int) count - 1);
+            writeElements(flags, start + BboltPage.HEADER_BYTES, elements);
         }
         return id;
     }
 
     private void writeElements(int flags, int start, List<Pair> elements) {
         int pos = start;
-        int data = start + Page.ELEMENT_BYTES * elements.size();
+        int data = start + BboltPage.ELEMENT_BYTES * elements.size();
         for (Pair element : elements) {
             byte[] key = element.key();
             int valueLength = element.valueLength();
-            if (flags == Page.BRANCH) {
+            if (flags == BboltPage.BRANCH) {
                 buffer.putInt(pos, data - pos).putInt(pos + 4, key.length);
                 buffer.putLong(pos + 8, ((Child) element).page());
             } else {
-                buffer.putInt(pos, element instanceof BucketHeader ? Page.BUCKET : 0);
+                buffer.putInt(pos, element instanceof BucketHeader ? BboltPage.BUCKET : 0);
                 buffer.putInt(pos + 4, data - pos).putInt(pos + 8, key.length).putInt(pos + 12, valueLength);
             }
             buffer.put(data, key);
             element.writeValue(bytes, data + key.length);
             data += key.length + valueLength;
-            pos += Page.ELEMENT_BYTES;
+            pos += BboltPage.ELEMENT_BYTES;
         }
     }
 
     private void writeHeader(int start, long id, int flags, int count) {
-        buffer.putLong(start + Page.ID, id);
-        buffer.putShort(start + Page.FLAGS, (short) flags);
-        buffer.putShort(start + Page.COUNT, (short) count);
+        buffer.putLong(start + BboltPage.ID, id);
+        buffer.putShort(start + BboltPage.FLAGS, (short) flags);
+        buffer.putShort(start + BboltPage.COUNT, (short) count);
     }
 
     /** Appends zeros to the buffer and returns their offset. */

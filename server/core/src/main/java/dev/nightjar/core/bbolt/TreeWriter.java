@@ -46,13 +46,13 @@ final class TreeWriter {
         private long openBytes;
 
         Level(int height) {
-            flags = height == 0 ? Page.LEAF : Page.BRANCH;
+            flags = height == 0 ? BboltPage.LEAF : BboltPage.BRANCH;
             minElements = height == 0 ? 1 : MIN_BRANCH_CHILDREN;
         }
 
         /** Large elements extend a page with overflow pages until little of it is unused. */
         private boolean fits(long bytes) {
-            long used = Page.HEADER_BYTES + openBytes;
+            long used = BboltPage.HEADER_BYTES + openBytes;
             long allocated = Math.ceilDiv(used, PageWriter.PAGE_BYTES) * PageWriter.PAGE_BYTES;
             return open.size() < minElements
                     || used + bytes <= allocated

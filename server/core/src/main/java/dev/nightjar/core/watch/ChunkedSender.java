@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
  * can accept it, and a {@link ReadLimiter} per shard bounds the memory. Afterwards the watcher continues
  * from the next revision like any unsynced watcher.
  *
- * <p>It also sends the head of a {@link SendQueue} if that is too large. Its watcher keeps its state.
+ * <p>It also sends the head of a {@link ResponseQueue} if that is too large. Its watcher keeps its state.
  */
 final class ChunkedSender {
     private static final long MAX_MESSAGE_BYTES = Integer.MAX_VALUE - 1024;
@@ -133,7 +133,7 @@ final class ChunkedSender {
     private void advance(StreamState stream) {
         State state = stream.chunked;
         if (state.response == null && state.ownsQueueHead) {
-            SendQueue.Entry head = Objects.requireNonNull(stream.sendQueue.peek());
+            ResponseQueue.Entry head = Objects.requireNonNull(stream.sendQueue.peek());
             start(head.watcher(), head.revision(), head.noPrevKvRevision(), true);
         }
         while (state.response == null && !state.waiting.isEmpty()) {

@@ -16,9 +16,9 @@ import java.util.Queue;
 import java.util.function.Consumer;
 
 /**
- * Sends the responses of {@link SendQueue}s. One scan reads a revision for many of a stream's entries that have it, on the
- * event loop if it is in memory and otherwise on a history reader. A response that the scan cannot hold is left to the
- * {@link ChunkedSender}.
+ * Sends the responses of {@link ResponseQueue}s. One scan reads a revision for many of a stream's entries that have it,
+ * on the event loop if it is in memory and otherwise on a history reader. A response that the scan cannot hold is left
+ * to the {@link ChunkedSender}.
  */
 final class QueuedSender {
     private final WatcherStateMachine watchers;
@@ -63,7 +63,7 @@ final class QueuedSender {
 
     /** Sends responses of the first queued revision from memory, or queues the stream for a history reader. */
     void sendNextRevision(StreamState stream) {
-        HistoryScan<SendQueue.Entry> scan = newScan(stream, CatchUpPass.Mode.INLINE);
+        HistoryScan<ResponseQueue.Entry> scan = newScan(stream, CatchUpPass.Mode.INLINE);
         scan.run();
         if (!deliver(stream, scan)) {
             stream.sendQueue.setHeadBusy(true);
@@ -75,7 +75,7 @@ final class QueuedSender {
     boolean readQueued() {
         StreamState stream = reads.hasCapacity() ? awaitingReader.poll() : null;
         if (stream != null && !stream.isClosed()) {
-            HistoryScan<SendQueue.Entry> scan = newScan(stream, CatchUpPass.Mode.COLD);
+            HistoryScan<ResponseQueue.Entry> scan = newScan(stream, CatchUpPass.Mode.COLD);
             scheduler.readHistory(reads, scan::run, _ -> {
                 stream.sendQueue.setHeadBusy(false);
                 if (!deliver(stream, scan)) {
@@ -88,11 +88,11 @@ final class QueuedSender {
         return reads.hasCapacity() && !awaitingReader.isEmpty();
     }
 
-    private HistoryScan<SendQueue.Entry> newScan(StreamState stream, CatchUpPass.Mode mode) {
+    private HistoryScan<ResponseQueue.Entry> newScan(StreamState stream, CatchUpPass.Mode mode) {
         long revision = stream.sendQueue.firstRevision();
-        HistoryScan<SendQueue.Entry> scan = new HistoryScan<>(history, limits, hashSeed, revision, revision, mode);
+        HistoryScan<ResponseQueue.Entry> scan = new HistoryScan<>(history, limits, hashSeed, revision, revision, mode);
         int remaining = stream.sendQueue.scanSize;
-        for (SendQueue.Entry entry : stream.sendQueue) {
+        for (ResponseQueue.Entry entry : stream.sendQueue) {
             if (entry.revision() != revision || remaining-- == 0) {
                 break;
             }
@@ -102,7 +102,7 @@ final class QueuedSender {
     }
 
     /** Writes what the stream accepts, and releases the scan. Returns false if the scan cannot serve the first entry. */
-    private boolean deliver(StreamState stream, HistoryScan<SendQueue.Entry> scan) {
+    private boolean deliver(StreamState stream, HistoryScan<ResponseQueue.Entry> scan) {
         long deadlineNanos = scheduler.nanoTime() + ShardScheduler.TIME_SLICE_NANOS;
         int sent = 0;
         try {
@@ -110,11 +110,11 @@ final class QueuedSender {
             if (failure != null) {
                 writer.fail(stream, failure);
             }
-            for (CatchUpPass.Entry<SendQueue.Entry> scanned : scan.entries()) {
+            for (CatchUpPass.Entry<ResponseQueue.Entry> scanned : scan.entries()) {
                 if (!canSend(stream) || (sent > 0 && scheduler.nanoTime() - deadlineNanos >= 0)) {
                     break;
                 }
-                SendQueue.Entry entry = scanned.watcher();
+                ResponseQueue.Entry entry = scanned.watcher();
                 Matches matches = scanned.range().matches();
                 boolean done = entry.watcher().state() == WatcherState.CLOSED
                         || (scan.madeProgress() && (matches == null || writer.tryWriteQueued(entry, matches)));
@@ -129,7 +129,7 @@ final class QueuedSender {
             return true;
         } finally {
             if (sent > 0) {
-                SendQueue queue = stream.sendQueue;
+                ResponseQueue queue = stream.sendQueue;
                 queue.scanSize = sent < scan.entries().size() ? 2 * sent : Math.max(queue.scanSize, 2 * sent);
             }
             scan.release();

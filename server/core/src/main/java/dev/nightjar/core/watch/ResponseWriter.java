@@ -129,7 +129,7 @@ final class ResponseWriter {
      * Writes a queued response, or returns false if the matches are incomplete, too large, or need the disk. The caller has
      * checked that the sink is writable.
      */
-    boolean tryWriteQueued(SendQueue.Entry entry, Matches matches) {
+    boolean tryWriteQueued(ResponseQueue.Entry entry, Matches matches) {
         Watcher watcher = entry.watcher();
         if (matches.cutoffRevision() != 0) {
             return false;

@@ -27,7 +27,7 @@ final class StreamState {
     /** Synced watchers that have responses left in the current dispatch round, by the revision of the next one. */
     final NavigableMap<Long, Watcher.Queue> pending = new TreeMap<>();
 
-    final SendQueue sendQueue;
+    final ResponseQueue sendQueue;
     final Watcher.Queue victims = new Watcher.Queue();
     final ChunkedSender.State chunked = new ChunkedSender.State();
     final ProgressNotifier.State progress;
@@ -89,7 +89,7 @@ final class StreamState {
         this.limits = limits;
         this.progress = progress;
         watchers = new WatcherTable(hashSeed);
-        sendQueue = new SendQueue(sink.allowsBatching() ? 0 : limits.queuedResponses(), memory);
+        sendQueue = new ResponseQueue(sink.allowsBatching() ? 0 : limits.queuedResponses(), memory);
     }
 
     /** Returns whether a response can be written now without overtaking a queued one. */
@@ -154,7 +154,7 @@ final class StreamState {
     /** Returns the synced watchers that have responses in the send queue, each with the revision of the first. */
     Map<Watcher, Long> queuedSyncedWatchers() {
         Map<Watcher, Long> queued = new HashMap<>();
-        for (SendQueue.Entry entry : sendQueue) {
+        for (ResponseQueue.Entry entry : sendQueue) {
             if (entry.watcher().state() == WatcherState.SYNCED) {
                 queued.putIfAbsent(entry.watcher(), entry.revision());
             }

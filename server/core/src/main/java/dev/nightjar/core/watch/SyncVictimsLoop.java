@@ -133,7 +133,7 @@ final class SyncVictimsLoop {
 
     /** Returns the revision of the stream's next response, or 0 if none is waiting. */
     private static long waitingRevision(StreamState stream) {
-        SendQueue.Entry head = stream.sendQueue.peek();
+        ResponseQueue.Entry head = stream.sendQueue.peek();
         if (head != null) {
             return head.revision();
         }

@@ -78,7 +78,7 @@ final class Watcher extends WatchedRange.Member<Watcher> {
     /** Returns the revision of the watcher's first response in the send queue, or 0 if there is none. */
     long firstQueuedRevision() {
         if (queuedResponses > 0) {
-            for (SendQueue.Entry entry : stream.sendQueue) {
+            for (ResponseQueue.Entry entry : stream.sendQueue) {
                 if (entry.watcher() == this) {
                     return entry.revision();
                 }

@@ -31,8 +31,8 @@ import org.jspecify.annotations.Nullable;
  * </pre>
  *
  * <p>Unlike in etcd, a victim holds no events. It only remembers its next revision and reads the shared history again,
- * so a slow client costs constant memory. A synced watcher changes its state only if the {@link SendQueue} cannot take
- * the response.
+ * so a slow client costs constant memory. A synced watcher changes its state only if the {@link ResponseQueue} cannot
+ * take the response.
  */
 final class WatcherStateMachine {
     private static final int MAX_VISITS = 10_000;

@@ -127,11 +127,11 @@ class DatabaseTest {
             int pos = PageWriter.META_PAGES * PageWriter.PAGE_BYTES;
             while (pos < file.length) {
                 MemorySegment page = MemorySegment.ofArray(file).asSlice(pos);
-                Page found = Page.of(pos / PageWriter.PAGE_BYTES, page);
+                BboltPage found = BboltPage.of(pos / PageWriter.PAGE_BYTES, page);
                 assertThat(found.isLeaf() || found.count() > 1)
                         .as(count + " pairs")
                         .isTrue();
-                pos += PageWriter.PAGE_BYTES * (1 + page.get(Page.INT, Page.OVERFLOW));
+                pos += PageWriter.PAGE_BYTES * (1 + page.get(BboltPage.INT, BboltPage.OVERFLOW));
             }
         }
     }

@@ -9,7 +9,7 @@ import dev.nightjar.backup.BackupConfig;
 import dev.nightjar.backup.Branch;
 import dev.nightjar.backup.Catalog;
 import dev.nightjar.backup.Restore;
-import dev.nightjar.backup.Target;
+import dev.nightjar.backup.RestoreTarget;
 import dev.nightjar.consensus.jraft.RaftFiles;
 import dev.nightjar.server.node.datadir.MemberInitializer;
 import dev.nightjar.server.node.datadir.UnusableFilesException;
@@ -44,7 +44,7 @@ public final class StartupRestore implements Restore.Listener {
                     .log("found no backup to restore; starting empty");
             return;
         }
-        Restore restore = new Restore(archive, catalog.select(null), Target.LATEST, new StartupRestore());
+        Restore restore = new Restore(archive, catalog.select(null), RestoreTarget.LATEST, new StartupRestore());
         RaftFiles.Origin origin = new RaftFiles.Origin(restore.resumeIndex(), 1);
         var result = restore.resume(catalog.nextRevision(), nowMillis, source -> member.restoreAtStart(source, origin));
         LOG.atInfo()

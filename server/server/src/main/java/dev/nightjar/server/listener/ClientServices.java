@@ -32,9 +32,9 @@ import dev.nightjar.server.rpc.Authenticator;
 import dev.nightjar.server.rpc.CallInterceptor;
 import dev.nightjar.server.rpc.ChunkedResponse.MinReadRate;
 import dev.nightjar.server.rpc.HeaderWriter;
+import dev.nightjar.server.rpc.MethodRegistry;
 import dev.nightjar.server.rpc.RequestObserver;
 import dev.nightjar.server.rpc.RequestSizeLimit;
-import dev.nightjar.server.rpc.ServiceRegistry;
 import dev.nightjar.server.rpc.admin.ClusterServer;
 import dev.nightjar.server.rpc.admin.HealthService;
 import dev.nightjar.server.rpc.admin.HistoryServer;
@@ -150,7 +150,7 @@ public final class ClientServices {
                 new CallInterceptor(raft::isOrdinaryLearner, hasLeader, metrics::recordClientRequest);
 
         Duration slowThreshold = config.monitoring().slowRequestThreshold();
-        handlers = new ServiceRegistry(interceptor, authenticator, node.retentionLimiter, slowThreshold)
+        handlers = new MethodRegistry(interceptor, authenticator, node.retentionLimiter, slowThreshold)
                 .auditTo(hooks.auditLog())
                 .add(new KvServer(reads, writes, raft, authView, headers, observer, sizeLimit, requests.maxTxnOps()))
                 .add(new WatchServer(shards, headers, observer))
@@ -177,7 +177,7 @@ public final class ClientServices {
                 .handlers();
         handlers.replaceAll(hooks.decorator());
         health = new HealthService(raft::isOrdinaryLearner, () -> raft.storageFault() == null);
-        standardHandlers = newStandardHandlers(interceptor, authenticator);
+        standardHandlers = newStandardHandlers(new MethodRegistry(interceptor, authenticator, node.retentionLimiter, slowThreshold));
         gateway = config.http().gateway()
                 ? new Gateway(
                         handlers, calls, requests.maxMessageBytes(), node.threads.json, authenticator::isEnabled)
@@ -189,9 +189,8 @@ public final class ClientServices {
         var _ = timer.scheduleWithFixedDelay(health::refresh, periodMillis, periodMillis, TimeUnit.MILLISECONDS);
     }
 
-    private Map<String, RawHandler> newStandardHandlers(CallInterceptor interceptor, Authenticator authenticator) {
-        Duration slowThreshold = config.monitoring().slowRequestThreshold();
-        ServiceRegistry registry = new ServiceRegistry(interceptor, authenticator, slowThreshold).add(health);
+    private Map<String, RawHandler> newStandardHandlers(MethodRegistry registry) {
+registry.add(health);
         if (config.client().grpc().reflection()) {
             registry.add(new ReflectionService(descriptors()));
         }

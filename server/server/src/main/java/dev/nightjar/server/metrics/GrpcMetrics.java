@@ -4,7 +4,7 @@
  */
 package dev.nightjar.server.metrics;
 
-import dev.nightjar.server.rpc.Errors;
+import dev.nightjar.server.rpc.Statuses;
 import dev.nightjar.wire.WireObserver;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
@@ -62,7 +62,7 @@ public final class GrpcMetrics implements WireObserver {
             received.bind(series.received::sum, name, service, type);
             sent.bind(series.sent::sum, name, service, type);
             series.handled.forEach(
-                    (code, count) -> handled.bind(count::sum, Errors.codeName(code), name, service, type));
+                    (code, count) -> handled.bind(count::sum, Statuses.codeName(code), name, service, type));
             seriesByMethod.put(method.getFullMethodName(), series);
         }
         this.byMethod = Map.copyOf(seriesByMethod);

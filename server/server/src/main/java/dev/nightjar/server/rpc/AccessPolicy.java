@@ -84,6 +84,6 @@ public enum AccessPolicy {
     Status status(ApiError error) {
         return unknownCode && error != ApiError.INVALID_AUTH_TOKEN
                 ? Status.UNKNOWN.withDescription(error.text())
-                : Errors.status(error);
+                : Statuses.status(error);
     }
 }

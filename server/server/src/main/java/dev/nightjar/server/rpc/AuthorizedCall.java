@@ -314,7 +314,7 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
         if (admission == Admission.WAITING) {
             pause(message);
         } else {
-            reject(Errors.status(method.longLived ? ApiError.NO_MEMORY_FOR_STREAM : ApiError.NO_MEMORY_FOR_CONNECTION));
+            reject(Statuses.status(method.longLived ? ApiError.NO_MEMORY_FOR_STREAM : ApiError.NO_MEMORY_FOR_CONNECTION));
         }
         return false;
     }
@@ -325,7 +325,7 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
     }
 
     private Admission admitMemory(long bytes, boolean wait) {
-        memory().stream().onEvicted(() -> reject(Errors.status(ApiError.NO_MEMORY_FOR_STREAM)));
+        memory().stream().onEvicted(() -> reject(Statuses.status(ApiError.NO_MEMORY_FOR_STREAM)));
         Admission admission = memory().stream().admit(method.longLived, bytes, wait ? this::onMemory : null);
         awaitingMemory = admission == Admission.WAITING;
         return admission;
@@ -403,7 +403,7 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
                 Supervisor.reportIfFatal(e);
                 // The transport handles failures only for messages that it delivers itself.
                 LOG.atError().setCause(e).log("call failed");
-                reject(statusOf(e, Errors.INTERNAL_ERROR));
+                reject(statusOf(e, Statuses.INTERNAL_ERROR));
             }
         }
     }
@@ -482,7 +482,7 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
 
     @Override
     public Status statusOf(Throwable failure, Status fallback) {
-        return Errors.status(failure, fallback);
+        return Statuses.status(failure, fallback);
     }
 
     @Override

@@ -68,7 +68,7 @@ public final class CallInterceptor {
         return (call, headers) -> {
             ApiError error = check(method, headers, stream);
             if (error != null) {
-                call.finish(Errors.status(error));
+                call.finish(Statuses.status(error));
                 return RawCall.Listener.NOOP;
             }
             return stream && requiresLeader(headers)
@@ -144,7 +144,7 @@ public final class CallInterceptor {
         /** The handler sees this as a cancellation. */
         void onLeaderLost() {
             if (!closed) {
-                Status reason = Errors.status(ApiError.NO_LEADER);
+                Status reason = Statuses.status(ApiError.NO_LEADER);
                 listener.onCancel(reason);
                 finish(reason);
             }

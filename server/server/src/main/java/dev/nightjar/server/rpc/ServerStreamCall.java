@@ -39,14 +39,14 @@ public abstract class ServerStreamCall<M extends Message> implements RawCall.Lis
 
     /** Returns the status for a request that cannot be parsed; by default the one that etcd reports. */
     protected Status malformed(InvalidProtocolBufferException cause) {
-        return Errors.malformed(cause);
+        return Statuses.malformed(cause);
     }
 
     @Override
     public final void onMessage(ByteBuf message) {
         if (requestReceived) {
             call.memory().request().holdUntilProcessed();
-            finish(Errors.tooManyMessages(description));
+            finish(Statuses.tooManyMessages(description));
             return;
         }
         requestReceived = true;
@@ -63,7 +63,7 @@ public abstract class ServerStreamCall<M extends Message> implements RawCall.Lis
     @Override
     public final void onHalfClose() {
         if (!requestReceived) {
-            finish(Errors.missingMessage(description));
+            finish(Statuses.missingMessage(description));
         }
     }
 
@@ -106,7 +106,7 @@ public abstract class ServerStreamCall<M extends Message> implements RawCall.Lis
     }
 
     protected final void fail(ApiError error) {
-        finish(Errors.status(error));
+        finish(Statuses.status(error));
     }
 
     protected final void finish(Status status) {

@@ -90,7 +90,7 @@ public final class UnaryCall implements RawCall.Listener {
     public void onMessage(ByteBuf message) {
         if (requestReceived) {
             call.memory().request().holdUntilProcessed();
-            finish(Errors.tooManyMessages(DESCRIPTION));
+            finish(Statuses.tooManyMessages(DESCRIPTION));
             return;
         }
         requestReceived = true;
@@ -100,7 +100,7 @@ public final class UnaryCall implements RawCall.Listener {
     @Override
     public void onHalfClose() {
         if (!requestReceived) {
-            finish(Errors.missingMessage(DESCRIPTION));
+            finish(Statuses.missingMessage(DESCRIPTION));
         }
     }
 
@@ -126,7 +126,7 @@ public final class UnaryCall implements RawCall.Listener {
         try {
             return ProtoParser.parseRequest(parser, message.nioBuffer());
         } catch (InvalidProtocolBufferException e) {
-            finish(Errors.malformed(e));
+            finish(Statuses.malformed(e));
             return null;
         }
     }
@@ -364,13 +364,13 @@ public final class UnaryCall implements RawCall.Listener {
     }
 
     public void fail(ApiError error) {
-        finish(Errors.status(error));
+        finish(Statuses.status(error));
     }
 
     /** Logs an unexpected exception, caused by a bug or by corrupt files, and fails the call. */
     public void failInternal(Throwable cause) {
         LOG.atError().setCause(cause).log("call failed");
-        finish(Errors.status(cause, Errors.INTERNAL_ERROR));
+        finish(Statuses.status(cause, Statuses.INTERNAL_ERROR));
     }
 
     public void finish(Status status) {

@@ -32,13 +32,13 @@ public abstract class UnauthenticatedCall<M extends Message> implements RawCall.
         try {
             M request = ProtoParser.parseRequest(parser, message.nioBuffer());
             if (request.getSerializedSize() > MAX_REQUEST_BYTES) {
-                call.finish(Errors.status(ApiError.REQUEST_TOO_LARGE));
+                call.finish(Statuses.status(ApiError.REQUEST_TOO_LARGE));
                 return;
             }
             var _ = call.memory().request().tryRetain(0); // shrinking cannot fail
             onRequest(request);
         } catch (InvalidProtocolBufferException e) {
-            call.finish(Errors.malformed(e));
+            call.finish(Statuses.malformed(e));
         }
     }
 }

@@ -6,7 +6,7 @@
  * The call handling that all gRPC services share: method registration, interception, authorization, response framing
  * and error mapping. With its sub-packages, which hold the services, it corresponds to etcd's {@code api/v3rpc}.
  *
- * <p>Start with {@link dev.nightjar.server.rpc.ServiceRegistry}. A call passes through
+ * <p>Start with {@link dev.nightjar.server.rpc.MethodRegistry}. A call passes through
  * {@link dev.nightjar.server.rpc.CallInterceptor} and {@link dev.nightjar.server.rpc.AuthorizedCall}, and reaches its
  * service as a {@link dev.nightjar.server.rpc.UnaryCall} or a stream. Code runs on the call's event loop unless noted
  * otherwise, and changes replicated state only by proposing commands.

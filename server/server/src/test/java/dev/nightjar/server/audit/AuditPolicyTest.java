@@ -12,7 +12,7 @@ import dev.nightjar.api.etcdserverpb.MemberAddRequest;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.server.audit.AuditEvent.Outcome;
 import dev.nightjar.server.listener.ClientServices;
-import dev.nightjar.server.rpc.Errors;
+import dev.nightjar.server.rpc.Statuses;
 import io.grpc.MethodDescriptor;
 import io.grpc.MethodDescriptor.PrototypeMarshaller;
 import java.util.Map;
@@ -100,9 +100,9 @@ final class AuditPolicyTest {
 
     @Test
     void timeout_has_an_unknown_outcome() {
-        assertThat(AuditPolicy.outcome(Errors.status(ApiError.TIMEOUT))).isEqualTo(Outcome.UNKNOWN);
-        assertThat(AuditPolicy.outcome(Errors.status(ApiError.TRANSFER_TIMEOUT)))
+        assertThat(AuditPolicy.outcome(Statuses.status(ApiError.TIMEOUT))).isEqualTo(Outcome.UNKNOWN);
+        assertThat(AuditPolicy.outcome(Statuses.status(ApiError.TRANSFER_TIMEOUT)))
                 .isEqualTo(Outcome.UNKNOWN);
-        assertThat(AuditPolicy.outcome(Errors.status(ApiError.NO_LEADER))).isEqualTo(Outcome.FAILED);
+        assertThat(AuditPolicy.outcome(Statuses.status(ApiError.NO_LEADER))).isEqualTo(Outcome.FAILED);
     }
 }

@@ -6,7 +6,7 @@ package dev.nightjar.server.metrics;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.server.rpc.Errors;
+import dev.nightjar.server.rpc.Statuses;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
 import java.io.InputStream;
@@ -156,7 +156,7 @@ class MetricsTest {
         "UNAUTHENTICATED, Unauthenticated",
     })
     void status_codes_use_grpc_go_names(Status.Code code, String name) {
-        assertThat(Errors.codeName(code)).isEqualTo(name);
+        assertThat(Statuses.codeName(code)).isEqualTo(name);
     }
 
     @Test

@@ -51,6 +51,6 @@ public enum NoAuth implements Authorization {
 
     @Override
     public Status status(ApiError error) {
-        return Errors.status(error);
+        return Statuses.status(error);
     }
 }

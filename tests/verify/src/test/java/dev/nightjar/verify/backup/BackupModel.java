@@ -9,7 +9,7 @@ import dev.nightjar.api.etcdserverpb.RangeRequest;
 import dev.nightjar.api.mvccpb.KeyValue;
 import dev.nightjar.api.v1.Author;
 import dev.nightjar.api.v1.LogEntry;
-import dev.nightjar.backup.Target;
+import dev.nightjar.backup.RestoreTarget;
 import dev.nightjar.verify.driver.ApiClient;
 import java.util.ArrayList;
 import java.util.List;
@@ -41,11 +41,11 @@ final class BackupModel {
 
     /** Bounds, all inclusive, of the time of a change and of the store's revision before it. */
     record Period(long minRevision, long maxRevision, long minMillis, long maxMillis) {
-        boolean isBefore(Target target) {
+        boolean isBefore(RestoreTarget target) {
             return target.revision() == 0 ? maxMillis < target.millis() : maxRevision < target.revision();
         }
 
-        boolean isAfter(Target target) {
+        boolean isAfter(RestoreTarget target) {
             return target.revision() == 0 ? minMillis >= target.millis() : minRevision >= target.revision();
         }
     }
@@ -107,7 +107,7 @@ final class BackupModel {
     }
 
     boolean hasRow(String name) {
-        return stateAt(Target.LATEST).containsKey(name);
+        return stateAt(RestoreTarget.LATEST).containsKey(name);
     }
 
     long head() {
@@ -123,11 +123,11 @@ final class BackupModel {
         return rowChanges.stream().map(change -> change.period.maxMillis + 1).toList();
     }
 
-    boolean isCertain(Target target) {
+    boolean isCertain(RestoreTarget target) {
         return rowChanges.stream().allMatch(change -> change.period.isBefore(target) || change.period.isAfter(target));
     }
 
-    long revisionAt(Target target) {
+    long revisionAt(RestoreTarget target) {
         return target.revision() != 0
                 ? target.revision()
                 : revisions.entrySet().stream()
@@ -137,7 +137,7 @@ final class BackupModel {
                         .orElse(1);
     }
 
-    Map<String, String> stateAt(Target target) {
+    Map<String, String> stateAt(RestoreTarget target) {
         Map<String, String> state = new TreeMap<>(Map.of("auth", "revision 1"));
         for (Revision revision : revisions.headMap(revisionAt(target), true).values()) {
             revision.changes.forEach(change -> state.compute(KEY + change.key, (_, _) -> change.value));

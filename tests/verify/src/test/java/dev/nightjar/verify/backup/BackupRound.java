@@ -13,7 +13,7 @@ import dev.nightjar.api.v1.BackupStatus;
 import dev.nightjar.api.v1.DescribeClusterRequest;
 import dev.nightjar.api.v1.MemberInfo;
 import dev.nightjar.backup.Archive;
-import dev.nightjar.backup.Target;
+import dev.nightjar.backup.RestoreTarget;
 import dev.nightjar.backup.storage.ArchiveUrl;
 import dev.nightjar.backup.storage.ObjectStore;
 import dev.nightjar.verify.driver.ApiClient;
@@ -326,7 +326,7 @@ final class BackupRound implements AutoCloseable {
         var _ = workload.catchUp();
         long latest = checker.latestRevision();
         assertThat(latest).as("the last revision after the loss of all members").isGreaterThanOrEqualTo(reported);
-        checker.check(Target.ofRevision(latest));
+        checker.check(RestoreTarget.ofRevision(latest));
         gapAllowed.put(Math.min(lastDelta, latest), true);
         return Duration.ofMillis(
                 Math.max(0, killMillis - model.revision(latest + 1).millis()));
@@ -420,27 +420,27 @@ final class BackupRound implements AutoCloseable {
     private void checkArchive(int restores) throws IOException {
         RestoreChecker checker = new RestoreChecker(archive, model, scratchDirectory);
         checker.verify();
-        checker.check(Target.LATEST);
+        checker.check(RestoreTarget.LATEST);
 
         // The first base may be from after the first put.
         long first = gapAllowed.firstKey() + 1;
-        List<Target> revisions = LongStream.rangeClosed(first, model.head())
-                .mapToObj(Target::ofRevision)
+        List<RestoreTarget> revisions = LongStream.rangeClosed(first, model.head())
+                .mapToObj(RestoreTarget::ofRevision)
                 .toList();
-        List<Target> times = revisions.stream()
+        List<RestoreTarget> times = revisions.stream()
                 .map(target -> model.revision(target.revision()).millis())
                 .flatMap(millis -> Stream.of(millis, millis + 1))
-                .map(millis -> Target.ofTime(Instant.ofEpochMilli(millis)))
+                .map(millis -> RestoreTarget.ofTime(Instant.ofEpochMilli(millis)))
                 .filter(target -> model.revisionAt(target) >= first)
                 .toList();
-        List<Target> rowTimes = model.timesAfterRowChanges().stream()
-                .map(millis -> Target.ofTime(Instant.ofEpochMilli(millis)))
+        List<RestoreTarget> rowTimes = model.timesAfterRowChanges().stream()
+                .map(millis -> RestoreTarget.ofTime(Instant.ofEpochMilli(millis)))
                 .toList();
-        for (List<Target> points : List.of(revisions, times, rowTimes)) {
-            List<Target> restorable = points.stream()
+        for (List<RestoreTarget> points : List.of(revisions, times, rowTimes)) {
+            List<RestoreTarget> restorable = points.stream()
                     .filter(point -> isRestorable(checker, point))
                     .toList();
-            List<Target> certain = restorable.stream().filter(model::isCertain).toList();
+            List<RestoreTarget> certain = restorable.stream().filter(model::isCertain).toList();
             LOG.info(
                     "of {} points, {} are restorable and {} certain", points.size(), restorable.size(), certain.size());
             assertThat(restorable.size()).as("restorable points").isGreaterThan(points.size() / 2);
@@ -451,7 +451,7 @@ final class BackupRound implements AutoCloseable {
     }
 
     /** Fails if a point is refused although the faults allow no gap there. */
-    private boolean isRestorable(RestoreChecker checker, Target target) {
+    private boolean isRestorable(RestoreChecker checker, RestoreTarget target) {
         Optional<String> refusal = checker.refusal(target);
         if (refusal.isPresent()) {
             long revision = model.revisionAt(target);

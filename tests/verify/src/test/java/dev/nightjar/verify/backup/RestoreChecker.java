@@ -16,8 +16,8 @@ import dev.nightjar.backup.Archive;
 import dev.nightjar.backup.Branch;
 import dev.nightjar.backup.Catalog;
 import dev.nightjar.backup.Restore;
+import dev.nightjar.backup.RestoreTarget;
 import dev.nightjar.backup.ScratchStore;
-import dev.nightjar.backup.Target;
 import dev.nightjar.core.apply.Registries;
 import dev.nightjar.core.auth.AuthSnapshot;
 import dev.nightjar.core.mvcc.MvccStore;
@@ -48,7 +48,7 @@ final class RestoreChecker implements Restore.Listener {
     }
 
     /** Returns why a point cannot be restored, if it cannot. */
-    Optional<String> refusal(Target target) {
+    Optional<String> refusal(RestoreTarget target) {
         try {
             var _ = restore(target).plan();
             return Optional.empty();
@@ -64,11 +64,11 @@ final class RestoreChecker implements Restore.Listener {
 
     /** Does what {@code nightjar backup verify} does. */
     void verify() throws IOException {
-        assertThat(restore(Target.LATEST).verify(scratchDirectory).written().hash())
+        assertThat(restore(RestoreTarget.LATEST).verify(scratchDirectory).written().hash())
                 .isNotNull();
     }
 
-    void check(Target target) throws IOException {
+    void check(RestoreTarget target) throws IOException {
         Restore restore = restore(target);
         // A base that is the fallback for its own revision may have later leases, users and roles.
         boolean keysOnly =
@@ -89,7 +89,7 @@ final class RestoreChecker implements Restore.Listener {
         }
     }
 
-    private Restore restore(Target target) {
+    private Restore restore(RestoreTarget target) {
         return new Restore(archive, branch, target, this);
     }
 
@@ -131,7 +131,7 @@ final class RestoreChecker implements Restore.Listener {
     }
 
     /** Compares the changes, times and authors of all revisions that are not compacted. */
-    private void checkHistory(MvccStore store, Target target) {
+    private void checkHistory(MvccStore store, RestoreTarget target) {
         long first = Math.max(2, store.compactedRevision() + 1);
         Map<Long, BackupModel.Revision> history = new HashMap<>();
         var _ = store.changes().scan(first, store.publishedRevision(), change -> {

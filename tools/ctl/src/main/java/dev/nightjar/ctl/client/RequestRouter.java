@@ -6,13 +6,13 @@ package dev.nightjar.ctl.client;
 
 import dev.nightjar.rpc.Backoff;
 import dev.nightjar.rpc.Call;
+import dev.nightjar.rpc.CallTransport;
 import dev.nightjar.rpc.CallbackThreads;
 import dev.nightjar.rpc.Errors;
 import dev.nightjar.rpc.Login;
 import dev.nightjar.rpc.Request;
 import dev.nightjar.rpc.Router;
 import dev.nightjar.rpc.RpcException;
-import dev.nightjar.rpc.Transport;
 import dev.nightjar.rpc.remote.MemberConnection;
 import io.grpc.Status;
 import java.util.Map;
@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
  * <p>The Java client's router looks for a healthy member. An operator must also reach unhealthy ones and see their errors,
  * so this one sends no health checks, and leaves an endpoint only if it is unreachable or rejects the request as a learner.
  */
-final class RequestRouter implements Router, Transport {
+final class RequestRouter implements Router, CallTransport {
     private static final Status RESOLVING = Status.UNAVAILABLE.withDescription("the address is not yet known");
     private static final int MAX_READ_ATTEMPTS = 5;
     private static final long FIRST_READ_DELAY_MILLIS = 100;
@@ -56,7 +56,7 @@ final class RequestRouter implements Router, Transport {
     }
 
     @Override
-    public Transport route() {
+    public CallTransport route() {
         lastCall = null;
         member = endpoints.current();
         return switch (member.state()) {

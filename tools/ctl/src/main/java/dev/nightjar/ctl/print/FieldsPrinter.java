@@ -155,7 +155,7 @@ final class FieldsPrinter extends Printer {
         for (EndpointHealth endpoint : endpoints) {
             field("Endpoint", Quoted.of(endpoint.endpoint()));
             field("Health", Boolean.toString(endpoint.healthy()));
-            field("Took", Rows.took(endpoint));
+            field("Took", TableRows.took(endpoint));
             field("Error", endpoint.error());
             output.line("");
         }

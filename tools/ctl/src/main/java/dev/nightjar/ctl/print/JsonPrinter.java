@@ -102,7 +102,7 @@ final class JsonPrinter extends Printer {
                 json.writer().name("endpoint");
                 json.text(endpoint.endpoint());
                 json.writer().name("health").value(endpoint.healthy());
-                json.writer().name("took").value(Rows.took(endpoint));
+                json.writer().name("took").value(TableRows.took(endpoint));
                 if (!endpoint.error().isEmpty()) {
                     json.writer().name("error");
                     json.text(endpoint.error());

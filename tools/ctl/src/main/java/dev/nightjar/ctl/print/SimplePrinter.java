@@ -125,7 +125,7 @@ public final class SimplePrinter extends Printer {
 
     @Override
     public void memberList(MemberListResponse response, Set<Long> readReplicas) {
-        Rows.members(response, readReplicas).forEach(row -> output.line(String.join(", ", row)));
+        TableRows.members(response, readReplicas).forEach(row -> output.line(String.join(", ", row)));
     }
 
     /** Prints the new member's startup settings as shell variable assignments. */
@@ -183,7 +183,7 @@ public final class SimplePrinter extends Printer {
 
     @Override
     public void endpointHashKv(List<EndpointHashKv> endpoints) {
-        endpoints.forEach(endpoint -> output.line(String.join(", ", Rows.hashKv(endpoint))));
+        endpoints.forEach(endpoint -> output.line(String.join(", ", TableRows.hashKv(endpoint))));
     }
 
     @Override
@@ -191,7 +191,7 @@ public final class SimplePrinter extends Printer {
         for (EndpointHealth endpoint : endpoints) {
             if (endpoint.healthy()) {
                 output.line(endpoint.endpoint() + " is healthy: successfully committed proposal: took = "
-                        + Rows.took(endpoint));
+                        + TableRows.took(endpoint));
             } else {
                 output.errorLine(endpoint.endpoint() + " is unhealthy: failed to commit proposal: " + endpoint.error());
             }
@@ -200,7 +200,7 @@ public final class SimplePrinter extends Printer {
 
     @Override
     public void endpointStatus(List<EndpointStatus> endpoints) {
-        Rows.statuses(endpoints).forEach(row -> output.line(String.join(", ", row)));
+        TableRows.statuses(endpoints).forEach(row -> output.line(String.join(", ", row)));
     }
 
     @Override

@@ -22,22 +22,22 @@ final class TablePrinter extends Printer {
 
     @Override
     public void memberList(MemberListResponse response, Set<Long> readReplicas) {
-        printTable(Rows.memberColumns(readReplicas), Rows.members(response, readReplicas));
+        printTable(TableRows.memberColumns(readReplicas), TableRows.members(response, readReplicas));
     }
 
     @Override
     public void endpointHealth(List<EndpointHealth> endpoints) {
-        printTable(Rows.HEALTH_COLUMNS, endpoints.stream().map(Rows::health).toList());
+        printTable(TableRows.HEALTH_COLUMNS, endpoints.stream().map(TableRows::health).toList());
     }
 
     @Override
     public void endpointHashKv(List<EndpointHashKv> endpoints) {
-        printTable(Rows.HASH_COLUMNS, endpoints.stream().map(Rows::hashKv).toList());
+        printTable(TableRows.HASH_COLUMNS, endpoints.stream().map(TableRows::hashKv).toList());
     }
 
     @Override
     public void endpointStatus(List<EndpointStatus> endpoints) {
-        printTable(Rows.statusColumns(endpoints), Rows.statuses(endpoints));
+        printTable(TableRows.statusColumns(endpoints), TableRows.statuses(endpoints));
     }
 
     @Override

@@ -38,7 +38,7 @@ import org.slf4j.LoggerFactory;
  *   reserve   space reserved for a full disk, see {@link DiskReserve}
  *   LOCK      locked while a process uses the directory
  *   format    the layout version, cluster ID and member ID
- *   owner     ties the log, store and snapshots to this directory, see {@link Ownership}
+ *   owner     ties the log, store and snapshots to this directory, see {@link FileOwnership}
  *   peers     the runs of this member and its peers, see {@link PeerIdentities}
  *   founding  a marker that exists during {@link MemberInitializer#bootstrap}
  * </pre>
@@ -75,12 +75,12 @@ public final class DataDirectory implements AutoCloseable {
 
     private final Identity identity;
     private final LockFile lock;
-    private final Ownership ownership;
+    private final FileOwnership ownership;
 
     private DataDirectory(Path root, @Nullable Path logDirectory, Identity initialIdentity, LockFile lock)
             throws IOException, UnusableFilesException {
         if (!Files.exists(root.resolve(FORMAT_FILE))) {
-            Ownership.requireUnused(root, logDirectory);
+            FileOwnership.requireUnused(root, logDirectory);
             writeFormat(root, initialIdentity);
         }
         Path wal = findWal(root, logDirectory);
@@ -89,7 +89,7 @@ public final class DataDirectory implements AutoCloseable {
         this.logDirectory = logDirectory;
         this.lock = lock;
         this.identity = readFormat(root);
-        this.ownership = Ownership.acquire(root, logDirectory, identity);
+        this.ownership = FileOwnership.acquire(root, logDirectory, identity);
         try {
             Placeholders.write(root, wal);
         } catch (IOException | RuntimeException e) {
@@ -332,7 +332,7 @@ public final class DataDirectory implements AutoCloseable {
         return logDirectory;
     }
 
-    Ownership ownership() {
+    FileOwnership ownership() {
         return ownership;
     }
 

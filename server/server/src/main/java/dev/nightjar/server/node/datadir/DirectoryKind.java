@@ -9,7 +9,7 @@ import dev.nightjar.consensus.jraft.RaftFiles;
 import dev.nightjar.consensus.log.RaftLog;
 import dev.nightjar.consensus.log.StateFile;
 import dev.nightjar.core.storage.log.SegmentLog;
-import dev.nightjar.server.node.datadir.Ownership.OwnerFile;
+import dev.nightjar.server.node.datadir.FileOwnership.OwnerFile;
 import dev.nightjar.server.node.handshake.PeerIdentities;
 import java.io.IOException;
 import java.nio.file.Files;

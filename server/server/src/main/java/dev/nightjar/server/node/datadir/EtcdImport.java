@@ -142,7 +142,7 @@ public final class EtcdImport implements AutoCloseable {
                     "files of an earlier Nightjar member are left. Move them away: " + DataDirectory.abbreviate(found));
         }
         if (!EtcdData.walFiles(wal).isEmpty()) {
-            Ownership.requireUnused(root, logDirectory);
+            FileOwnership.requireUnused(root, logDirectory);
         }
     }
 
@@ -295,7 +295,7 @@ public final class EtcdImport implements AutoCloseable {
         try {
             member.deleteInitialState();
             requireFreeSpace(database);
-            Ownership.requireUnused(root, logDirectory);
+            FileOwnership.requireUnused(root, logDirectory);
             FileSystem.real().writeAtomically(root.resolve(MARKER), "");
             Database source = Database.open(file, new ProgressLog(database.pageBytes()));
             restored = member.writeInitialState(StoreRestore.from(source, Version.ETCD), 0, origin);

@@ -25,7 +25,7 @@ import dev.nightjar.core.backup.StoreRestore.RestoredState;
 import dev.nightjar.core.lease.LeaseTable;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.storage.log.SegmentLog;
-import dev.nightjar.server.node.datadir.Ownership.OwnerFile;
+import dev.nightjar.server.node.datadir.FileOwnership.OwnerFile;
 import dev.nightjar.server.node.handshake.PeerIdentities;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -101,7 +101,7 @@ public final class MemberInitializer {
         DataDirectory.create(dataDir);
         try (LockFile _ = DataDirectory.lock(root)) {
             beginBootstrap();
-            Ownership.requireUnused(root, logDirectory);
+            FileOwnership.requireUnused(root, logDirectory);
             Restored restored = writeInitialState(backup, 0, origin);
             Placeholders.write(root, wal());
             DataDirectory.writeFormat(root, identity);
@@ -138,7 +138,7 @@ public final class MemberInitializer {
         boolean needsCleanup = false;
         try (LockFile _ = DataDirectory.lock(root)) {
             requireEmpty(); // a concurrent restore may have finished meanwhile
-            Ownership.requireUnused(root, logDirectory);
+            FileOwnership.requireUnused(root, logDirectory);
             needsCleanup = true; // not earlier: files that exist before this point are not ours to delete
             Restored restored = writeInitialState(backup, revisionBump, RaftFiles.Origin.FIRST);
             Placeholders.write(root, wal());
@@ -217,7 +217,7 @@ public final class MemberInitializer {
     private void writeRaftFiles(MvccStore store, RaftFiles.Origin origin) throws IOException, UnusableFilesException {
         List<MemberId> voters =
                 members.stream().map(member -> new MemberId(member.getID())).toList();
-        try (Ownership ownership = Ownership.acquire(root, logDirectory, identity)) {
+        try (FileOwnership ownership = FileOwnership.acquire(root, logDirectory, identity)) {
             ownership.writeOwnerFiles(FileSystem.real());
             RaftFiles.bootstrap(
                     ConsensusConfig.of(
@@ -235,7 +235,7 @@ public final class MemberInitializer {
      */
     public static void forceNewCluster(Path dataDir, @Nullable Path logDirectory) throws UnusableFilesException {
         try (DataDirectory directory = DataDirectory.open(dataDir, logDirectory, Identity.read(dataDir))) {
-            if (!Ownership.hasLog(directory.wal())) {
+            if (!FileOwnership.hasLog(directory.wal())) {
                 return; // the member never joined, or startup will report the missing log
             }
             Identity identity = directory.identity();

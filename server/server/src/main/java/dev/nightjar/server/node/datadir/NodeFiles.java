@@ -142,7 +142,7 @@ public final class NodeFiles implements AutoCloseable {
                 .addKeyValue("checked", Duration.ofNanos(checkedNanos - startNanos))
                 .addKeyValue("took", Duration.ofNanos(System.nanoTime() - startNanos))
                 .log("opened backend db");
-        if (opened.appliedIndex() > 0 && !Ownership.hasLog(directory.wal())) {
+        if (opened.appliedIndex() > 0 && !FileOwnership.hasLog(directory.wal())) {
             opened.close();
             throw new LostStateException("the log in " + directory.wal()
                     + " is missing, but the store has applied entry " + opened.appliedIndex());
@@ -190,7 +190,7 @@ public final class NodeFiles implements AutoCloseable {
             directory.ownership().writeOwnerFiles(guard.wrap(disk.log(reserve::reclaimSpace)));
             for (Path path : directories()) {
                 guard.add(path);
-                guard.addMarker(path.resolve(Ownership.OwnerFile.NAME));
+                guard.addMarker(path.resolve(FileOwnership.OwnerFile.NAME));
             }
             peerIdentities = PeerIdentities.open(
                     guard.wrap(disk.log(_ -> false)),
@@ -216,7 +216,7 @@ public final class NodeFiles implements AutoCloseable {
     }
 
     private boolean hasEntries() throws IOException {
-        return Ownership.hasLog(directory.wal())
+        return FileOwnership.hasLog(directory.wal())
                 && Math.max(store.appliedIndex(), log.lastIndex()) > RaftFiles.Origin.FIRST.index();
     }
 

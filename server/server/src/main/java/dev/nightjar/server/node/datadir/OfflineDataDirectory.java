@@ -6,7 +6,8 @@ package dev.nightjar.server.node.datadir;
 
 import dev.nightjar.common.fs.FileErrors;
 import dev.nightjar.common.fs.LockFile;
-import dev.nightjar.server.node.datadir.Ownership.OwnerFile;
+import dev.nightjar.server.node.datadir.FileOwnership.OwnerFile;
+import dev.nightjar.server.node.datadir.FileOwnership.OwnerFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -98,7 +99,7 @@ public final class OfflineDataDirectory implements AutoCloseable {
         }
         Path wal = root.resolve(DataDirectory.WAL);
         OwnerFile owner = OwnerFile.read(root);
-        if (owner == null || Ownership.hasLog(wal)) {
+        if (owner == null || FileOwnership.hasLog(wal)) {
             return wal;
         }
         Path previous = Path.of(owner.location());

@@ -69,7 +69,7 @@ public final class PeerIdentities implements AutoCloseable {
     /**
      * One start of a member.
      *
-     * @param incarnation identifies the data directory, see {@code Ownership}
+     * @param incarnation identifies the data directory, see {@code FileOwnership}
      * @param number counts the starts on that directory from 1; 0 if the start could not be recorded
      * @param id a random number, so that starts on two copies of a directory differ
      */

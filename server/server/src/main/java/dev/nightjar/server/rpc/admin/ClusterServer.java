@@ -39,8 +39,8 @@ import dev.nightjar.server.node.proposal.ReadBarrier;
 import dev.nightjar.server.rpc.AccessPolicy;
 import dev.nightjar.server.rpc.Authorization;
 import dev.nightjar.server.rpc.HeaderWriter;
+import dev.nightjar.server.rpc.MethodRegistry;
 import dev.nightjar.server.rpc.RequestObserver;
-import dev.nightjar.server.rpc.ServiceRegistry;
 import dev.nightjar.server.rpc.UnaryCall;
 import java.time.InstantSource;
 import java.util.List;
@@ -56,7 +56,7 @@ import org.slf4j.LoggerFactory;
  * The Cluster service and the Admin methods for members. As in etcd, the member that receives a change applies
  * {@code --strict-reconfig-check} to it. The leader and the member registry check everything else.
  */
-public final class ClusterServer implements ServiceRegistry.Service {
+public final class ClusterServer implements MethodRegistry.Service {
 
     private static final Logger LOG = LoggerFactory.getLogger(ClusterServer.class);
     private static final long RECHECK_MILLIS = 50;
@@ -91,7 +91,7 @@ public final class ClusterServer implements ServiceRegistry.Service {
     }
 
     @Override
-    public void register(ServiceRegistry registry) {
+    public void register(MethodRegistry registry) {
         registry.unary(ClusterGrpc.getMemberListMethod(), AccessPolicy.USER, this::memberList);
         registry.unary(ClusterGrpc.getMemberAddMethod(), AccessPolicy.ROOT_PROPOSAL, this::memberAdd);
         registry.unary(ClusterGrpc.getMemberRemoveMethod(), AccessPolicy.ROOT_PROPOSAL, this::memberRemove);

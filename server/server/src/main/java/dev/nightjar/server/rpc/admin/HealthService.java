@@ -8,11 +8,13 @@ import dev.nightjar.api.health.HealthCheckRequest;
 import dev.nightjar.api.health.HealthCheckResponse;
 import dev.nightjar.api.health.HealthGrpc;
 import dev.nightjar.core.ApiError;
-import dev.nightjar.server.rpc.Errors;
+import dev.nightjar.server.rpc.Statuses;
 import dev.nightjar.server.rpc.ProtoEncoding;
-import dev.nightjar.server.rpc.ServiceRegistry;
+import dev.nightjar.server.rpc.MethodRegistry;
 import dev.nightjar.server.rpc.UnauthenticatedCall;
 import dev.nightjar.wire.RawCall;
+import dev.nightjar.server.rpc.Statuses;
+import io.grpc.ServerServiceDefinition;
 import io.grpc.Status;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
@@ -26,7 +28,7 @@ import org.slf4j.LoggerFactory;
  * member cannot write to its disk; {@code /health} and {@code /readyz} report whether it can reach a quorum.
  * Thread-safe.
  */
-public final class HealthService implements ServiceRegistry.Service {
+public final class HealthService implements MethodRegistry.Service {
     private static final Logger LOG = LoggerFactory.getLogger(HealthService.class);
     private static final HealthCheckResponse SERVING = HealthCheckResponse.newBuilder()
             .setStatus(HealthCheckResponse.ServingStatus.SERVING)
@@ -84,7 +86,7 @@ public final class HealthService implements ServiceRegistry.Service {
     }
 
     @Override
-    public void register(ServiceRegistry registry) {
+    public void register(MethodRegistry registry) {
         registry.unauthenticated(HealthGrpc.getCheckMethod().getFullMethodName(), call -> new HealthCall(call, false));
         registry.unauthenticated(HealthGrpc.getWatchMethod().getFullMethodName(), call -> new HealthCall(call, true));
     }
@@ -112,7 +114,7 @@ public final class HealthService implements ServiceRegistry.Service {
             if (service == null) {
                 call.finish(Status.INTERNAL.withDescription("Half-closed without a request"));
             } else if (learner.getAsBoolean()) {
-                call.finish(Errors.status(ApiError.NOT_FOR_LEARNERS));
+                call.finish(Statuses.status(ApiError.NOT_FOR_LEARNERS));
             } else if (!service.isEmpty() && watch) {
                 call.send(ProtoEncoding.frame(call, UNKNOWN));
             } else if (!service.isEmpty()) {

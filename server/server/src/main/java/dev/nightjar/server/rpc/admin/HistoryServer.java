@@ -16,13 +16,13 @@ import dev.nightjar.core.range.KeyRange;
 import dev.nightjar.server.node.ReadPath;
 import dev.nightjar.server.rpc.AccessPolicy;
 import dev.nightjar.server.rpc.Authorization;
-import dev.nightjar.server.rpc.ServiceRegistry;
+import dev.nightjar.server.rpc.MethodRegistry;
 import dev.nightjar.server.rpc.UnaryCall;
 import io.grpc.Status;
 import java.time.Duration;
 
 /** The {@code nightjar.v1.History} service. Thread-safe. */
-public final class HistoryServer implements ServiceRegistry.Service {
+public final class HistoryServer implements MethodRegistry.Service {
     private final ReadPath reads;
     private final ThrottledScans scans;
 
@@ -32,7 +32,7 @@ public final class HistoryServer implements ServiceRegistry.Service {
     }
 
     @Override
-    public void register(ServiceRegistry registry) {
+    public void register(MethodRegistry registry) {
         registry.unary(HistoryGrpc.getFindRevisionMethod(), AccessPolicy.USER, this::findRevision);
         registry.unary(HistoryGrpc.getLogMethod(), AccessPolicy.USER, this::log);
     }

@@ -45,9 +45,9 @@ import dev.nightjar.server.rpc.CallSemaphore;
 import dev.nightjar.server.rpc.CallTasks;
 import dev.nightjar.server.rpc.ChunkSender;
 import dev.nightjar.server.rpc.ChunkedResponse.MinReadRate;
-import dev.nightjar.server.rpc.Errors;
 import dev.nightjar.server.rpc.HeaderWriter;
-import dev.nightjar.server.rpc.ServiceRegistry;
+import dev.nightjar.server.rpc.MethodRegistry;
+import dev.nightjar.server.rpc.Statuses;
 import dev.nightjar.server.rpc.UnaryCall;
 import dev.nightjar.wire.RawCall;
 import io.grpc.Status;
@@ -69,7 +69,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** The Maintenance service: status, alarms, hashes, defragmentation, snapshots, leader transfer and downgrades. */
-public final class MaintenanceServer implements ServiceRegistry.Service {
+public final class MaintenanceServer implements MethodRegistry.Service {
 
     private static final Logger LOG = LoggerFactory.getLogger(MaintenanceServer.class);
 
@@ -106,7 +106,7 @@ public final class MaintenanceServer implements ServiceRegistry.Service {
     }
 
     @Override
-    public void register(ServiceRegistry registry) {
+    public void register(MethodRegistry registry) {
         AccessPolicy root = AccessPolicy.ROOT_MAINTENANCE;
         registry.unary(MaintenanceGrpc.getStatusMethod(), AccessPolicy.USER, (call, _) -> status(call));
         registry.unary(MaintenanceGrpc.getAlarmMethod(), AccessPolicy.USER_PROPOSAL, this::alarm);
@@ -247,8 +247,8 @@ public final class MaintenanceServer implements ServiceRegistry.Service {
             if (failure != null) {
                 LOG.atWarn().addKeyValue("error", failure.toString()).log("failed to defragment");
                 Status status = failure instanceof RejectedExecutionException
-                        ? Errors.status(rejectionError())
-                        : Errors.status(failure, Status.UNKNOWN.withDescription(failure.getMessage()));
+                        ? Statuses.status(rejectionError())
+                        : Statuses.status(failure, Status.UNKNOWN.withDescription(failure.getMessage()));
                 call.eventLoop().execute(() -> call.finish(status));
                 return;
             }

@@ -8,7 +8,7 @@ import com.google.protobuf.Descriptors.Descriptor;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Descriptors.FileDescriptor;
 import dev.nightjar.server.rpc.ProtoEncoding;
-import dev.nightjar.server.rpc.ServiceRegistry;
+import dev.nightjar.server.rpc.MethodRegistry;
 import dev.nightjar.server.rpc.UnauthenticatedCall;
 import dev.nightjar.wire.RawCall;
 import io.grpc.ServiceDescriptor;
@@ -26,7 +26,7 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /** Server reflection, for tools such as grpcurl. Thread-safe. */
-public final class ReflectionService implements ServiceRegistry.Service {
+public final class ReflectionService implements MethodRegistry.Service {
     /** The current and the legacy method name; both use the same messages. */
     public static final List<String> METHODS = List.of(
             "grpc.reflection.v1.ServerReflection/ServerReflectionInfo",
@@ -43,7 +43,7 @@ public final class ReflectionService implements ServiceRegistry.Service {
     }
 
     @Override
-    public void register(ServiceRegistry registry) {
+    public void register(MethodRegistry registry) {
         METHODS.forEach(method -> registry.unauthenticated(method, ReflectionCall::new));
     }
 

@@ -17,9 +17,9 @@ import dev.nightjar.server.rpc.CallSemaphore;
 import dev.nightjar.server.rpc.ChunkSender;
 import dev.nightjar.server.rpc.ChunkedResponse;
 import dev.nightjar.server.rpc.ChunkedResponse.MinReadRate;
-import dev.nightjar.server.rpc.Errors;
 import dev.nightjar.server.rpc.ProtoEncoding;
 import dev.nightjar.server.rpc.ServerStreamCall;
+import dev.nightjar.server.rpc.Statuses;
 import dev.nightjar.wire.RawCall;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
@@ -241,7 +241,7 @@ final class SnapshotCall extends ServerStreamCall<SnapshotRequest> implements Ch
     @Override
     public void fail(Throwable cause) {
         LOG.atError().setCause(cause).log("snapshot failed");
-        finish(Errors.status(cause, Errors.INTERNAL_ERROR));
+        finish(Statuses.status(cause, Statuses.INTERNAL_ERROR));
     }
 
     @Override

@@ -11,7 +11,7 @@ import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.scan.UsageScan;
 import dev.nightjar.server.rpc.AccessPolicy;
 import dev.nightjar.server.rpc.Authorization;
-import dev.nightjar.server.rpc.ServiceRegistry;
+import dev.nightjar.server.rpc.MethodRegistry;
 import dev.nightjar.server.rpc.UnaryCall;
 import dev.nightjar.wire.memory.Resource;
 import dev.nightjar.wire.memory.ResourcePool;
@@ -21,7 +21,7 @@ import java.time.Duration;
 import java.util.concurrent.Executor;
 
 /** Serves {@code Admin.DescribeUsage} from the local store, so it needs neither a leader nor free space. */
-public final class UsageServer implements ServiceRegistry.Service {
+public final class UsageServer implements MethodRegistry.Service {
 
     /** A longer user name is cut. */
     private static final int MAX_USER_CHARS = 64;
@@ -50,7 +50,7 @@ public final class UsageServer implements ServiceRegistry.Service {
     }
 
     @Override
-    public void register(ServiceRegistry registry) {
+    public void register(MethodRegistry registry) {
         registry.unary(AdminGrpc.getDescribeUsageMethod(), AccessPolicy.ROOT_MAINTENANCE, this::describeUsage);
     }
 

@@ -11,8 +11,8 @@ import dev.nightjar.core.watch.stats.WatchStats;
 import dev.nightjar.server.rpc.AccessPolicy;
 import dev.nightjar.server.rpc.Authorization;
 import dev.nightjar.server.rpc.CallSemaphore;
+import dev.nightjar.server.rpc.MethodRegistry;
 import dev.nightjar.server.rpc.ProtoEncoding;
-import dev.nightjar.server.rpc.ServiceRegistry;
 import dev.nightjar.server.rpc.UnaryCall;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
@@ -25,7 +25,7 @@ import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
 
 /** Serves {@code Admin.ListWatchers} from local state, so it needs no leader. */
-public final class WatcherListServer implements ServiceRegistry.Service {
+public final class WatcherListServer implements MethodRegistry.Service {
     private static final int DEFAULT_LIMIT = 100;
     private static final int MAX_LIMIT = 10_000;
 
@@ -48,7 +48,7 @@ public final class WatcherListServer implements ServiceRegistry.Service {
     }
 
     @Override
-    public void register(ServiceRegistry registry) {
+    public void register(MethodRegistry registry) {
         registry.unary(AdminGrpc.getListWatchersMethod(), AccessPolicy.ROOT_MAINTENANCE, this::listWatchers);
     }
 

@@ -30,10 +30,10 @@ import dev.nightjar.server.node.WritePath;
 import dev.nightjar.server.rpc.AccessPolicy;
 import dev.nightjar.server.rpc.FairExecutor;
 import dev.nightjar.server.rpc.HeaderWriter;
+import dev.nightjar.server.rpc.MethodRegistry;
 import dev.nightjar.server.rpc.ProtoEncoding;
 import dev.nightjar.server.rpc.RequestObserver;
 import dev.nightjar.server.rpc.RequestSizeLimit;
-import dev.nightjar.server.rpc.ServiceRegistry;
 import dev.nightjar.server.rpc.UnaryCall;
 import dev.nightjar.server.security.token.PasswordHasher;
 import dev.nightjar.server.security.token.TokenProvider;
@@ -52,7 +52,7 @@ import org.slf4j.LoggerFactory;
  * The Auth service. Changes are proposed to the log; queries are served from local state after a read barrier.
  * Passwords are hashed and tokens signed off the event loop.
  */
-public final class AuthServer implements ServiceRegistry.Service {
+public final class AuthServer implements MethodRegistry.Service {
 
     private static final Logger LOG = LoggerFactory.getLogger(AuthServer.class);
 
@@ -95,7 +95,7 @@ public final class AuthServer implements ServiceRegistry.Service {
     }
 
     @Override
-    public void register(ServiceRegistry registry) {
+    public void register(MethodRegistry registry) {
         registry.unary(AuthGrpc.getAuthenticateMethod(), AccessPolicy.LOGIN, this::authenticate);
         registry.unary(AuthGrpc.getAuthStatusMethod(), AccessPolicy.ANYONE, (call, _) -> authStatus(call));
         registry.unary(AuthGrpc.getUserAddMethod(), AccessPolicy.ROOT_PROPOSAL, this::userAdd);
@@ -117,7 +117,7 @@ public final class AuthServer implements ServiceRegistry.Service {
 
     /** Registers a method whose request enters the log unchanged, except for unknown fields. */
     private <M extends Message> void registerChange(
-            ServiceRegistry registry, MethodDescriptor<M, ?> method, AuthChange change) {
+            MethodRegistry registry, MethodDescriptor<M, ?> method, AuthChange change) {
         registry.unary(method, AccessPolicy.ROOT_PROPOSAL, (call, request) -> change(call, change, request));
     }
 

@@ -38,11 +38,11 @@ import dev.nightjar.server.node.proposal.PendingWrite;
 import dev.nightjar.server.rpc.AccessPolicy;
 import dev.nightjar.server.rpc.Authorization;
 import dev.nightjar.server.rpc.ChunkSender;
-import dev.nightjar.server.rpc.Errors;
 import dev.nightjar.server.rpc.HeaderWriter;
+import dev.nightjar.server.rpc.MethodRegistry;
 import dev.nightjar.server.rpc.RequestObserver;
 import dev.nightjar.server.rpc.RequestSizeLimit;
-import dev.nightjar.server.rpc.ServiceRegistry;
+import dev.nightjar.server.rpc.Statuses;
 import dev.nightjar.server.rpc.UnaryCall;
 import dev.nightjar.server.rpc.kv.ResponseAdmission.Estimate;
 import dev.nightjar.server.rpc.kv.ResponseAdmission.Estimator;
@@ -66,7 +66,7 @@ import org.jspecify.annotations.Nullable;
  * loop, if its records are in the page cache. Everything else passes {@link ResponseAdmission} and is read on a reader thread, see
  * {@link LargeResponseSender}.
  */
-public final class KvServer implements ServiceRegistry.Service {
+public final class KvServer implements MethodRegistry.Service {
 
     /** The most keys that a range reads on the event loop; each takes about 100 ns. */
     private static final long MAX_INLINE_KEYS = 1024;
@@ -114,7 +114,7 @@ public final class KvServer implements ServiceRegistry.Service {
     }
 
     @Override
-    public void register(ServiceRegistry registry) {
+    public void register(MethodRegistry registry) {
         registry.unary(KVGrpc.getRangeMethod(), AccessPolicy.USER, this::range);
         registry.serverStream(
                 KVGrpc.getRangeStreamMethod(),
@@ -155,7 +155,7 @@ public final class KvServer implements ServiceRegistry.Service {
         try {
             put = ProtoParser.parseAliased(PutRequest.parser(), received); // it has no repeated fields to limit
         } catch (IOException e) {
-            call.finish(Errors.malformed(e));
+            call.finish(Statuses.malformed(e));
             return;
         }
         // The sizes differ if unknown fields were discarded.
@@ -211,7 +211,7 @@ public final class KvServer implements ServiceRegistry.Service {
             call.fail(ApiError.TOO_MANY_OPS);
             return;
         } catch (InvalidProtocolBufferException e) {
-            call.finish(Errors.malformed(e));
+            call.finish(Statuses.malformed(e));
             return;
         }
         byte[] body = request.toByteArray();
@@ -480,9 +480,9 @@ public final class KvServer implements ServiceRegistry.Service {
             }
             return response;
         } catch (RevisionCompactedException e) {
-            failure = Errors.status(ApiError.COMPACTED);
+            failure = Statuses.status(ApiError.COMPACTED);
         } catch (FutureRevisionException e) {
-            failure = Errors.status(ApiError.FUTURE_REVISION);
+            failure = Statuses.status(ApiError.FUTURE_REVISION);
         } catch (ReadTooLargeException e) {
             failure = LargeResponseSender.NO_MEMORY;
         }

@@ -20,8 +20,8 @@ import dev.nightjar.server.rpc.Authorization;
 import dev.nightjar.server.rpc.ChunkSender;
 import dev.nightjar.server.rpc.ChunkedResponse;
 import dev.nightjar.server.rpc.ChunkedResponse.MinReadRate;
-import dev.nightjar.server.rpc.Errors;
 import dev.nightjar.server.rpc.ServerStreamCall;
+import dev.nightjar.server.rpc.Statuses;
 import dev.nightjar.wire.RawCall;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
@@ -163,7 +163,7 @@ final class RangeStreamCall extends ServerStreamCall<RangeRequest> implements Ch
             case ReadTooLargeException _ -> finish(LargeResponseSender.NO_MEMORY);
             default -> {
                 LOG.atError().setCause(cause).log("range stream failed");
-                finish(Errors.status(
+                finish(Statuses.status(
                         cause, Status.INTERNAL.withDescription("range stream failed: " + cause.getMessage())));
             }
         }

@@ -27,11 +27,11 @@ import dev.nightjar.server.node.WatchShards;
 import dev.nightjar.server.rpc.AccessPolicy;
 import dev.nightjar.server.rpc.Authorization;
 import dev.nightjar.server.rpc.CallTasks;
-import dev.nightjar.server.rpc.Errors;
 import dev.nightjar.server.rpc.HeaderWriter;
+import dev.nightjar.server.rpc.MethodRegistry;
 import dev.nightjar.server.rpc.ProtoEncoding;
 import dev.nightjar.server.rpc.ServerStreamCall;
-import dev.nightjar.server.rpc.ServiceRegistry;
+import dev.nightjar.server.rpc.Statuses;
 import dev.nightjar.server.rpc.UnaryCall;
 import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.memory.ResourcePool;
@@ -46,7 +46,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** The Election service, for clients without an election library. See {@link LockQueue}. */
-public final class ElectionServer implements ServiceRegistry.Service {
+public final class ElectionServer implements MethodRegistry.Service {
 
     private static final Logger LOG = LoggerFactory.getLogger(ElectionServer.class);
     private static final String MISSING_LEADER_KEY = "\"leader\" field must be provided";
@@ -64,7 +64,7 @@ public final class ElectionServer implements ServiceRegistry.Service {
     }
 
     @Override
-    public void register(ServiceRegistry registry) {
+    public void register(MethodRegistry registry) {
         registry.unary(ElectionGrpc.getCampaignMethod(), AccessPolicy.LOCK_WITH_LEASE, this::campaign);
         registry.unary(ElectionGrpc.getProclaimMethod(), AccessPolicy.LOCK_WITH_LEASE, this::proclaim);
         registry.unary(ElectionGrpc.getLeaderMethod(), AccessPolicy.LOCK, this::leader);
@@ -201,7 +201,7 @@ public final class ElectionServer implements ServiceRegistry.Service {
                 return () -> onLeader(leader, revision);
             } catch (RuntimeException | Error e) {
                 LOG.atError().setCause(e).log("failed to read the leader of an election");
-                return () -> finish(Errors.status(e, Errors.INTERNAL_ERROR));
+                return () -> finish(Statuses.status(e, Statuses.INTERNAL_ERROR));
             }
         }
 

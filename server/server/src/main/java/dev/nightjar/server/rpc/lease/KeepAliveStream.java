@@ -16,10 +16,10 @@ import dev.nightjar.server.node.ReadPath;
 import dev.nightjar.server.node.proposal.RenewalRouter.LeaseRenewer;
 import dev.nightjar.server.rpc.Authorization;
 import dev.nightjar.server.rpc.CallTasks;
-import dev.nightjar.server.rpc.Errors;
 import dev.nightjar.server.rpc.HeaderWriter;
 import dev.nightjar.server.rpc.ProtoEncoding;
 import dev.nightjar.server.rpc.RequestObserver;
+import dev.nightjar.server.rpc.Statuses;
 import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.memory.CallAccount;
 import dev.nightjar.wire.memory.RequestReservation;
@@ -115,7 +115,7 @@ final class KeepAliveStream implements RawCall.Listener {
             id = ProtoParser.parseRequest(LeaseKeepAliveRequest.parser(), message.nioBuffer())
                     .getID();
         } catch (InvalidProtocolBufferException e) {
-            finish(Errors.malformed(e));
+            finish(Statuses.malformed(e));
             return;
         }
         if (rejectIfDenied(renewPermission(id))) {
@@ -139,7 +139,7 @@ final class KeepAliveStream implements RawCall.Listener {
     private boolean rejectIfDenied(Authorization.Check check) {
         ApiError denied = authorization.check(check);
         if (denied != null && !authorization.retryAfterBarrier(false)) {
-            finish(Errors.status(denied));
+            finish(Statuses.status(denied));
         }
         return denied != null;
     }
@@ -213,7 +213,7 @@ final class KeepAliveStream implements RawCall.Listener {
 
     /** Maps a timeout to etcd's "no leader" error if this member has no leader. */
     static Status leaderErrorStatus(RaftStatus raft, ApiError error) {
-        return Errors.status(error == ApiError.TIMEOUT && !raft.hasLeader() ? ApiError.NO_LEADER : error);
+        return Statuses.status(error == ApiError.TIMEOUT && !raft.hasLeader() ? ApiError.NO_LEADER : error);
     }
 
     private void retry(Renewal renewal) {
@@ -223,7 +223,7 @@ final class KeepAliveStream implements RawCall.Listener {
         // The lease, or keys attached to it, may have appeared since the renewal was authorized.
         ApiError denied = authorization.check(renewPermission(renewal.id));
         if (denied != null) {
-            finish(Errors.status(denied));
+            finish(Statuses.status(denied));
             return;
         }
         renew(renewal);

@@ -34,9 +34,9 @@ import dev.nightjar.server.node.proposal.RenewalRouter.LeaseRenewer;
 import dev.nightjar.server.rpc.AccessPolicy;
 import dev.nightjar.server.rpc.Authorization;
 import dev.nightjar.server.rpc.HeaderWriter;
+import dev.nightjar.server.rpc.MethodRegistry;
 import dev.nightjar.server.rpc.ProtoEncoding;
 import dev.nightjar.server.rpc.RequestObserver;
-import dev.nightjar.server.rpc.ServiceRegistry;
 import dev.nightjar.server.rpc.UnaryCall;
 import dev.nightjar.wire.RawCall;
 import io.netty.buffer.ByteBuf;
@@ -57,7 +57,7 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** The Lease service. Renewals are handled by {@link KeepAliveStream}. */
-public final class LeaseServer implements ServiceRegistry.Service {
+public final class LeaseServer implements MethodRegistry.Service {
 
     /** As in etcd. */
     private static final long MAX_TTL_SECONDS = 9_000_000_000L;
@@ -103,7 +103,7 @@ public final class LeaseServer implements ServiceRegistry.Service {
     }
 
     @Override
-    public void register(ServiceRegistry registry) {
+    public void register(MethodRegistry registry) {
         registry.unary(LeaseGrpc.getLeaseGrantMethod(), AccessPolicy.USER_PROPOSAL, this::leaseGrant);
         registry.unary(LeaseGrpc.getLeaseRevokeMethod(), AccessPolicy.USER, this::leaseRevoke);
         registry.bidirectional(LeaseGrpc.getLeaseKeepAliveMethod(), this::leaseKeepAlive);

@@ -15,11 +15,11 @@ import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.RangeQuery;
 import dev.nightjar.server.rpc.AccessPolicy;
 import dev.nightjar.server.rpc.HeaderWriter;
-import dev.nightjar.server.rpc.ServiceRegistry;
+import dev.nightjar.server.rpc.MethodRegistry;
 import dev.nightjar.server.rpc.UnaryCall;
 
 /** The Lock service, for clients without a locking library. See {@link LockQueue}. */
-public final class LockServer implements ServiceRegistry.Service {
+public final class LockServer implements MethodRegistry.Service {
 
     private final MvccStore store;
     private final HeaderWriter headers;
@@ -32,7 +32,7 @@ public final class LockServer implements ServiceRegistry.Service {
     }
 
     @Override
-    public void register(ServiceRegistry registry) {
+    public void register(MethodRegistry registry) {
         registry.unary(LockGrpc.getLockMethod(), AccessPolicy.LOCK_WITH_LEASE, this::lock);
         registry.unary(LockGrpc.getUnlockMethod(), AccessPolicy.LOCK, this::unlock);
     }

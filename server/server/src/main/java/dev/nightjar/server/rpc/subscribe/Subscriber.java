@@ -13,7 +13,7 @@ import dev.nightjar.server.node.ReadPath;
 import dev.nightjar.server.node.maintenance.RetentionLimiter.Registration;
 import dev.nightjar.server.rpc.Authorization;
 import dev.nightjar.server.rpc.ChunkSender;
-import dev.nightjar.server.rpc.Errors;
+import dev.nightjar.server.rpc.Statuses;
 import dev.nightjar.wire.RawCall;
 import io.grpc.Status;
 import java.util.Objects;
@@ -109,7 +109,7 @@ final class Subscriber implements SubscriptionControl {
                 resetReason = initialResetReason();
                 run(this::advance);
             } else {
-                finish.accept(Errors.status(error));
+                finish.accept(Statuses.status(error));
             }
         });
     }
@@ -230,7 +230,7 @@ final class Subscriber implements SubscriptionControl {
     public boolean checkPermission() {
         ApiError denied = permission.check(registries.auth().view());
         if (denied != null) {
-            finish.accept(Errors.status(denied));
+            finish.accept(Statuses.status(denied));
         } else if (timeline.isAbandoned()) {
             finish.accept(Status.UNAVAILABLE.withDescription("the member's history was replaced; subscribe again"));
         }
@@ -250,7 +250,7 @@ final class Subscriber implements SubscriptionControl {
     @Override
     public void abort(Throwable cause) {
         LOG.atError().setCause(cause).log("subscription failed");
-        finish.accept(Errors.status(cause, Errors.INTERNAL_ERROR));
+        finish.accept(Statuses.status(cause, Statuses.INTERNAL_ERROR));
     }
 
     void close() {

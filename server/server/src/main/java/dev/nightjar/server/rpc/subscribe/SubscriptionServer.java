@@ -12,15 +12,15 @@ import dev.nightjar.server.rpc.AccessPolicy;
 import dev.nightjar.server.rpc.Authorization;
 import dev.nightjar.server.rpc.ChunkSender;
 import dev.nightjar.server.rpc.ChunkedResponse.MinReadRate;
+import dev.nightjar.server.rpc.MethodRegistry;
 import dev.nightjar.server.rpc.RequestObserver;
-import dev.nightjar.server.rpc.ServiceRegistry;
 import dev.nightjar.wire.RawCall;
 import io.netty.channel.EventLoop;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 
 /** The {@code nightjar.v1.Subscription} service. Starts a {@link SubscribeCall} for each call. Thread-safe. */
-public final class SubscriptionServer implements ServiceRegistry.Service {
+public final class SubscriptionServer implements MethodRegistry.Service {
     /** One chunk is read while the previous one is sent. */
     private static final int MAX_CHUNK_READS = 2;
 
@@ -52,7 +52,7 @@ public final class SubscriptionServer implements ServiceRegistry.Service {
     }
 
     @Override
-    public void register(ServiceRegistry registry) {
+    public void register(MethodRegistry registry) {
         registry.serverStream(SubscriptionGrpc.getSubscribeMethod(), AccessPolicy.USER, this::subscribe);
     }
 

@@ -20,9 +20,9 @@ import dev.nightjar.core.watch.model.WatchOptions;
 import dev.nightjar.core.watch.stats.ClientInfo;
 import dev.nightjar.server.node.maintenance.RetentionLimiter.Registration;
 import dev.nightjar.server.rpc.Authorization;
-import dev.nightjar.server.rpc.Errors;
 import dev.nightjar.server.rpc.ProtoEncoding;
 import dev.nightjar.server.rpc.RequestObserver;
+import dev.nightjar.server.rpc.Statuses;
 import dev.nightjar.server.rpc.watch.WatchEncoder.EventHead;
 import dev.nightjar.server.rpc.watch.WatchEncoder.Flags;
 import dev.nightjar.server.rpc.watch.WatchEncoder.ResponseBuffer;
@@ -120,7 +120,7 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink, WatcherMem
             request = ProtoParser.parseRequest(WatchRequest.parser(), message.nioBuffer());
         } catch (InvalidProtocolBufferException e) {
             observer.onWatchRequestFailed();
-            finish(Errors.malformed(e));
+            finish(Statuses.malformed(e));
             return;
         }
         switch (request.getRequestUnionCase()) {
@@ -145,7 +145,7 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink, WatcherMem
                     key, rangeEnd, request.getStartRevision(), request.getWatchId(), toOptions(request)));
         } else if (!authorization.retryAfterBarrier(false)) {
             authorization.onDenied(denied);
-            stream.reject(Errors.text(denied));
+            stream.reject(Statuses.text(denied));
         }
     }
 
@@ -154,7 +154,7 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink, WatcherMem
         if (admission == Admission.GRANTED) {
             stream.create(request);
         } else if (admission == Admission.REFUSED && stream.isEmpty()) {
-            finish(Errors.status(ApiError.NO_MEMORY_FOR_STREAM)); // unlike a rejection, this makes clients retry
+            finish(Statuses.status(ApiError.NO_MEMORY_FOR_STREAM)); // unlike a rejection, this makes clients retry
         } else if (admission == Admission.REFUSED) {
             stream.reject(ApiError.NO_MEMORY_FOR_STREAM.text());
         }
@@ -351,7 +351,7 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink, WatcherMem
     @Override
     public void fail(Throwable cause) {
         LOG.atError().setCause(cause).log("watch stream failed");
-        finish(Errors.status(cause, Status.INTERNAL.withDescription("watch stream failed: " + cause.getMessage())));
+        finish(Statuses.status(cause, Status.INTERNAL.withDescription("watch stream failed: " + cause.getMessage())));
     }
 
     private ResponseBuffer buffer() {

@@ -8,8 +8,8 @@ import dev.nightjar.api.etcdserverpb.WatchGrpc;
 import dev.nightjar.server.node.WatchShards;
 import dev.nightjar.server.rpc.Authorization;
 import dev.nightjar.server.rpc.HeaderWriter;
+import dev.nightjar.server.rpc.MethodRegistry;
 import dev.nightjar.server.rpc.RequestObserver;
-import dev.nightjar.server.rpc.ServiceRegistry;
 import dev.nightjar.server.rpc.watch.WatchEncoder.ResponseBuffer;
 import dev.nightjar.wire.RawCall;
 import io.netty.util.NetUtil;
@@ -18,7 +18,7 @@ import java.net.InetSocketAddress;
 import java.net.SocketAddress;
 
 /** The Watch service. Opens a {@link ServerWatchStream} for each call, on the watch shard of the call's event loop. */
-public final class WatchServer implements ServiceRegistry.Service {
+public final class WatchServer implements MethodRegistry.Service {
     private final WatchShards shards;
     private final WatchEncoder encoder;
     private final RequestObserver observer;
@@ -37,7 +37,7 @@ public final class WatchServer implements ServiceRegistry.Service {
     }
 
     @Override
-    public void register(ServiceRegistry registry) {
+    public void register(MethodRegistry registry) {
         registry.bidirectional(WatchGrpc.getWatchMethod(), this::watch);
     }
 

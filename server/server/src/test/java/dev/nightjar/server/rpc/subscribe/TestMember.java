@@ -41,10 +41,10 @@ import dev.nightjar.server.rpc.CallInterceptor;
 import dev.nightjar.server.rpc.ChunkedResponse.MinReadRate;
 import dev.nightjar.server.rpc.FakeCall;
 import dev.nightjar.server.rpc.HeaderWriter;
+import dev.nightjar.server.rpc.MethodRegistry;
 import dev.nightjar.server.rpc.NoopRequestObserver;
 import dev.nightjar.server.rpc.RequestObserver;
 import dev.nightjar.server.rpc.RequestSizeLimit;
-import dev.nightjar.server.rpc.ServiceRegistry;
 import dev.nightjar.server.rpc.auth.AuthServer;
 import dev.nightjar.server.rpc.kv.KvServer;
 import dev.nightjar.server.rpc.watch.WatchServer;
@@ -121,7 +121,7 @@ final class TestMember implements AutoCloseable {
         RequestObserver observer = new NoopRequestObserver();
         RequestSizeLimit sizeLimit = new RequestSizeLimit(SELF.value(), MAX_REQUEST_BYTES);
         var passwords = new AuthServer.Passwords(new PasswordHasher(4, SecureRandom::new), node.threads.passwords);
-        Map<String, RawHandler> handlers = new ServiceRegistry(
+        Map<String, RawHandler> handlers = new MethodRegistry(
                         new CallInterceptor(() -> false, _ -> true, (_, _) -> {}),
                         new Authenticator(registries, node.raft, reads.barrier(), tokens, false, null),
                         node.retentionLimiter,

@@ -4,7 +4,7 @@
  */
 /**
  * The {@code lease} commands, and {@code lock} and {@code elect}, which build on leases. Start with
- * {@link dev.nightjar.ctl.command.lease.LeaseCommand}; {@link dev.nightjar.ctl.command.lease.LockQueue} explains the
+ * {@link dev.nightjar.ctl.command.lease.LeaseCommands}; {@link dev.nightjar.ctl.command.lease.LockQueue} explains the
  * lock protocol.
  */
 @org.jspecify.annotations.NullMarked

@@ -60,21 +60,21 @@ final class CheckpointFile implements CheckpointStore {
     }
 
     @Override
-    public Checkpoint load() {
+    public MirrorCheckpoint load() {
         try {
-            return Checkpoint.fromJson(Files.readString(file));
+            return MirrorCheckpoint.fromJson(Files.readString(file));
         } catch (NoSuchFileException e) {
-            return new Checkpoint();
+            return new MirrorCheckpoint();
         } catch (JsonParseException | CharacterCodingException e) {
             log.accept("Warning: the checkpoint is corrupt. Starting over.");
-            return new Checkpoint();
+            return new MirrorCheckpoint();
         } catch (IOException e) {
             throw failure("read", e);
         }
     }
 
     @Override
-    public void save(Checkpoint checkpoint) {
+    public void save(MirrorCheckpoint checkpoint) {
         String json = checkpoint.toJson();
         if (json.equals(saved)) {
             return;

@@ -10,22 +10,22 @@ interface CheckpointStore extends AutoCloseable {
     /** Keeps nothing. */
     CheckpointStore NONE = new CheckpointStore() {
         @Override
-        public Checkpoint load() {
-            return new Checkpoint();
+        public MirrorCheckpoint load() {
+            return new MirrorCheckpoint();
         }
 
         @Override
-        public void save(Checkpoint checkpoint) {}
+        public void save(MirrorCheckpoint checkpoint) {}
 
         @Override
         public void close() {}
     };
 
     /** Returns the saved checkpoint, or that of a new mirror. */
-    Checkpoint load();
+    MirrorCheckpoint load();
 
     /** Replaces the saved checkpoint atomically. */
-    void save(Checkpoint checkpoint);
+    void save(MirrorCheckpoint checkpoint);
 
     @Override
     void close();

@@ -56,7 +56,7 @@ final class DestinationWriter {
 
     private final ClusterClient destination;
     private final MirrorOptions options;
-    private final Checkpoint checkpoint;
+    private final MirrorCheckpoint checkpoint;
     private final CheckpointStore store;
     private final MirrorStatus status;
 
@@ -68,7 +68,7 @@ final class DestinationWriter {
     DestinationWriter(
             ClusterClient destination,
             MirrorOptions options,
-            Checkpoint checkpoint,
+            MirrorCheckpoint checkpoint,
             CheckpointStore store,
             MirrorStatus status) {
         this.destination = destination;

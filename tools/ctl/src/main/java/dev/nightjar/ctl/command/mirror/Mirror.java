@@ -46,7 +46,7 @@ final class Mirror {
     private final MirrorOptions options;
     private final CheckpointStore store;
     private final MirrorStatus status;
-    private final Checkpoint checkpoint;
+    private final MirrorCheckpoint checkpoint;
     private final CountDownLatch stopped = new CountDownLatch(1);
 
     Mirror(

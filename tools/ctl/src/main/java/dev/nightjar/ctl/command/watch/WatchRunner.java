@@ -69,7 +69,7 @@ final class WatchRunner {
     private final Deque<Watcher> pending = new ArrayDeque<>();
     private final Map<Long, Watcher> active = new HashMap<>();
     private boolean interactive;
-    private @Nullable WatchStream stream;
+    private @Nullable WatchRpc stream;
     private int streamCount;
     /** Whether the current stream has delivered a response. */
     private boolean hasResponded;
@@ -124,7 +124,7 @@ final class WatchRunner {
     private void handle(WatchSignal signal) {
         switch (signal) {
             case WatchSignal.Received(int number, WatchResponse response) -> {
-                WatchStream current = stream;
+                WatchRpc current = stream;
                 if (current != null && current.number() == number) {
                     backoffMillis = MIN_BACKOFF_MILLIS;
                     hasResponded = true;
@@ -188,7 +188,7 @@ final class WatchRunner {
 
     private void onResponse(WatchResponse response) {
         Watcher watcher = response.getCreated() ? pending.poll() : active.get(response.getWatchId());
-        WatchStream current = stream;
+        WatchRpc current = stream;
         if (response.getCanceled()
                 && watcher != null
                 && current != null
@@ -299,7 +299,7 @@ final class WatchRunner {
         streamCount++;
         hasResponded = false;
         signalLater(new WatchSignal.ResponseTimeout(streamCount), RESPONSE_TIMEOUT_MILLIS);
-        WatchStream opened = WatchStream.open(streamCount, connection.watch(), signals);
+        WatchRpc opened = WatchRpc.open(streamCount, connection.watch(), signals);
         stream = opened;
         pending.forEach(watcher -> opened.create(watcher.request()));
     }

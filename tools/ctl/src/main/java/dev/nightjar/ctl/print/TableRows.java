@@ -19,7 +19,7 @@ import java.util.stream.Stream;
  * Converts members and endpoint results to the rows shared by the {@code simple} and {@code table} formats. Rows that
  * include a read replica get a last column with the role; all others are exactly etcdctl's.
  */
-final class Rows {
+final class TableRows {
 
     private static final String ROLE_COLUMN = "ROLE";
     private static final List<String> MEMBER_COLUMNS =
@@ -44,7 +44,7 @@ final class Rows {
             "DOWNGRADE TARGET VERSION",
             "DOWNGRADE ENABLED");
 
-    private Rows() {}
+    private TableRows() {}
 
     static List<String> memberColumns(Set<Long> readReplicas) {
         return readReplicas.isEmpty() ? MEMBER_COLUMNS : append(MEMBER_COLUMNS, ROLE_COLUMN);

@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * It lets a client that is briefly slow keep getting one response per revision, in order. An entry holds no events: they
  * are read from history when it is sent.
  */
-final class SendQueue implements Iterable<SendQueue.Entry> {
+final class ResponseQueue implements Iterable<ResponseQueue.Entry> {
     private static final int ENTRY_BYTES = 40;
 
     /** A little more than etcd queues for a stream. */
@@ -33,7 +33,7 @@ final class SendQueue implements Iterable<SendQueue.Entry> {
     /** The most entries that one scan reads for. Matching a large revision for many more than can be sent is quadratic. */
     int scanSize = Integer.MAX_VALUE;
 
-    SendQueue(int capacity, WatcherMemory memory) {
+    ResponseQueue(int capacity, WatcherMemory memory) {
         this.capacity = capacity;
         this.memory = memory;
     }

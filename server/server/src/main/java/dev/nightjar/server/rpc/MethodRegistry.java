@@ -21,12 +21,12 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /** Maps full gRPC method names to handlers, and wraps them in interception and authorization. Built once at startup. */
-public final class ServiceRegistry {
+public final class MethodRegistry {
 
     /** A gRPC service. */
     public interface Service {
         /** Registers each method of the service with its access policy. */
-        void register(ServiceRegistry registry);
+        void register(MethodRegistry registry);
     }
 
     private final CallInterceptor interceptor;
@@ -37,7 +37,7 @@ public final class ServiceRegistry {
     private @Nullable AuditLog auditLog;
 
     /** @param slowThreshold unary calls that take longer are logged as warnings */
-    public ServiceRegistry(CallInterceptor interceptor, Authenticator authenticator, RetentionLimiter readers, Duration slowThreshold) {
+    public MethodRegistry(CallInterceptor interceptor, Authenticator authenticator, RetentionLimiter readers, Duration slowThreshold) {
         this.interceptor = interceptor;
         this.authenticator = authenticator;
         this.readers = readers;
@@ -45,12 +45,12 @@ public final class ServiceRegistry {
     }
 
     /** Sets the audit log of the services that are added afterwards; null for none. */
-    public ServiceRegistry auditTo(@Nullable AuditLog log) {
+    public MethodRegistry auditTo(@Nullable AuditLog log) {
         auditLog = log;
         return this;
     }
 
-    public ServiceRegistry add(Service service) {
+    public MethodRegistry add(Service service) {
         service.register(this);
         return this;
     }

@@ -50,7 +50,7 @@ import org.jspecify.annotations.Nullable;
  * ignores progress requests, and registers watchers out of order. It also merges the watchers of a range, and then loses
  * events if one of them is catching up or was compacted, so each gets a range of its own.
  */
-final class WatchStream {
+final class WatchMultiplexer {
     /** nginx ends a stream after 1 MiB of requests, and all watchers must fit into the next one. */
     private static final int MAX_WATCHERS = 1000;
 
@@ -118,7 +118,7 @@ final class WatchStream {
      * @param starter starts a call with the headers
      * @param onServerKnown receives the detected kind of server
      */
-    WatchStream(
+    WatchMultiplexer(
             Request first,
             Map<String, String> headers,
             CallbackThreads threads,
@@ -440,7 +440,7 @@ final class WatchStream {
 
         @Override
         public byte @Nullable [] poll() {
-            synchronized (WatchStream.this) {
+            synchronized (WatchMultiplexer.this) {
                 byte[] message = messages.poll();
                 if (message == null) {
                     message = progress;
@@ -450,7 +450,7 @@ final class WatchStream {
                 boolean wasFull = isFull();
                 queuedBytes -= message.length + MESSAGE_OVERHEAD_BYTES;
                 if (!shared && wasFull && !isFull()) {
-                    threads.execute(WatchStream.this::read);
+                    threads.execute(WatchMultiplexer.this::read);
                 }
                 return message;
             }
@@ -473,16 +473,16 @@ final class WatchStream {
 
         @Override
         public void requestProgress() {
-            WatchStream.this.requestProgress();
+            WatchMultiplexer.this.requestProgress();
         }
 
         @Override
         public void cancel() {
-            synchronized (WatchStream.this) {
+            synchronized (WatchMultiplexer.this) {
                 end(Status.CANCELLED);
                 unsent.remove(this);
                 if (shared && equals(active.get(id))) {
-                    WatchStream.this.cancel(id);
+                    WatchMultiplexer.this.cancel(id);
                 }
             }
             if (!shared) {

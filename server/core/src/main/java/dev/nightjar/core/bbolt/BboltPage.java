@@ -22,7 +22,7 @@ import java.nio.ByteOrder;
  * @param id the page's ID; for an inline leaf, that of the containing page
  * @param count number of elements
  */
-record Page(long id, MemorySegment bytes, int flags, int count) {
+record BboltPage(long id, MemorySegment bytes, int flags, int count) {
 
     static final int HEADER_BYTES = 16;
 
@@ -57,7 +57,7 @@ record Page(long id, MemorySegment bytes, int flags, int count) {
     static final ValueLayout.OfShort SHORT = ValueLayout.JAVA_SHORT_UNALIGNED.withOrder(ByteOrder.LITTLE_ENDIAN);
 
     /** Parses a page from bytes that are at least as long as a header. */
-    static Page of(long id, MemorySegment bytes) throws MalformedDatabaseException {
+    static BboltPage of(long id, MemorySegment bytes) throws MalformedDatabaseException {
         int flags = Short.toUnsignedInt(bytes.get(SHORT, FLAGS));
         int count = Short.toUnsignedInt(bytes.get(SHORT, COUNT));
         if (flags != LEAF && flags != BRANCH) {
@@ -66,7 +66,7 @@ record Page(long id, MemorySegment bytes, int flags, int count) {
         if (HEADER_BYTES + (long) ELEMENT_BYTES * count > bytes.byteSize()) {
             throw MalformedDatabaseException.forPage(id, "it is too small for its " + count + " elements");
         }
-        return new Page(id, bytes, flags, count);
+        return new BboltPage(id, bytes, flags, count);
     }
 
     boolean isLeaf() {

@@ -13,15 +13,15 @@ import java.time.Instant;
  * @param revision selects the state right after the command that created it; 0 for a time
  * @param millis selects the state before the first change with this time or a later one
  */
-public record Target(long revision, long millis) {
-    public static final Target LATEST = new Target(0, Long.MAX_VALUE);
+public record RestoreTarget(long revision, long millis) {
+    public static final RestoreTarget LATEST = new RestoreTarget(0, Long.MAX_VALUE);
 
-    public static Target ofRevision(long revision) {
-        return new Target(revision, Long.MAX_VALUE);
+    public static RestoreTarget ofRevision(long revision) {
+        return new RestoreTarget(revision, Long.MAX_VALUE);
     }
 
-    public static Target ofTime(Instant time) {
-        return new Target(0, time.toEpochMilli());
+    public static RestoreTarget ofTime(Instant time) {
+        return new RestoreTarget(0, time.toEpochMilli());
     }
 
     /** Returns whether an upload holds only changes from before this point. */

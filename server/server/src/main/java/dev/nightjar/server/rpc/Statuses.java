@@ -14,7 +14,7 @@ import java.util.Locale;
 import java.util.Objects;
 
 /** Maps errors to gRPC statuses. */
-public final class Errors {
+public final class Statuses {
 
     /** For unexpected exceptions, whose details go only to the server's log. */
     public static final Status INTERNAL_ERROR = Status.INTERNAL.withDescription("the server failed on this call");
@@ -27,7 +27,7 @@ public final class Errors {
         }
     }
 
-    private Errors() {}
+    private Statuses() {}
 
     public static Status status(ApiError error) {
         return Objects.requireNonNull(BY_ERROR.get(error));

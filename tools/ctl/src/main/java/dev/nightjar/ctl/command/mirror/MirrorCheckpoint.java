@@ -17,7 +17,7 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /** The state from which a mirror resumes. Not thread-safe. */
-final class Checkpoint {
+final class MirrorCheckpoint {
 
     /** Only writes by others between the mirror's own start a new interval. Beyond this, the oldest is forgotten. */
     static final int MAX_OWNED_INTERVALS = 1024;
@@ -130,13 +130,13 @@ final class Checkpoint {
      *
      * @throws JsonParseException if the text is malformed or has another format version
      */
-    static Checkpoint fromJson(String text) {
+    static MirrorCheckpoint fromJson(String text) {
         try {
             JsonObject json = JsonParser.parseString(text).getAsJsonObject();
             if (field(json, "format").getAsInt() != FORMAT) {
                 throw new JsonParseException("unknown format");
             }
-            Checkpoint checkpoint = new Checkpoint();
+            MirrorCheckpoint checkpoint = new MirrorCheckpoint();
             checkpoint.sourceRevision = field(json, "sourceRevision").getAsLong();
             checkpoint.lastEvent = decode(field(json, "lastEvent"));
             checkpoint.destinationRevision = field(json, "destinationRevision").getAsLong();

@@ -7,7 +7,7 @@ package dev.nightjar.rpc;
 import java.util.Map;
 
 /** Starts calls to one member. Thread-safe. */
-public interface Transport {
+public interface CallTransport {
     /** Starts a call without blocking. Every failure is reported as the status of the call. */
     Call start(Request request, Map<String, String> headers);
 

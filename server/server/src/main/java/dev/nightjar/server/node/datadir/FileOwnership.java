@@ -26,14 +26,14 @@ import org.jspecify.annotations.Nullable;
  * {@link OwnerFile}, so the log may be stored anywhere. The data directory's own file is written last: once it exists,
  * a missing log or snapshot directory means data loss. A missing store is rebuilt from those two. Not thread-safe.
  */
-final class Ownership implements Closeable {
+final class FileOwnership implements Closeable {
 
     private final Path root;
     private final Path wal;
     private final OwnerFile owner;
     private final LockFile logLock;
 
-    private Ownership(Path root, Path wal, OwnerFile owner, LockFile logLock) {
+    private FileOwnership(Path root, Path wal, OwnerFile owner, LockFile logLock) {
         this.root = root;
         this.wal = wal;
         this.owner = owner;
@@ -46,7 +46,7 @@ final class Ownership implements Closeable {
      * @param root the {@code member} directory, which the caller has locked
      * @param logDirectory {@code --wal-dir}, or null for the default
      */
-    static Ownership acquire(Path root, @Nullable Path logDirectory, Identity identity)
+    static FileOwnership acquire(Path root, @Nullable Path logDirectory, Identity identity)
             throws IOException, UnusableFilesException {
         Path wal = DataDirectory.findWal(root, logDirectory);
         OwnerFile recorded = OwnerFile.read(root);
@@ -76,7 +76,7 @@ final class Ownership implements Closeable {
         if (logDirectory == null && logOwner != null && Files.isSymbolicLink(wal)) {
             rejectCopiedLink(root, wal, logOwner);
         }
-        return new Ownership(root, wal, owner, lock(wal));
+        return new FileOwnership(root, wal, owner, lock(wal));
     }
 
     /** If an operator has linked {@code wal} to another disk, a copy of the data directory shares that log. */

@@ -27,7 +27,7 @@ import picocli.CommandLine.Parameters;
 
 /** The {@code lease} commands. */
 @Command(name = "lease", description = "Lease commands.")
-public final class LeaseCommand extends CommandGroup {
+public final class LeaseCommands extends CommandGroup {
 
     private static final String NOT_FOUND = "etcdserver: requested lease not found";
 

@@ -19,13 +19,13 @@ import org.jspecify.annotations.Nullable;
  * One Watch RPC with manual flow control. The command thread sends requests. gRPC threads queue responses for it, and
  * it requests the next response only after handling the previous one.
  */
-final class WatchStream implements ClientResponseObserver<WatchRequest, WatchResponse> {
+final class WatchRpc implements ClientResponseObserver<WatchRequest, WatchResponse> {
 
     private final int number;
     private final BlockingQueue<WatchSignal> signals;
     private @Nullable ClientCallStreamObserver<WatchRequest> call;
 
-    private WatchStream(int number, BlockingQueue<WatchSignal> signals) {
+    private WatchRpc(int number, BlockingQueue<WatchSignal> signals) {
         this.number = number;
         this.signals = signals;
     }
@@ -35,8 +35,8 @@ final class WatchStream implements ClientResponseObserver<WatchRequest, WatchRes
      *
      * @param number identifies this stream in its signals
      */
-    static WatchStream open(int number, WatchGrpc.WatchStub stub, BlockingQueue<WatchSignal> signals) {
-        WatchStream stream = new WatchStream(number, signals);
+    static WatchRpc open(int number, WatchGrpc.WatchStub stub, BlockingQueue<WatchSignal> signals) {
+        WatchRpc stream = new WatchRpc(number, signals);
         stub.watch(stream);
         return stream;
     }
