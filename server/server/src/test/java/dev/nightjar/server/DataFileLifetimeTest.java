@@ -24,6 +24,7 @@ import dev.nightjar.api.etcdserverpb.WatchRequest;
 import dev.nightjar.api.etcdserverpb.WatchResponse;
 import dev.nightjar.api.mvccpb.KeyValue;
 import dev.nightjar.server.config.ServerConfig;
+import dev.nightjar.wire.testing.Polling;
 import io.grpc.CallOptions;
 import io.grpc.ClientCall;
 import io.grpc.ManagedChannel;

@@ -6,6 +6,7 @@ package dev.nightjar.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.wire.testing.Polling;
 import java.util.List;
 import java.util.function.Predicate;
 

@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.nightjar.api.v1.MemberInfo;
 import dev.nightjar.api.v1.MemberInfo.Role;
 import dev.nightjar.server.StartupException;
+import dev.nightjar.wire.testing.Polling;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Predicate;

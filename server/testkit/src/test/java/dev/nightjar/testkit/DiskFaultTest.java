@@ -12,6 +12,7 @@ import dev.nightjar.api.etcdserverpb.AlarmRequest;
 import dev.nightjar.api.etcdserverpb.AlarmType;
 import dev.nightjar.api.health.HealthCheckResponse.ServingStatus;
 import dev.nightjar.server.StartupException;
+import dev.nightjar.wire.testing.Polling;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.time.Duration;

@@ -4,7 +4,7 @@
  */
 package dev.nightjar.testkit;
 
-import static dev.nightjar.testkit.Polling.await;
+import static dev.nightjar.wire.testing.Polling.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 

@@ -9,7 +9,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.server.LogCapture;
-import dev.nightjar.server.Polling;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.peer.PeerChannel;
 import dev.nightjar.server.peer.PeerException;
@@ -18,6 +17,7 @@ import dev.nightjar.server.peer.TestPeers.Peer;
 import dev.nightjar.server.security.tls.Certificates;
 import dev.nightjar.server.security.tls.TlsEndpoint;
 import dev.nightjar.wire.WireTls;
+import dev.nightjar.wire.testing.Polling;
 import io.netty.handler.ssl.OpenSslContext;
 import io.netty.handler.ssl.SslContext;
 import io.netty.pkitesting.CertificateBuilder;

@@ -2,9 +2,10 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.server;
+package dev.nightjar.wire.testing;
 
 import java.time.Duration;
+import java.util.function.BooleanSupplier;
 import org.awaitility.Awaitility;
 import org.awaitility.core.ConditionFactory;
 
@@ -14,6 +15,11 @@ public final class Polling {
     private static final Duration INTERVAL = Duration.ofMillis(2);
 
     private Polling() {}
+
+    /** Waits for a condition that may send requests, and so polls less often. */
+    public static void await(BooleanSupplier condition) {
+        await().pollInterval(Duration.ofMillis(10)).until(condition::getAsBoolean);
+    }
 
     /** Returns a wait that polls on the calling thread, starting at once. */
     public static ConditionFactory await() {
