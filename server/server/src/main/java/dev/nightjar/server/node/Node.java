@@ -335,8 +335,7 @@ public final class Node implements AutoCloseable {
         maintenance.start();
         new SpaceReclaimer(
                         diskReserve,
-                        maintenance::isMerging,
-                        store::sizeBytes,
+                        maintenance::isMerging, () -> stateMachine.snapshotCopyBytes() == 0 && !reconciler.isLogNeededByFollower(), store::sizeBytes,
                         defragmenter::forceSnapshot,
                         consensus::snapshot)
                 .start(threads.maintenance);

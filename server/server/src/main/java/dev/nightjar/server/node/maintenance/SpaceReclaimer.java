@@ -28,7 +28,15 @@ public final class SpaceReclaimer {
     /** The smallest gain that justifies a snapshot. */
     private static final long MIN_GAIN_BYTES = 16 << 20;
 
-    static final long MIN_GAIN_ON_FULL_DISK_BYTES = 1 << 20;
+    /**
+     * A large store does not wait until it has halved: its merged segments would be on disk next to all their sources.
+     * It takes a snapshot whenever it has shrunk by this fraction (1/n), and by {@link #MIN_STEP_BYTES}.
+     */
+private static final int STEP_DIVISOR = 32;
+
+private static final long MIN_STEP_BYTES = 128 << 20;
+
+static final long MIN_GAIN_ON_FULL_DISK_BYTES = 1 << 20;
 
     /** A full disk also gets periodic snapshots, which truncate the log and make up for failed ones. */
     static final int FULL_DISK_SNAPSHOT_SECONDS = 5;
@@ -37,7 +45,8 @@ public final class SpaceReclaimer {
 
     private final DiskReserve reserve;
     private final BooleanSupplier isMerging;
-    private final LongSupplier storeBytes;
+    private final BooleanSupplier isSnapshotCheap;
+private final LongSupplier storeBytes;
     private final Supplier<CompletableFuture<Long>> forceSnapshot;
     private final Supplier<CompletableFuture<Long>> snapshot;
 
@@ -53,18 +62,19 @@ public final class SpaceReclaimer {
     private int backoffSeconds;
 
     /**
+     * @param isSnapshotCheap whether a snapshot would neither copy the store nor truncate entries that a follower needs
      * @param forceSnapshot see {@link Defragmenter#forceSnapshot}; costs a log entry
      * @param snapshot takes a snapshot if anything was applied since the last one
      */
     public SpaceReclaimer(
             DiskReserve reserve,
-            BooleanSupplier isMerging,
-            LongSupplier storeBytes,
+            BooleanSupplier isMerging, BooleanSupplier isSnapshotCheap, LongSupplier storeBytes,
             Supplier<CompletableFuture<Long>> forceSnapshot,
             Supplier<CompletableFuture<Long>> snapshot) {
         this.reserve = reserve;
         this.isMerging = isMerging;
-        this.storeBytes = storeBytes;
+        this.isSnapshotCheap = isSnapshotCheap;
+this.storeBytes = storeBytes;
         this.forceSnapshot = forceSnapshot;
         this.snapshot = snapshot;
         this.pinnedBytes = storeBytes.getAsLong();
@@ -105,7 +115,7 @@ public final class SpaceReclaimer {
         fullDiskPeakBytes = Math.max(fullDiskPeakBytes, bytes);
     }
 
-    /** Replaces the latest snapshot once the store has shrunk to half of what that snapshot may pin. */
+    /** Replaces the latest snapshot once the store is much smaller than what that snapshot may pin. */
     void checkPinnedSpace() {
         if (replacement != null && replacement.isDone()) {
             onReplacementDone(replacement);
@@ -117,14 +127,18 @@ public final class SpaceReclaimer {
         if (backoffSeconds > 0) {
             backoffSeconds--;
         } else if (replacement == null
-                && !isMerging.getAsBoolean()
-                && pinnedBytes - bytes >= Math.max(bytes, MIN_GAIN_BYTES)) {
+                && isWorthReplacing(pinnedBytes - bytes, bytes)) {
             replacementBytes = bytes;
             replacement = forceSnapshot.get();
         }
     }
 
-    private void onReplacementDone(CompletableFuture<Long> result) {
+    private boolean isWorthReplacing(long gainBytes, long bytes) {
+return (gainBytes >= Math.max(bytes, MIN_GAIN_BYTES) && !isMerging.getAsBoolean())
+|| (gainBytes >= Math.max(bytes / STEP_DIVISOR, MIN_STEP_BYTES) && isSnapshotCheap.getAsBoolean());
+}
+
+private void onReplacementDone(CompletableFuture<Long> result) {
         if (result.isCompletedExceptionally()) {
             // Retry even if a concurrent snapshot was the cause, because that one may link the same segments.
             backoffSeconds = BACKOFF_SECONDS;

@@ -24,7 +24,8 @@ class SpaceReclaimerTest {
     private long usableBytes = 1L << 40;
     private long storeBytes;
     private boolean merging;
-    private int snapshots;
+    private boolean cheap = true;
+private int snapshots;
     private int forcedSnapshots;
     private CompletableFuture<Long> result = CompletableFuture.completedFuture(7L);
     private DiskReserve reserve;
@@ -41,7 +42,7 @@ class SpaceReclaimerTest {
                 FileSystem.real(), directory.resolve("reserve"), () -> usableBytes, () -> Long.MAX_VALUE);
         reclaimer = new SpaceReclaimer(
                 reserve,
-                () -> merging,
+                () -> merging, () -> cheap,
                 () -> storeBytes,
                 () -> {
                     forcedSnapshots++;
@@ -99,7 +100,24 @@ class SpaceReclaimerTest {
     }
 
     @Test
-    void small_gain_does_not_trigger_a_snapshot() {
+void large_store_frees_merged_segments_in_steps_while_it_merges() {
+merging = true;
+assertThat(snapshotsAt(33_000)).isZero();
+assertThat(snapshotsAt(32_001)).isZero();
+assertThat(snapshotsAt(32_000)).isEqualTo(1);
+assertThat(snapshotsAt(31_100)).isEqualTo(1);
+assertThat(snapshotsAt(31_000)).isEqualTo(2);
+}
+
+@Test
+void expensive_snapshot_waits_until_a_large_store_has_halved() {
+cheap = false;
+assertThat(snapshotsAt(32_000)).isZero();
+assertThat(snapshotsAt(16_001)).isZero();
+assertThat(snapshotsAt(16_000)).isEqualTo(1);
+}
+
+@Test void small_gain_does_not_trigger_a_snapshot() {
         assertThat(snapshotsAt(16)).isEqualTo(1);
         assertThat(snapshotsAt(1)).isEqualTo(1);
         assertThat(snapshotsAt(0)).isEqualTo(2);
