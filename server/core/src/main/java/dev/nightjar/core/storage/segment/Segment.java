@@ -53,7 +53,10 @@ public final class Segment implements StoredRecord.Source {
      */
     static final int MIN_PREALLOCATION_BYTES = 256 << 10;
 
-    /** Covers many frames, but is quick to read. */
+    /** Such a frame is worth a mapping of its own. A whole step of zeros after each would double the disk traffic. */
+private static final int LARGE_FRAME_BYTES = 1 << 20;
+
+/** Covers many frames, but is quick to read. */
     private static final int CHECKSUM_BYTES = 64 << 10;
 
     private static final int ZEROS_BYTES = 64 << 10;
@@ -183,7 +186,7 @@ public final class Segment implements StoredRecord.Source {
         target.writeFully(frame, start);
         // A merged file is not read before it is finished.
         if (!header.isMerged() && newEnd > memory.byteSize()) {
-            preallocate(target, newEnd);
+            preallocate(target, newEnd, newEnd - start < LARGE_FRAME_BYTES ? PREALLOCATION_BYTES : MIN_PREALLOCATION_BYTES);
         }
         usage.addRowBytes(frameRowBytes);
         addFrame(start, newEnd, info.revision());
@@ -211,8 +214,8 @@ public final class Segment implements StoredRecord.Source {
         targetBytes = bytes;
     }
 
-    private void preallocate(FileHandle target, long from) throws IOException {
-        long size = Math.max(from, Math.min(targetBytes, from + PREALLOCATION_BYTES));
+    private void preallocate(FileHandle target, long from, int bytes) throws IOException {
+        long size = Math.max(from, Math.min(targetBytes, from + bytes));
         long written = from;
         try {
             ByteBuffer zeros = ByteBuffer.allocateDirect((int) Math.min(ZEROS_BYTES, size - from));
