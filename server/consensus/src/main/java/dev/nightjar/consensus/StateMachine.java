@@ -28,7 +28,17 @@ public interface StateMachine {
     CompletableFuture<Void> saveSnapshot(Path directory) throws IOException;
 
     /**
-     * Validates a snapshot received from the leader before it replaces the local one. Called on the download thread.
+     * Validates one file of the leader's snapshot as soon as it has arrived, while it is in the page cache. Called on the
+     * download thread.
+     *
+     * @param name the file's path within the snapshot
+     * @throws IOException if the file is corrupt, in which case the snapshot is downloaded again
+     */
+    default void checkSnapshotFile(String name, Path file) throws IOException {}
+
+    /**
+     * Validates a snapshot whose files have all passed {@link #checkSnapshotFile}, before it replaces the local one.
+     * Called on the download thread. It should not read them again, because the leader sees no progress meanwhile.
      *
      * @throws IOException if the snapshot is corrupt, in which case it is downloaded again
      */

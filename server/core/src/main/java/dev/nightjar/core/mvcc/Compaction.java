@@ -237,7 +237,7 @@ public final class Compaction implements RecordStore.MergeIndex {
 
     // ---- index snapshots
 
-    /** Returns whether the log has grown enough to justify a new index snapshot. */
+    /** Returns whether the log has changed enough to justify a new index snapshot. */
     public boolean isIndexSnapshotDue() {
         return records.isIndexSnapshotDue();
     }

@@ -513,7 +513,7 @@ public final class MvccStore implements AutoCloseable {
      * called between batches. The new state is durable on return and visible after the next {@link #publish}; reads in
      * progress complete on the old state. A crash leaves either the old or the new state.
      *
-     * @param checkpoint a newer state on the same file system
+     * @param checkpoint a newer state on the same file system, whose frames the caller has verified
      * @param tables new, empty tables, as for {@link #open}
      * @throws IOException if the checkpoint is corrupt or not newer, in which case the store is unchanged
      */

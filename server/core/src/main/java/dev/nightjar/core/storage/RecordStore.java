@@ -70,10 +70,10 @@ public interface RecordStore extends AutoCloseable {
      */
     boolean mergeStep(MergeIndex index) throws IOException;
 
-    /** Returns whether the log has grown enough to justify a new index snapshot. */
+    /** Returns whether the log has changed enough to justify a new index snapshot. */
     boolean isIndexSnapshotDue();
 
-    /** Returns the size of the log that a start would have to replay. */
+    /** Returns how much of the log a start would have to read. */
     long bytesSinceIndexSnapshot();
 
     /** Completes or aborts the current merge, so that every record has exactly one address. */
@@ -155,7 +155,7 @@ public interface RecordStore extends AutoCloseable {
 
     /**
      * Opens a checkpoint as a second store in the same directory. It is either passed to {@link #replaceWith}, or
-     * deleted when closed. Call between frames.
+     * deleted when closed. Like a start, this does not verify every frame. Call between frames.
      *
      * @throws IOException if the checkpoint is corrupt
      */

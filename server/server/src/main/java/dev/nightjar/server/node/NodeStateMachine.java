@@ -4,6 +4,10 @@
  */
 package dev.nightjar.server.node;
 
+import org.jspecify.annotations.Nullable;
+import dev.nightjar.core.storage.log.LogCheck;
+import java.nio.ByteOrder;
+import dev.nightjar.common.fs.FileWindow;
 import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.consensus.ConsensusStatus;
 import dev.nightjar.consensus.LostStateException;
@@ -67,9 +71,13 @@ final class NodeStateMachine implements StateMachine {
     private final Executor maintenance;
     private final MaintenanceObserver observer;
     private long entryBytes;
-    private long snapshotCopyBytes;
+    private volatile long snapshotCopyBytes;
     private volatile Applied lastApplied;
     private volatile boolean stopping;
+
+// Written by the thread that downloads a snapshot.
+private volatile FileWindow downloadWindow = new FileWindow(ByteOrder.LITTLE_ENDIAN);
+private volatile @Nullable FrameInfo verifiedSnapshot;
 
     /** @param maintenance completes snapshots in the background, so that writes do not wait for them */
     NodeStateMachine(
@@ -185,7 +193,7 @@ final class NodeStateMachine implements StateMachine {
         }
     }
 
-    /** Returns the number of bytes that the last snapshot had to copy for lack of hard links. */
+    /** Returns the number of bytes that the last snapshot had to copy for lack of hard links. Thread-safe. */
     long snapshotCopyBytes() {
         return snapshotCopyBytes;
     }
@@ -196,8 +204,15 @@ final class NodeStateMachine implements StateMachine {
     }
 
     @Override
-    public void checkSnapshot(Path directory) throws IOException {
-        Checkpoint.check(FileSystem.real(), directory);
+    public void checkSnapshotFile(String name, Path file) throws IOException {
+LogCheck.checkCheckpointFile(FileSystem.real(), name, file, downloadWindow);
+}
+
+@Override
+public void checkSnapshot(Path directory) throws IOException {
+downloadWindow = new FileWindow(ByteOrder.LITTLE_ENDIAN); // drops the buffer
+Checkpoint.checkStructure(FileSystem.real(), directory);
+verifiedSnapshot = Checkpoint.endOf(FileSystem.real(), directory);
     }
 
     @Override
@@ -212,7 +227,10 @@ final class NodeStateMachine implements StateMachine {
         long startNanos = System.nanoTime();
         observer.onSnapshotInstallStarted();
         try {
-            applier.install(directory);
+            if (!end.equals(verifiedSnapshot)) {
+Checkpoint.check(FileSystem.real(), directory); // it is from before this start
+}
+applier.install(directory);
         } finally {
             observer.onSnapshotInstallFinished(System.nanoTime() - startNanos);
         }

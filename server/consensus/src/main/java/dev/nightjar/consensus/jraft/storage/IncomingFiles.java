@@ -40,6 +40,9 @@ final class IncomingFiles {
     private final Path directory;
     private final boolean fsync;
 
+/** The complete files that this process has verified, so that a retry does not read them again. */
+private final Set<Path> verified = new HashSet<>();
+
     /**
      * A file to download.
      *
@@ -55,7 +58,10 @@ final class IncomingFiles {
         ByteBuffer read(String name, long offset) throws IOException;
     }
 
-    IncomingFiles(FileSystem fileSystem, Path snapshotDirectory, boolean fsync) {
+    /** Checks the content of a complete file. */
+interface Verifier { void verify(Path file) throws IOException; }
+
+IncomingFiles(FileSystem fileSystem, Path snapshotDirectory, boolean fsync) {
         this.fileSystem = fileSystem;
         this.directory = snapshotDirectory.resolve(DIRECTORY);
         this.fsync = fsync;
@@ -86,11 +92,15 @@ final class IncomingFiles {
         return missingBytes;
     }
 
-    /** Downloads the missing part of a file and returns its local path. The file must not be modified. */
-    Path download(RemoteFile file, Source source) throws IOException {
-        if (fileSystem.exists(completePath(file))) {
-            return completePath(file);
-        }
+    /** Downloads the missing part of a file, verifies it and returns its local path. The file must not be modified. */
+Path download(RemoteFile file, Source source, Verifier verifier) throws IOException {
+Path path = completePath(file);
+if (!fileSystem.exists(path)) { verified.remove(path); fetch(file, source); }
+if (!verified.contains(path)) { verifier.verify(path); verified.add(path); }
+return path;
+}
+
+private void fetch(RemoteFile file, Source source) throws IOException {
         long offset = downloadedBytes(file);
         try (FileHandle out =
                 fileSystem.open(partialPath(file), offset == 0 ? OpenMode.OVERWRITE : OpenMode.READ_WRITE)) {
@@ -103,7 +113,6 @@ final class IncomingFiles {
             }
         }
         fileSystem.rename(partialPath(file), completePath(file));
-        return completePath(file);
     }
 
     /** Writes and syncs a chunk, and returns its end offset. */
@@ -134,6 +143,7 @@ final class IncomingFiles {
     }
 
     private void deleteAllExcept(Set<Path> kept) throws IOException {
+verified.retainAll(kept);
         for (String name : fileSystem.list(directory)) {
             if (NAME.matcher(name).matches() && !kept.contains(directory.resolve(name))) {
                 fileSystem.delete(directory.resolve(name));

@@ -148,7 +148,8 @@ final class RemoteSnapshot implements IncomingFiles.Source {
             if (isRoundTrip) {
                 minLatencyNanos = Math.min(minLatencyNanos, nanoClock.getAsLong() - startNanos);
             }
-            return switch (PeerMessages.decode(response)) {
+            readAhead(name, offset + PeerMessages.MAX_CHUNK_BYTES); // arrives while the caller writes this chunk
+return switch (PeerMessages.decode(response)) {
                 case GetFileResponse chunk
                 when !chunk.hasErrorResponse() -> chunk.getData().asReadOnlyByteBuffer();
                 case GetFileResponse error ->

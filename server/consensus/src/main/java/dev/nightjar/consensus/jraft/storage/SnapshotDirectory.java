@@ -291,7 +291,7 @@ public final class SnapshotDirectory implements SnapshotStorage {
                 fileSystem.createDirectories(Objects.requireNonNull(target.getParent()));
                 linkOrMove(file.getValue(), target);
             }
-            validate(Path.of(writer.getPath()));
+            validate(() -> stateMachine.checkSnapshot(Path.of(writer.getPath())));
             writer.writeMetadata(meta);
         }
     }
@@ -306,9 +306,12 @@ public final class SnapshotDirectory implements SnapshotStorage {
         }
     }
 
-    private void validate(Path snapshot) throws IOException {
+    @FunctionalInterface
+private interface Check { void run() throws IOException; }
+
+private void validate(Check check) throws IOException {
         try {
-            stateMachine.checkSnapshot(snapshot);
+            check.run();
         } catch (IOException | RuntimeException e) {
             incoming.clear();
             throw new IOException(
@@ -368,7 +371,7 @@ public final class SnapshotDirectory implements SnapshotStorage {
                     .log("receiving database snapshot");
             Map<String, Path> localFiles = new HashMap<>();
             for (RemoteFile file : files) {
-                localFiles.put(file.name(), incoming.download(file, remote));
+                localFiles.put(file.name(), incoming.download(file, remote, path -> validate(() -> stateMachine.checkSnapshotFile(file.name(), path))));
             }
             install(table.getMeta(), localFiles);
         }

@@ -4,6 +4,8 @@
  */
 package dev.nightjar.consensus.jraft.storage;
 
+import java.nio.file.Files;
+import java.util.ArrayList;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -32,7 +34,8 @@ final class IncomingFilesTest {
     private final RemoteFile file = new RemoteFile("segment", new UUID(0, 1), content.length);
     private final Path directory;
     private final IncomingFiles incoming;
-    private int chunksLeft = Integer.MAX_VALUE;
+    private final List<Path> verified = new ArrayList<>();
+private int chunksLeft = Integer.MAX_VALUE;
 
     IncomingFilesTest(@TempDir Path snapshots) throws IOException {
         new Random(1).nextBytes(content);
@@ -46,8 +49,7 @@ final class IncomingFilesTest {
             if (chunksLeft-- == 0) {
                 throw new IOException("broken");
             }
-            return ByteBuffer.wrap(content, (int) offset, (int) Math.min(CHUNK_BYTES, content.length - offset));
-        });
+            return ByteBuffer.wrap(content, (int) offset, (int) Math.min(CHUNK_BYTES, content.length - offset)); }, verified::add);
     }
 
     @Test
@@ -75,7 +77,19 @@ final class IncomingFilesTest {
         assertThat(outdated).doesNotExist();
     }
 
-    @ParameterizedTest
+    @Test
+void file_is_verified_once_for_each_download() throws IOException {
+Path path = download(file);
+assertThat(incoming.prepare(List.of(file))).isZero();
+download(file);
+assertThat(verified).containsExactly(path);
+
+Files.delete(path);
+download(file);
+assertThat(verified).containsExactly(path, path);
+}
+
+@ParameterizedTest
     @ValueSource(ints = {-1, 1})
     void file_with_an_unexpected_size_is_rejected(int error) {
         assertThatThrownBy(() -> download(new RemoteFile("segment", file.id(), content.length + error)))

@@ -121,7 +121,7 @@ final class RemoteSnapshotTest {
             assertThat(snapshot.read("a", (long) i * PeerMessages.MAX_CHUNK_BYTES)
                             .get())
                     .isEqualTo((byte) i);
-            assertThat(leader.requestedChunks).hasSize(Math.min(chunks, i + 8));
+            assertThat(leader.requestedChunks).hasSize(Math.min(chunks, i + 1 + 8));
         }
         assertThat(leader.requestedChunks).doesNotHaveDuplicates();
     }

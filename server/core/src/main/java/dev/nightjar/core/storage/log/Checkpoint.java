@@ -4,6 +4,9 @@
  */
 package dev.nightjar.core.storage.log;
 
+import org.jspecify.annotations.Nullable;
+import dev.nightjar.core.storage.IndexSnapshotReader;
+import dev.nightjar.core.storage.IndexSnapshotFormat.SnapshotHeader;
 import dev.nightjar.common.fs.FileHandle;
 import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.common.fs.FileSystem.OpenMode;
@@ -84,12 +87,27 @@ public record Checkpoint(long endPosition, FrameInfo last, int format) {
      * @throws CorruptStoreException if a store would reject the checkpoint
      */
     public static void check(FileSystem files, Path directory) throws IOException {
-        var _ = verify(files, directory);
-    }
+        var _ = verify(files, directory, null); }
 
-    /** Verifies every byte of the checkpoint without changing it. The returned segments are closed. */
-    Recovery.Result inspect(FileSystem files, Path directory) throws IOException {
-        Recovery.Result result = Recovery.inspect(new ReadOnlyFileSystem(files), directory, endPosition, true);
+/**
+     * Verifies that the segments are complete and belong together. Like a start, this does not read the frames of those
+     * that the index snapshot lists.
+     *
+     * @throws CorruptStoreException if a store would reject the checkpoint
+     */
+public static void checkStructure(FileSystem files, Path directory) throws IOException {
+var _ = verifyStructure(files, directory);
+}
+
+private static Recovery.Result verifyStructure(FileSystem files, Path directory) throws IOException {
+try (IndexSnapshotReader indexSnapshot = IndexSnapshotManager.open(files, directory)) {
+return verify(files, directory, indexSnapshot == null ? null : indexSnapshot.header());
+}
+}
+
+    /** Runs {@link Recovery#inspect} on the checkpoint. The returned segments are closed. */
+    Recovery.Result inspect(FileSystem files, Path directory, @Nullable SnapshotHeader indexSnapshot) throws IOException {
+        Recovery.Result result = Recovery.inspect(new ReadOnlyFileSystem(files), directory, endPosition, true, indexSnapshot);
         result.close();
         Segment end = result.segments().getLast();
         if (end.endPosition() != endPosition || !result.last().equals(last)) {
@@ -99,8 +117,8 @@ public record Checkpoint(long endPosition, FrameInfo last, int format) {
     }
 
     /** Rejects a checkpoint that needs any repair, since its files are shared with the log that created it. */
-    private static Recovery.Result verify(FileSystem files, Path checkpoint) throws IOException {
-        Recovery.Result inspection = read(files, checkpoint).inspect(files, checkpoint);
+    private static Recovery.Result verify(FileSystem files, Path checkpoint, @Nullable SnapshotHeader indexSnapshot) throws IOException {
+        Recovery.Result inspection = read(files, checkpoint).inspect(files, checkpoint, indexSnapshot);
         if (!inspection.findings().isEmpty()) {
             Finding finding = inspection.findings().getFirst();
             throw new CorruptStoreException(Path.of(finding.file()), finding.offset(), finding.description());
@@ -108,9 +126,9 @@ public record Checkpoint(long endPosition, FrameInfo last, int format) {
         return inspection;
     }
 
-    /** Verifies a checkpoint and links or copies its files into a new data directory, which is not yet current. */
+    /** Verifies a checkpoint's structure, and links or copies its files into a data directory that is not yet current. */
     static Path linkInto(FileSystem files, Path checkpoint, StoreDirectory store) throws IOException {
-        Recovery.Result source = verify(files, checkpoint);
+        Recovery.Result source = verifyStructure(files, checkpoint);
         Segment last = source.segments().getLast();
         store.raiseFormat(read(files, checkpoint).format);
         Path data = store.createNext();

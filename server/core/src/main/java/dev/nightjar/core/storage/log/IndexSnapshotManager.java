@@ -4,6 +4,8 @@
  */
 package dev.nightjar.core.storage.log;
 
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.Set;
 import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.core.storage.CorruptStoreException;
 import dev.nightjar.core.storage.IndexSnapshotFormat.SealedSegment;
@@ -36,7 +38,7 @@ final class IndexSnapshotManager {
     static final String NAME = "index";
 
     /**
-     * A new snapshot is due when the log has grown by half a segment and by an eighth of the last snapshot's size.
+     * A new snapshot is due when a start would read half a segment and an eighth of the last snapshot's size.
      * Replay costs about 5 µs per record in a cold JVM.
      */
     private static final int SEGMENT_DIVISOR = 2;
@@ -52,6 +54,11 @@ final class IndexSnapshotManager {
 
     private volatile long sizeBytes;
     private volatile long cleanRevision = Long.MAX_VALUE;
+
+/** The IDs of the files that the snapshot's addresses refer to. */
+private volatile Set<Integer> knownFiles = Set.of();
+
+private final AtomicLong releasedBytes = new AtomicLong();
 
     IndexSnapshotManager(FileSystem files, Path directory) {
         this.files = files;
@@ -109,13 +116,19 @@ final class IndexSnapshotManager {
         position = snapshotHeader.position();
         cleanRevision = snapshotHeader.indexCompactedRevision();
         sizeBytes = bytes;
-    }
+knownFiles = Set.copyOf(snapshotHeader.usage().keySet());
+releasedBytes.set(0);
+}
+
+/** Records that compaction has dropped a change, which a start would have to read and drop again. */
+void onReleased(long bytes) { releasedBytes.addAndGet(bytes); }
 
     void onRejected(CorruptStoreException cause) {
         LOG.warn("the index snapshot is unusable; replaying the whole log: {}", cause.getMessage());
         position = 0;
         cleanRevision = Long.MAX_VALUE;
         sizeBytes = 0;
+knownFiles = Set.of();
     }
 
     /**
@@ -126,27 +139,26 @@ final class IndexSnapshotManager {
         return cleanRevision;
     }
 
-    /** Returns the log growth after which a new snapshot is due. */
+    /** Returns the {@link #bytesSince} at which a new snapshot is due. */
     long dueAfterBytes(long segmentBytes) {
         return Math.max(segmentBytes / SEGMENT_DIVISOR, sizeBytes / SNAPSHOT_DIVISOR);
     }
 
-    /** Returns the size of the log after the snapshot's position. */
-    long bytesSince(SegmentTable table) {
-        long bytes = 0;
-        for (int i = table.count() - 1; i >= 0; i--) {
-            Segment segment = table.get(i);
-            SegmentHeader header = segment.header();
-            if (header.firstSequence() <= RecordAddress.sequence(position)) {
-                boolean holdsPosition = header.lastSequence() >= RecordAddress.sequence(position);
-                return bytes + (holdsPosition ? Math.max(0, segment.end() - RecordAddress.offset(position)) : 0);
-            }
-            bytes += segment.end() - SegmentHeader.BYTES;
-        }
-        return bytes;
-    }
+    /** Returns the bytes that a start would read: those appended, merged or released since the snapshot. */
+long bytesSince(SegmentTable table) {
+long bytes = releasedBytes.get();
+for (int i = 0; i < table.count(); i++) {
+Segment segment = table.get(i);
+if (!knownFiles.contains(segment.header().fileId())) {
+bytes += segment.end() - SegmentHeader.BYTES;
+} else if (segment.header().lastSequence() == RecordAddress.sequence(position)) {
+bytes += Math.max(0, segment.end() - RecordAddress.offset(position));
+}
+}
+return bytes;
+}
 
-    /** Returns the usage of the segments up to a position; {@code rowBytes} is that of the last one at the position. */
+/** Returns the usage of the segments up to a position; {@code rowBytes} is that of the last one at the position. */
     private static Map<Integer, SnapshotHeader.Usage> usageUpTo(SegmentTable table, long position, long rowBytes) {
         Map<Integer, SnapshotHeader.Usage> usage = new HashMap<>();
         int last = table.indexOfSequence(RecordAddress.sequence(position));

@@ -101,7 +101,24 @@ public final class LogCheck {
         return manifest.last().appliedIndex();
     }
 
-    private static String name(Path path) {
+    /**
+     * Verifies every byte of a checkpoint's segment on its own. Ignores other files.
+     *
+     * @param name the name that the file has in the checkpoint
+     * @throws CorruptStoreException at the first flaw
+     */
+public static void checkCheckpointFile(FileSystem files, String name, Path path, FileWindow window) throws IOException {
+SegmentName segment = SegmentName.parse(name);
+if (segment == null) { return; }
+SegmentCheck check = new SegmentCheck(segment, path, window);
+check.run(files, 0);
+if (!check.flaws.isEmpty() || check.end != window.size()) {
+Flaw flaw = check.flaws.isEmpty() ? new Flaw(check.end, "the end is missing") : check.flaws.getFirst();
+throw new CorruptStoreException(Path.of(name), flaw.offset(), flaw.description());
+}
+}
+
+private static String name(Path path) {
         return String.valueOf(path.getFileName());
     }
 
@@ -121,7 +138,7 @@ public final class LogCheck {
         List<Finding> findings = new ArrayList<>();
         try {
             checkSegments();
-            findings.addAll(manifest.inspect(files, directory).findings());
+            findings.addAll(manifest.inspect(files, directory, null).findings());
         } catch (CorruptStoreException e) {
             findings.add(Finding.of(e));
         }
@@ -155,10 +172,7 @@ public final class LogCheck {
                 continue;
             }
             SegmentCheck check = new SegmentCheck(name, name.in(directory), window);
-            try (FileHandle file = files.open(check.path, OpenMode.READ)) {
-                window.open(file, check.path.toString());
-                check.run(storeId);
-            }
+            check.run(files, storeId);
             checks.add(check);
             syncedPosition = Math.max(syncedPosition, check.syncedPosition);
             SegmentHeader header = check.header;
@@ -222,7 +236,11 @@ public final class LogCheck {
         }
 
         /** @param storeId the expected store ID, or 0 to accept the one in the header */
-        void run(long storeId) throws IOException {
+        void run(FileSystem files, long storeId) throws IOException {
+try (FileHandle file = files.open(path, OpenMode.READ)) { window.open(file, path.toString()); checkContent(storeId); }
+}
+
+private void checkContent(long storeId) throws IOException {
             SegmentHeader found = SegmentHeader.decode(window.seek(0, SegmentHeader.BYTES), path);
             if (found == null) {
                 flaws.add(new Flaw(0, "the segment header is damaged or foreign"));

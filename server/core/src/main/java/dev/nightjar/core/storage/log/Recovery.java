@@ -147,12 +147,13 @@ final class Recovery {
      * Runs recovery as a dry run.
      *
      * @param isCheckpoint whether the directory is a checkpoint, which needs no active segment
+     * @param indexSnapshot lists segments whose frames need not be read; null to read all
      * @throws CorruptStoreException if recovery would reject the log
      */
-    static Result inspect(FileSystem files, Path directory, long syncedPosition, boolean isCheckpoint)
+    static Result inspect(FileSystem files, Path directory, long syncedPosition, boolean isCheckpoint, @Nullable SnapshotHeader indexSnapshot)
             throws IOException {
         Recovery recovery = new Recovery(files, directory, syncedPosition, false);
-        Result result = recovery.run(null, Runnable::run);
+        Result result = recovery.run(indexSnapshot, Runnable::run);
         if (!isCheckpoint) {
             requireActiveSegment(result);
         }
