@@ -8,7 +8,6 @@ import dev.nightjar.wire.memory.CallAccount;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.EventLoop;
 import java.net.SocketAddress;
-import javax.net.ssl.SSLSession;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -28,9 +27,15 @@ public interface CallConnection {
         return "grpc";
     }
 
-    /** Returns the TLS session, which holds the client's certificates, or null on a plaintext connection. */
-    default @Nullable SSLSession tlsSession() {
+    /** Returns the TLS session, or null on a plaintext connection. */
+    default @Nullable TlsSession tlsSession() {
         return null;
+    }
+
+    /** Returns the name in the client's verified certificate; empty if there is none. */
+    default String clientName() {
+        TlsSession session = tlsSession();
+        return session == null ? "" : session.clientName();
     }
 
     /** Allocates a buffer for outbound data; it is direct if the call has a socket. */

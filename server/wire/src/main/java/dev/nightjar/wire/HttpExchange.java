@@ -8,7 +8,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.BiConsumer;
 import java.util.function.Function;
-import javax.net.ssl.SSLSession;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -35,8 +34,8 @@ public interface HttpExchange {
     /** Passes the lower-case name and the value of each request header to {@code header}, in the order received. */
     void forEachHeader(BiConsumer<String, String> header);
 
-    /** Returns the TLS session, which holds the client's certificates, or null on a plaintext connection. */
-    default @Nullable SSLSession tlsSession() {
+    /** Returns the TLS session, or null on a plaintext connection. */
+    default @Nullable TlsSession tlsSession() {
         return null;
     }
 

@@ -4,7 +4,6 @@
  */
 package dev.nightjar.wire;
 
-import io.netty.buffer.ByteBuf;
 import io.netty.handler.ssl.ApplicationProtocolConfig;
 import io.netty.handler.ssl.ApplicationProtocolConfig.Protocol;
 import io.netty.handler.ssl.ApplicationProtocolConfig.SelectedListenerFailureBehavior;
@@ -22,17 +21,17 @@ public interface WireTls {
     /**
      * Returns the context for a new connection; certificates may change between calls. The context must offer the
      * protocols of {@link #alpn()}.
-     *
-     * @param clientHello the client's first message; empty if it does not speak TLS. Must not be modified or retained.
      */
-    SslContext context(ByteBuf clientHello);
+    SslContext context();
 
     /**
      * Runs the checks that may take time, after a full or resumed handshake. No request is served until the result
      * completes. If it fails, the connection is closed and {@link #onHandshakeFailed} is called.
+     *
+     * @return the {@linkplain TlsSession#clientName client's name}
      */
-    default CompletableFuture<?> verifyClient(SSLSession session, SocketAddress client) {
-        return CompletableFuture.completedFuture(null);
+    default CompletableFuture<String> verifyClient(SSLSession session, SocketAddress client) {
+        return CompletableFuture.completedFuture("");
     }
 
     /**

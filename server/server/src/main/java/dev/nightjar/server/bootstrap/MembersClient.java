@@ -140,7 +140,6 @@ record MembersClient(ServerConfig.Peer peer) {
         SocketAddress address = url.scheme().isUnixSocket()
                 ? new DomainSocketAddress(url.socketPath())
                 : InetSocketAddress.createUnresolved(url.host(), url.port());
-        boolean hadFallenBack = tls != null && tls.hasFallenBack();
         CompletableFuture<SimpleHttpClient.Response> response =
                 client.get(address, tls == null ? null : tls.clientContext(), "/members");
         try {
@@ -148,9 +147,6 @@ record MembersClient(ServerConfig.Peer peer) {
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         } catch (ExecutionException | TimeoutException | RuntimeException e) {
-            if (tls != null && tls.hasFallenBack() && !hadFallenBack) {
-                return fetch(client, url, tls, timeout);
-            }
             // Includes malformed responses. The caller tries the next URL.
             LOG.atWarn()
                     .addKeyValue("address", url + "/members")

@@ -324,6 +324,10 @@ final class Flags {
             define(TLS, "tls-min-version", STRING, "TLS1.2").help("Minimum TLS version: TLS1.2 or TLS1.3.");
     static final Flag<String> TLS_MAX_VERSION = define(TLS, "tls-max-version", STRING, "")
             .help("Maximum TLS version: TLS1.2 or TLS1.3. Defaults to TLS1.3.");
+    static final Flag<String> TLS_PROVIDER = define(TLS, "tls-provider", STRING, "auto")
+            .help("TLS implementation: auto or jdk. auto prefers BoringSSL. Use jdk if a client or peer has a"
+                    + " certificate with an Ed25519 or P-521 key, or without the digitalSignature key usage."
+                    + " Not an etcd flag.");
 
     static final Flag<List<ServerUrl>> LISTEN_CLIENT_HTTP_URLS = define(HTTP, "listen-client-http-urls", URLS, "")
             .help("URLs to listen on for HTTP-only client traffic. If set, --listen-client-urls serves only gRPC.");

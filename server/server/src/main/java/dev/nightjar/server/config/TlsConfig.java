@@ -11,9 +11,12 @@ import java.util.List;
  *
  * @param certFile the certificate chain (PEM)
  * @param keyFile the private key (PEM)
+ * @param reverseCertFile the certificate that this member presents on peer connections in the other direction; only
+ *     affects the choice of the provider, and need not exist
  * @param autoTls whether to generate a self-signed certificate if none is configured
  */
-public record TlsConfig(String certFile, String keyFile, boolean autoTls, Verification verification, Options options) {
+public record TlsConfig(
+        String certFile, String keyFile, String reverseCertFile, boolean autoTls, Verification verification, Options options) {
 
     /**
      * Verification of the remote certificate.
@@ -44,8 +47,9 @@ public record TlsConfig(String certFile, String keyFile, boolean autoTls, Verifi
      * @param protocols protocol versions by their JSSE names
      * @param cipherSuites TLS 1.2 suites by their IANA names; empty for the defaults
      * @param selfSignedYears validity of generated certificates
+     * @param jdkOnly whether to use the JDK's provider even where BoringSSL is available
      */
-    public record Options(List<String> protocols, List<String> cipherSuites, int selfSignedYears) {}
+    public record Options(List<String> protocols, List<String> cipherSuites, int selfSignedYears, boolean jdkOnly) {}
 
     /** Returns whether a certificate is configured or will be generated. */
     public boolean isConfigured() {

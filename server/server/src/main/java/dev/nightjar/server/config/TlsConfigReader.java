@@ -5,6 +5,7 @@
 package dev.nightjar.server.config;
 
 import dev.nightjar.server.config.StartRequest.Notice;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
@@ -72,6 +73,7 @@ final class TlsConfigReader {
         return new TlsConfig(
                 flags.get(Flags.CERT_FILE),
                 flags.get(Flags.KEY_FILE),
+                "",
                 flags.get(Flags.AUTO_TLS),
                 clientAuth,
                 options());
@@ -91,6 +93,7 @@ final class TlsConfigReader {
         return new TlsConfig(
                 flags.get(Flags.PEER_CERT_FILE),
                 flags.get(Flags.PEER_KEY_FILE),
+                flags.get(Flags.PEER_CLIENT_CERT_FILE),
                 flags.get(Flags.PEER_AUTO_TLS),
                 clientAuth,
                 options());
@@ -105,14 +108,16 @@ final class TlsConfigReader {
     }
 
     /** Returns the settings for outgoing peer connections, which default to those of the peer listener. */
-    TlsConfig outboundPeer(TlsConfig listener) {
+    TlsConfig outboundPeer(TlsConfig listener, Path dataDir) {
         String certFile = flags.get(Flags.PEER_CLIENT_CERT_FILE);
         String keyFile = flags.get(Flags.PEER_CLIENT_KEY_FILE);
+        boolean selfSigned = listener.autoTls() && !listener.hasFiles();
         boolean overridden = !certFile.isEmpty() || !keyFile.isEmpty();
         return new TlsConfig(
                 overridden ? certFile : listener.certFile(),
                 overridden ? keyFile : listener.keyFile(),
-                listener.autoTls() && !listener.hasFiles(),
+                selfSigned ? dataDir.resolve("fixtures", "peer", "cert.pem").toString() : listener.certFile(),
+                selfSigned,
                 listener.verification(),
                 listener.options());
     }
@@ -161,10 +166,15 @@ final class TlsConfigReader {
             throw new ConfigException(
                     "--self-signed-cert-validity must be at most " + MAX_VALIDITY_YEARS + " (set to " + years + ")");
         }
+        String provider = flags.get(Flags.TLS_PROVIDER);
+        if (!provider.equals("auto") && !provider.equals("jdk")) {
+            throw new ConfigException("unexpected TLS provider \"" + provider + "\" (must be one of: auto, jdk)");
+        }
         return new TlsConfig.Options(
                 List.of("TLSv1.2", "TLSv1.3").subList(from, to + 1),
                 suites.isEmpty() ? suites : resolveCipherSuites(suites),
-                (int) years);
+                (int) years,
+                provider.equals("jdk"));
     }
 
     private static int versionIndex(String version) throws ConfigException {

@@ -11,6 +11,7 @@ import dev.nightjar.common.Supervisor;
 import dev.nightjar.wire.HttpCall;
 import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.TimeSlicedQueue;
+import dev.nightjar.wire.TlsSession;
 import dev.nightjar.wire.memory.CallAccount;
 import dev.nightjar.wire.memory.RequestReservation;
 import dev.nightjar.wire.memory.ResourcePool;
@@ -24,7 +25,6 @@ import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
-import javax.net.ssl.SSLSession;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -325,7 +325,7 @@ final class JsonCall implements RawCall, HttpCall.Listener, JsonRequestReader.Si
 
     /** Returns null: as in etcd, client certificates do not authenticate gateway calls. */
     @Override
-    public @Nullable SSLSession tlsSession() {
+    public @Nullable TlsSession tlsSession() {
         return null;
     }
 

@@ -57,9 +57,8 @@ public final class ClientListener {
     /** Loads the native TLS library in the background if a listener will need it. */
     public static void preloadTls(ServerConfig config, ThreadTracker threads) {
         boolean needed = ServerUrl.firstSecure(config.peer().listenUrls()) != null
-                || (ServerUrl.firstSecure(ListenUrls.clientFacing(config)) != null
-                        && !config.client().tls().verification().isCertificateRequired());
-        if (needed && EventLoops.isNativeAccessEnabled()) {
+                || ServerUrl.firstSecure(ListenUrls.clientFacing(config)) != null;
+        if (needed && !config.client().tls().options().jdkOnly() && EventLoops.isNativeAccessEnabled()) {
             threads.start("nightjar-prepare-tls", () -> {
                 boolean _ = OpenSsl.isAvailable();
             });

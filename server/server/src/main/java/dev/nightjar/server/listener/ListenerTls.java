@@ -62,6 +62,7 @@ final class ListenerTls {
         return new TlsConfig(
                 generated.certificate().toString(),
                 generated.key().toString(),
+                config.reverseCertFile(),
                 false,
                 config.verification(),
                 config.options());

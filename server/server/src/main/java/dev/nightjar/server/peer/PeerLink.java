@@ -29,6 +29,7 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -43,6 +44,9 @@ import org.jspecify.annotations.Nullable;
  * oldest request gets no response.
  */
 final class PeerLink implements PeerStream.Listener {
+    private static final Pattern BAD_CERTIFICATE_ALERT =
+            Pattern.compile("(?i)alert(?:: |_)(?:certificate_unknown|bad_certificate)");
+
     /** The limit on pending requests; several times what JRaft keeps in flight. */
     static final int MAX_REQUESTS = 1024;
 
@@ -457,11 +461,10 @@ final class PeerLink implements PeerStream.Listener {
         }
     }
 
-    /** Returns the error text, with the JDK's alert for a rejected certificate mapped to the message that etcd logs. */
+    /** Returns the error text, with either provider's alert for a rejected certificate mapped to the message that etcd logs. */
     private static String errorText(Status reason) {
         String errorText = String.valueOf(reason.getDescription());
-        return errorText.contains("Received fatal alert: certificate_unknown")
-                        || errorText.contains("Received fatal alert: bad_certificate")
+        return BAD_CERTIFICATE_ALERT.matcher(errorText).find()
                 ? "remote error: tls: bad certificate"
                 : errorText;
     }

@@ -14,7 +14,6 @@ import dev.nightjar.server.audit.AuditEvent.Outcome;
 import dev.nightjar.server.audit.AuditLog;
 import dev.nightjar.server.audit.AuditPolicy;
 import dev.nightjar.server.rpc.UnaryCall.TracedCall;
-import dev.nightjar.server.security.tls.CertificateNames;
 import dev.nightjar.wire.RawCall;
 import io.grpc.MethodDescriptor;
 import io.grpc.MethodDescriptor.PrototypeMarshaller;
@@ -110,7 +109,7 @@ sealed class AuditedCall extends ForwardingCall {
         boolean loggedIn = outcome == Outcome.OK && action.equals(AuditPolicy.LOGIN);
         var origin = new AuditEvent.Origin(
                 loggedIn ? subject.getOrDefault("user", "") : user,
-                Objects.requireNonNullElse(CertificateNames.commonName(tlsSession()), ""),
+                clientName(),
                 remoteAddress() instanceof InetSocketAddress inet ? NetUtil.toSocketAddressString(inet) : "",
                 transportName());
         log.add(new AuditEvent(action, origin, subject, outcome, error));

@@ -12,7 +12,6 @@ import dev.nightjar.core.auth.RequestPermissions;
 import dev.nightjar.core.stamp.Author;
 import dev.nightjar.server.node.RaftStatus;
 import dev.nightjar.server.node.proposal.ReadBarrier;
-import dev.nightjar.server.security.tls.CertificateNames;
 import dev.nightjar.server.security.token.AuthHeaders;
 import dev.nightjar.server.security.token.TokenProvider;
 import dev.nightjar.wire.RawCall;
@@ -79,14 +78,13 @@ public final class Authenticator {
         }
         // A gateway's certificate does not identify the client behind it.
         boolean useCertificate = token == null && certificateAuth && !headers.contains(GATEWAY_HEADER);
-        String commonName = useCertificate ? CertificateNames.commonName(call.tlsSession()) : null;
-        return new CallCredentials(token, commonName == null ? "" : commonName);
+        return new CallCredentials(token, useCertificate ? call.clientName() : "");
     }
 
     /** Returns the author of a call's writes if it has no user. Nothing that the client sends in the call affects it. */
     Author origin(RawCall call) {
-        String commonName = certificateAuth ? CertificateNames.commonName(call.tlsSession()) : null;
-        return commonName == null || commonName.isEmpty()
+        String commonName = certificateAuth ? call.clientName() : "";
+        return commonName.isEmpty()
                 ? Author.address(call.remoteAddress())
                 : Author.certificate(commonName);
     }

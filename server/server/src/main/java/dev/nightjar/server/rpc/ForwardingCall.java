@@ -5,13 +5,13 @@
 package dev.nightjar.server.rpc;
 
 import dev.nightjar.wire.RawCall;
+import dev.nightjar.wire.TlsSession;
 import dev.nightjar.wire.memory.CallAccount;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.EventLoop;
 import java.net.SocketAddress;
 import java.util.function.Consumer;
-import javax.net.ssl.SSLSession;
 import org.jspecify.annotations.Nullable;
 
 /** Base class of call decorators; delegates every method. Confined to the call's event loop. */
@@ -79,7 +79,7 @@ public abstract class ForwardingCall implements RawCall {
     }
 
     @Override
-    public @Nullable SSLSession tlsSession() {
+    public @Nullable TlsSession tlsSession() {
         return call.tlsSession();
     }
 

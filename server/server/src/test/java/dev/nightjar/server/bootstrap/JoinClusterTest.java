@@ -29,7 +29,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 @Timeout(120)
@@ -166,10 +166,12 @@ final class JoinClusterTest {
                         .toString());
     }
 
-    /** BoringSSL, which the first attempt uses, rejects a peer without {@code digitalSignature}. */
+    /** BoringSSL rejects a peer without {@code digitalSignature}. */
     @ParameterizedTest
-    @EnumSource(names = {"digitalSignature", "keyAgreement"})
-    void client_certificate_is_presented_to_a_tls_peer(CertificateBuilder.KeyUsage usageOfPeer) throws Exception {
+    @CsvSource({"digitalSignature, auto", "keyAgreement, jdk"})
+    void client_certificate_is_presented_to_a_tls_peer(CertificateBuilder.KeyUsage usageOfPeer, String provider)
+            throws Exception {
+        flags.put("tls-provider", provider);
         X509Bundle authority = Certificates.authority("ca");
         writePeerCertificate("peer", Certificates.server(authority, CertificateBuilder.Algorithm.ecp256, usageOfPeer));
         flags.put(

@@ -147,6 +147,7 @@ class EtcdFlagsTest {
             "auto-disarm-nospace",
             "read-replica",
             "max-read-replicas",
+            "tls-provider",
             "client-cert-allowed-cn");
 
     @Test

@@ -32,7 +32,7 @@ final class TlsConfigReaderTest {
         assertThat(config.peer().tls().isConfigured()).isFalse();
         assertThat(config.client().tls().verification().isCertificateRequired()).isFalse();
         assertThat(config.client().tls().options())
-                .isEqualTo(new TlsConfig.Options(List.of("TLSv1.2", "TLSv1.3"), List.of(), 1));
+                .isEqualTo(new TlsConfig.Options(List.of("TLSv1.2", "TLSv1.3"), List.of(), 1, false));
     }
 
     @Test
@@ -55,6 +55,7 @@ final class TlsConfigReaderTest {
             value = {
                 "tls-min-version | TLS1.1 | unexpected TLS version \"TLS1.1\" (must be one of: TLS1.2, TLS1.3)",
                 "tls-max-version | 1.3 | unexpected TLS version \"1.3\" (must be one of: TLS1.2, TLS1.3)",
+                "tls-provider | go | unexpected TLS provider \"go\" (must be one of: auto, jdk)",
                 "cipher-suites | x | unexpected TLS cipher suite \"x\"",
                 "cipher-suites | TLS_AES_128_GCM_SHA256 | http2: TLSConfig.CipherSuites is missing an HTTP/2-required"
                         + " AES_128_GCM_SHA256 cipher (need at least one of TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256 or"

@@ -8,9 +8,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.wire.HttpCall;
 import dev.nightjar.wire.HttpExchange;
+import dev.nightjar.wire.TlsSession;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
-import java.security.NoSuchAlgorithmException;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -18,8 +18,6 @@ import java.util.Map;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Function;
-import javax.net.ssl.SSLContext;
-import javax.net.ssl.SSLSession;
 import org.jspecify.annotations.Nullable;
 
 /** An in-memory exchange that records the response and fails on a second one. Not thread-safe. */
@@ -31,7 +29,7 @@ final class FakeExchange implements HttpExchange {
     private String contentType = "";
     private byte[] body = new byte[0];
     private final Map<String, String> headers = new HashMap<>();
-    private @Nullable SSLSession session;
+    private @Nullable TlsSession session;
 
     private final Consumer<byte[]> onResponse;
 
@@ -47,8 +45,8 @@ final class FakeExchange implements HttpExchange {
     }
 
     /** Marks the request as received over TLS. */
-    void useTls() throws NoSuchAlgorithmException {
-        session = SSLContext.getDefault().createSSLEngine().getSession();
+    void useTls() {
+        session = new TlsSession("");
     }
 
     void requestHeader(String name, String value) {
@@ -105,7 +103,7 @@ final class FakeExchange implements HttpExchange {
     }
 
     @Override
-    public @Nullable SSLSession tlsSession() {
+    public @Nullable TlsSession tlsSession() {
         return session;
     }
 

@@ -19,19 +19,17 @@ import dev.nightjar.server.security.tls.TlsEndpoint;
 import dev.nightjar.wire.WireTls;
 import dev.nightjar.wire.testing.Polling;
 import io.netty.handler.ssl.OpenSslContext;
-import io.netty.handler.ssl.SslContext;
 import io.netty.pkitesting.CertificateBuilder;
 import io.netty.pkitesting.CertificateBuilder.Algorithm;
 import io.netty.pkitesting.CertificateBuilder.KeyUsage;
 import io.netty.pkitesting.X509Bundle;
 import java.nio.ByteBuffer;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashMap;
-import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
@@ -210,7 +208,6 @@ class PeerTlsTest {
         assertReachable(two, 1);
         Certificates.write(revoked, Certificates.crl(old.getCertificate()));
         assertThat(isRejectedByHandler(two, 1)).isFalse();
-        // The first attempt reports BoringSSL's alert, and later ones the JDK's.
         Polling.await()
                 .untilAsserted(() -> assertThatThrownBy(() -> two.network()
                                 .send(new MemberId(1), PeerChannel.WRITES, ByteBuffer.allocate(1), TIMEOUT)
@@ -253,18 +250,12 @@ class PeerTlsTest {
         Map<String, String> flags = tlsFlags(Certificates.server(authority, key, KeyUsage.digitalSignature), authority);
         flags.put("tls-max-version", version);
         ServerConfig.Peer config = ServerConfig.of(flags).peer();
-        TlsEndpoint port = TlsEndpoint.open(config.tls(), TlsEndpoint.Side.PEER);
-        List<SslContext> selected = new CopyOnWriteArrayList<>();
-        WireTls recording = clientHello -> {
-            selected.add(port.context(clientHello));
-            return selected.getLast();
-        };
-        Peer one = peers.start(TestPeers.CLUSTER, new MemberId(++members), recording, null);
-        one.network().serve(PeerChannel.LOG, (from, request) -> CompletableFuture.completedFuture(request));
+        assertThat(TlsEndpoint.open(config.tls(), TlsEndpoint.Side.PEER).context())
+                .isInstanceOf(OpenSslContext.class);
+        assertThat(TlsEndpoint.openForPeerRpc(config.outbound()).context()).isInstanceOf(OpenSslContext.class);
 
+        var _ = start(flags);
         assertReachable(start(flags), 1);
-
-        assertThat(selected).isNotEmpty().hasOnlyElementsOfType(OpenSslContext.class);
     }
 
     @ParameterizedTest
@@ -275,17 +266,41 @@ class PeerTlsTest {
         "rsa2048, keyEncipherment, TLS1.3",
         "ecp256, keyAgreement, TLS1.3"
     })
-    void peer_with_a_certificate_that_boringssl_rejects_works_beside_an_ordinary_one(
+    void peer_with_a_certificate_that_boringssl_rejects_works_beside_one_that_selects_the_jdk(
             Algorithm key, KeyUsage usage, String version) throws Exception {
         X509Bundle authority = Certificates.authority("ca");
         Map<String, String> flags = tlsFlags(Certificates.server(authority), authority);
         flags.put("tls-max-version", version);
+        flags.put("tls-provider", "jdk");
         Peer ordinary = start(flags);
         Peer unusual = start(tlsFlags(Certificates.server(authority, key, usage), authority));
 
         assertReachable(unusual, 1);
-        Polling.await().until(() -> isRejectedByHandler(ordinary, 2)); // the first attempt may use BoringSSL
         assertReachable(ordinary, 2);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"ed25519, ecp256", "ecp256, ed25519"})
+    void either_peer_certificate_selects_the_jdk_for_both_directions(Algorithm listener, Algorithm dialer)
+            throws Exception {
+        X509Bundle authority = Certificates.authority("ca");
+        Map<String, String> flags =
+                tlsFlags(Certificates.server(authority, listener, KeyUsage.digitalSignature), authority);
+        X509Bundle client = Certificates.server(authority, dialer, KeyUsage.digitalSignature);
+        flags.put("peer-client-cert-file", file("client.crt", client.getCertificatePathPEM()));
+        flags.put("peer-client-key-file", file("client.key", client.getPrivateKeyPEM()));
+        var _ = start(flags);
+        assertReachable(start(flags), 1);
+    }
+
+    @Test
+    void peers_with_auto_tls_accept_the_p521_certificates_that_etcd_generated() throws Exception {
+        X509Bundle certificate = Certificates.p521(Certificates.authority("ca"));
+        Files.createDirectories(directory.resolve("fixtures/peer"));
+        var _ = start(Map.of(
+                "peer-cert-file", file("fixtures/peer/cert.pem", certificate.getCertificatePEM()),
+                "peer-key-file", file("fixtures/peer/key.pem", certificate.getPrivateKeyPEM())));
+        assertReachable(start(Map.of("peer-auto-tls", "true", "data-dir", directory.toString())), 1);
     }
 
     @Test

@@ -6,6 +6,7 @@ package dev.nightjar.wire.server;
 
 import dev.nightjar.common.Supervisor;
 import dev.nightjar.wire.TlsHandlers;
+import dev.nightjar.wire.TlsSession;
 import dev.nightjar.wire.WireTls;
 import dev.nightjar.wire.grpc.GrpcRouter;
 import dev.nightjar.wire.http1.Http1ServerHandler;
@@ -26,10 +27,14 @@ import io.netty.handler.ssl.SslHandler;
 import io.netty.handler.ssl.SslHandshakeCompletionEvent;
 import io.netty.util.concurrent.Future;
 import java.io.IOException;
+import java.security.cert.Certificate;
+import java.security.cert.CertificateEncodingException;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import javax.net.ssl.SSLException;
+import javax.net.ssl.SSLPeerUnverifiedException;
+import javax.net.ssl.SSLSession;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -63,6 +68,9 @@ final class ProtocolNegotiator extends ByteToMessageDecoder {
     private static final int NATIVE_TLS_HEAP_BYTES = 4 << 10;
 
     private static final int NATIVE_TLS_BYTES = 20 << 10;
+
+    /** The heap of a client's parsed certificates, as a multiple of their encoding. BoringSSL also keeps one copy. */
+    private static final int CHAIN_EXPANSION = 4;
 
     /** What either engine needs during the handshake. */
     private static final int HANDSHAKE_BYTES = 48 << 10;
@@ -182,6 +190,7 @@ final class ProtocolNegotiator extends ByteToMessageDecoder {
         private final WireTls tlsConfig;
         private String serverName = "";
         private boolean isJdk;
+        private long chainBytes;
         private boolean handshakeFailed;
 
         TlsNegotiator(WireTls tlsConfig) {
@@ -204,7 +213,8 @@ final class ProtocolNegotiator extends ByteToMessageDecoder {
         protected void configurePipeline(ChannelHandlerContext ctx, String protocol) {
             boolean http2 = protocol.equals(ApplicationProtocolNames.HTTP_2);
             int heapBytes = (http2 ? HTTP2_BYTES : HTTP1_BYTES) + (isJdk ? JDK_TLS_BYTES : NATIVE_TLS_HEAP_BYTES);
-            connection.account().setInstalled(heapBytes, isJdk ? 0 : NATIVE_TLS_BYTES);
+            long offHeapBytes = isJdk ? 0 : NATIVE_TLS_BYTES + chainBytes;
+            connection.account().setInstalled(heapBytes + CHAIN_EXPANSION * chainBytes, offHeapBytes);
             installHttp(http2);
         }
 
@@ -223,20 +233,34 @@ final class ProtocolNegotiator extends ByteToMessageDecoder {
 
         /** Until the verification completes, the superclass holds the input that has already been decrypted. */
         private void verifyClient(ChannelHandlerContext ctx) {
-            CompletableFuture<?> verification =
-                    tlsConfig.verifyClient(Objects.requireNonNull(connection.tlsSession()), connection.remoteAddress());
+            SSLSession session = ctx.pipeline().get(SslHandler.class).engine().getSession();
+            chainBytes = chainBytes(session);
+            CompletableFuture<String> verification = tlsConfig.verifyClient(session, connection.remoteAddress());
             if (verification.isDone()) {
-                verification.whenComplete((_, failure) -> onVerified(ctx, failure));
+                verification.whenComplete((name, failure) -> onVerified(ctx, name, failure));
             } else {
                 ctx.channel().config().setAutoRead(false);
-                verification.whenCompleteAsync((_, failure) -> onVerified(ctx, failure), ctx.executor());
+                verification.whenCompleteAsync((name, failure) -> onVerified(ctx, name, failure), ctx.executor());
             }
         }
 
-        private void onVerified(ChannelHandlerContext ctx, @Nullable Throwable failure) {
+        private static long chainBytes(SSLSession session) {
+            try {
+                long bytes = 0;
+                for (Certificate certificate : session.getPeerCertificates()) {
+                    bytes += certificate.getEncoded().length;
+                }
+                return bytes;
+            } catch (SSLPeerUnverifiedException | CertificateEncodingException e) {
+                return 0;
+            }
+        }
+
+        private void onVerified(ChannelHandlerContext ctx, @Nullable String clientName, @Nullable Throwable failure) {
             if (failure != null) {
                 onHandshakeFailure(ctx, failure);
             } else if (ctx.channel().isActive()) {
+                connection.setTlsSession(new TlsSession(Objects.requireNonNull(clientName)));
                 ctx.channel().config().setAutoRead(true);
                 try {
                     super.userEventTriggered(ctx, SslHandshakeCompletionEvent.SUCCESS);
@@ -269,22 +293,14 @@ final class ProtocolNegotiator extends ByteToMessageDecoder {
 
         /** Records the SNI host name, and allocates the {@code SSLEngine} only once the ClientHello is complete. */
         private final class ClientHelloHandler extends AbstractSniHandler<SslHandler> {
-            private ByteBuf clientHello = Unpooled.EMPTY_BUFFER;
-
             ClientHelloHandler() {
                 super(MAX_CLIENT_HELLO_BYTES, 0); // the negotiator enforces the timeout
             }
 
             @Override
-            protected Future<SslHandler> lookup(ChannelHandlerContext ctx, @Nullable ByteBuf message) throws Exception {
-                clientHello = message == null ? Unpooled.EMPTY_BUFFER : message;
-                return super.lookup(ctx, message); // calls the method below
-            }
-
-            @Override
             protected Future<SslHandler> lookup(ChannelHandlerContext ctx, @Nullable String hostname) {
                 serverName = hostname == null ? "" : hostname;
-                SslContext context = tlsConfig.context(clientHello);
+                SslContext context = tlsConfig.context();
                 isJdk = context instanceof JdkSslContext;
                 SslHandler handler = TlsHandlers.forServer(context, ctx.alloc());
                 handler.setHandshakeTimeoutMillis(0);
@@ -294,7 +310,7 @@ final class ProtocolNegotiator extends ByteToMessageDecoder {
             @Override
             protected void onLookupComplete(
                     ChannelHandlerContext ctx, @Nullable String hostname, Future<SslHandler> handler) {
-                ctx.pipeline().replace(this, Connection.TLS_HANDLER, handler.getNow());
+                ctx.pipeline().replace(this, "tls", handler.getNow());
             }
         }
     }

@@ -5,10 +5,10 @@
 package dev.nightjar.wire.transport;
 
 import dev.nightjar.wire.CallConnection;
+import dev.nightjar.wire.TlsSession;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.EventLoop;
 import java.net.SocketAddress;
-import javax.net.ssl.SSLSession;
 import org.jspecify.annotations.Nullable;
 
 /** Base class of the calls on a network connection. Implements the methods that do not depend on the protocol. */
@@ -34,7 +34,7 @@ public abstract class AbstractCall implements CallConnection {
     }
 
     @Override
-    public final @Nullable SSLSession tlsSession() {
+    public final @Nullable TlsSession tlsSession() {
         return connection.tlsSession();
     }
 

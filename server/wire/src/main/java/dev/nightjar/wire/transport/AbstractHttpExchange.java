@@ -7,6 +7,7 @@ package dev.nightjar.wire.transport;
 import dev.nightjar.wire.HttpCall;
 import dev.nightjar.wire.HttpExchange;
 import dev.nightjar.wire.HttpHandler;
+import dev.nightjar.wire.TlsSession;
 import io.netty.handler.codec.http.HttpResponseStatus;
 import io.netty.handler.codec.http.QueryStringDecoder;
 import java.nio.charset.StandardCharsets;
@@ -16,7 +17,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Function;
-import javax.net.ssl.SSLSession;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -142,7 +142,7 @@ public abstract class AbstractHttpExchange implements HttpExchange {
     }
 
     @Override
-    public final @Nullable SSLSession tlsSession() {
+    public final @Nullable TlsSession tlsSession() {
         return connection.tlsSession();
     }
 

@@ -4,18 +4,17 @@
  */
 package dev.nightjar.wire.transport;
 
+import dev.nightjar.wire.TlsSession;
 import dev.nightjar.wire.memory.ConnectionAccount;
 import dev.nightjar.wire.memory.ResourcePool;
 import io.netty.channel.Channel;
-import io.netty.channel.ChannelHandler;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.EventLoop;
 import io.netty.channel.unix.DomainSocketAddress;
-import io.netty.handler.ssl.SslHandler;
+import io.netty.util.AttributeKey;
 import io.netty.util.concurrent.Future;
 import java.net.SocketAddress;
 import java.util.concurrent.TimeUnit;
-import javax.net.ssl.SSLSession;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -23,8 +22,7 @@ import org.jspecify.annotations.Nullable;
  * the {@link ResourcePool}. Not thread-safe; confined to the channel's event loop.
  */
 public record Connection(Channel channel, PortConfig config, ConnectionAccount account) {
-    /** The pipeline name of the TLS handler. Looking it up by type would load the TLS classes on a plaintext port. */
-    public static final String TLS_HANDLER = "tls";
+    private static final AttributeKey<TlsSession> TLS_SESSION = AttributeKey.valueOf(Connection.class, "tls");
 
     /** The client of a Unix domain socket has no address. */
     private static final SocketAddress UNNAMED = new DomainSocketAddress("");
@@ -62,9 +60,13 @@ public record Connection(Channel channel, PortConfig config, ConnectionAccount a
     }
 
     /** Returns the TLS session, or null on a plaintext connection. */
-    public @Nullable SSLSession tlsSession() {
-        ChannelHandler tls = channel.pipeline().get(TLS_HANDLER);
-        return tls == null ? null : ((SslHandler) tls).engine().getSession();
+    public @Nullable TlsSession tlsSession() {
+        return channel.hasAttr(TLS_SESSION) ? channel.attr(TLS_SESSION).get() : null;
+    }
+
+    /** Records the result of the handshake, before the first request is read. */
+    public void setTlsSession(TlsSession session) {
+        channel.attr(TLS_SESSION).set(session);
     }
 
     /** Closes the socket and discards its queue, without waiting for the client to read the end of TLS. */

@@ -285,7 +285,7 @@ class StreamClientTest {
         SslContextBuilder client = SslContextBuilder.forClient().applicationProtocolConfig(WireTls.alpn());
         SslContext untrusting = client.build();
         SslContext trusting = client.trustManager(certificate.getCertificate()).build();
-        try (var port = TestServer.open(Encryption.REQUIRED, _ -> server, builder -> builder)) {
+        try (var port = TestServer.open(Encryption.REQUIRED, () -> server, builder -> builder)) {
             var address = InetSocketAddress.createUnresolved(
                     "localhost", port.address().getPort());
             Call call = call(port.loops, address, "Bidi", trusting);

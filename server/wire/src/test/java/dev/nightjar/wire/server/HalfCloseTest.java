@@ -75,7 +75,7 @@ class HalfCloseTest {
                         certificate.getKeyPair().getPrivate(), certificate.getCertificatePath())
                 .applicationProtocolConfig(WireTls.alpn())
                 .build();
-        port = TestServer.open(WireServer.Encryption.OPTIONAL, _ -> server, builder -> builder.http(this::handle));
+        port = TestServer.open(WireServer.Encryption.OPTIONAL, () -> server, builder -> builder.http(this::handle));
         tcp = new Socket(port.address().getAddress(), port.address().getPort());
         tcp.setTcpNoDelay(true);
         tcp.setSoTimeout(TIMEOUT_SECONDS * 1000);

@@ -27,7 +27,6 @@ import io.grpc.MethodDescriptor;
 import io.grpc.StatusRuntimeException;
 import io.grpc.netty.GrpcSslContexts;
 import io.grpc.stub.ClientCalls;
-import io.netty.buffer.ByteBuf;
 import io.netty.handler.codec.http2.DefaultHttp2Headers;
 import io.netty.handler.codec.http2.Http2SecurityUtil;
 import io.netty.handler.ssl.ClientAuth;
@@ -69,7 +68,6 @@ import javax.net.ssl.SSLSession;
 import javax.net.ssl.SSLSocket;
 import javax.net.ssl.TrustManagerFactory;
 import org.awaitility.Awaitility;
-import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.slf4j.LoggerFactory;
@@ -134,10 +132,10 @@ class TlsTest {
     void grpc_http1_and_http2_share_a_tls_port() throws Exception {
         try (var port = TestServer.open(
                 Encryption.REQUIRED,
-                _ -> serverContext(),
+                () -> serverContext(),
                 builder -> builder.http(exchange -> {
-                    SSLSession session = Objects.requireNonNull(exchange.tlsSession());
-                    exchange.respond(200, "text/plain", Bytes.of(session.getProtocol()), Map.of());
+                    String scheme = exchange.tlsSession() == null ? "http" : "https";
+                    exchange.respond(200, "text/plain", Bytes.of(scheme), Map.of());
                 }))) {
             assertGrpcWorks(port, certificate);
             for (HttpClient.Version version : HttpClient.Version.values()) {
@@ -151,7 +149,8 @@ class TlsTest {
                                 .build();
                         HttpResponse<String> response = client.send(request, HttpResponse.BodyHandlers.ofString());
                         assertThat(response.version()).isEqualTo(version);
-                        assertThat(response.body()).isEqualTo("TLSv1.3");
+                        assertThat(response.body()).isEqualTo("https");
+                        assertThat(response.sslSession().orElseThrow().getProtocol()).isEqualTo("TLSv1.3");
                     }
                 }
             }
@@ -161,7 +160,7 @@ class TlsTest {
     @Test
     void without_the_ping_policy_only_a_flood_closes_a_tls_connection() throws Exception {
         try (var port = TestServer.open(
-                        Encryption.OPTIONAL, _ -> serverContext(), builder -> builder.tlsPingPolicy(false));
+                        Encryption.OPTIONAL, () -> serverContext(), builder -> builder.tlsPingPolicy(false));
                 var socket = (SSLSocket) jdkTrusting(certificate.getCertificate())
                         .getSocketFactory()
                         .createSocket(
@@ -200,7 +199,7 @@ class TlsTest {
 
     @Test
     void rotated_certificate_applies_to_the_next_connection() throws Exception {
-        try (var port = TestServer.open(Encryption.REQUIRED, _ -> serverContext(), builder -> builder)) {
+        try (var port = TestServer.open(Encryption.REQUIRED, () -> serverContext(), builder -> builder)) {
             assertGrpcWorks(port, certificate);
             X509Bundle old = certificate;
             certificate = selfSigned("renewed");
@@ -215,9 +214,19 @@ class TlsTest {
         var names = new LinkedBlockingQueue<String>();
         try (var port = TestServer.open(
                 Encryption.REQUIRED,
-                _ -> mutual(clientCertificate),
+                new WireTls() {
+                    @Override
+                    public SslContext context() {
+                        return mutual(clientCertificate);
+                    }
+
+                    @Override
+                    public CompletableFuture<String> verifyClient(SSLSession session, SocketAddress client) {
+                        return CompletableFuture.completedFuture(name(session));
+                    }
+                },
                 builder -> builder.addMethod("test.Echo/Identify", (call, headers) -> {
-                    names.add(name(call.tlsSession()));
+                    names.add(call.clientName());
                     return echo(call);
                 }))) {
             SslContext client = GrpcSslContexts.forClient()
@@ -238,9 +247,9 @@ class TlsTest {
         return new EchoHandlers().unary(call, new DefaultHttp2Headers());
     }
 
-    private static String name(@Nullable SSLSession session) {
+    private static String name(SSLSession session) {
         try {
-            return ((X509Certificate) Objects.requireNonNull(session).getPeerCertificates()[0])
+            return ((X509Certificate) session.getPeerCertificates()[0])
                     .getSubjectX500Principal()
                     .getName();
         } catch (IOException e) {
@@ -272,9 +281,9 @@ class TlsTest {
                             exchange.respond(200, "text/plain", new byte[0], Map.of());
                         }));
                 var rejected = sendRequest(port, "/rejected")) {
-            CompletableFuture<?> first = tls.verifications.take();
+            CompletableFuture<String> first = tls.verifications.take();
             try (var accepted = sendRequest(port, "/accepted")) {
-                tls.verifications.take().complete(null);
+                tls.verifications.take().complete("");
                 assertThat(accepted.getInputStream().readAllBytes()).startsWith(Bytes.of("HTTP/1.0 200"));
             }
             first.completeExceptionally(new SSLException("wrong address"));
@@ -294,14 +303,14 @@ class TlsTest {
             var channel = port.channel(builder -> builder.useTransportSecurity().sslContext(client));
             var response =
                     ClientCalls.futureUnaryCall(channel.newCall(Bytes.UNARY, CallOptions.DEFAULT), new byte[300_000]);
-            tls.verifications.take().complete(null);
+            tls.verifications.take().complete("");
             assertThat(response.get(60, TimeUnit.SECONDS)).hasSize(300_000);
         }
     }
 
     @Test
     void jdk_provider_rejects_renegotiation() throws Exception {
-        try (var port = TestServer.open(Encryption.REQUIRED, _ -> serverContext(SslProvider.JDK), builder -> builder);
+        try (var port = TestServer.open(Encryption.REQUIRED, () -> serverContext(SslProvider.JDK), builder -> builder);
                 var socket = connectTls(port)) {
             socket.setEnabledProtocols(new String[] {"TLSv1.2"});
             socket.startHandshake();
@@ -323,7 +332,7 @@ class TlsTest {
         var responded = new CountDownLatch(1);
         try (var port = TestServer.open(
                         Encryption.REQUIRED,
-                        _ -> serverContext(SslProvider.JDK),
+                        () -> serverContext(SslProvider.JDK),
                         builder -> builder.http(exchange -> {
                             exchange.respond(200, "text/plain", blocksTheSocket, Map.of());
                             responded.countDown();
@@ -357,11 +366,11 @@ class TlsTest {
 
     /** Leaves the result of each client's verification to the test. */
     private final class VerifyingTls extends RecordingTls {
-        final LinkedBlockingQueue<CompletableFuture<?>> verifications = new LinkedBlockingQueue<>();
+        final LinkedBlockingQueue<CompletableFuture<String>> verifications = new LinkedBlockingQueue<>();
 
         @Override
-        public CompletableFuture<?> verifyClient(SSLSession session, SocketAddress client) {
-            var verification = new CompletableFuture<>();
+        public CompletableFuture<String> verifyClient(SSLSession session, SocketAddress client) {
+            var verification = new CompletableFuture<String>();
             verifications.add(verification);
             return verification;
         }
@@ -372,7 +381,7 @@ class TlsTest {
         final LinkedBlockingQueue<Throwable> refused = new LinkedBlockingQueue<>();
 
         @Override
-        public SslContext context(ByteBuf clientHello) {
+        public SslContext context() {
             return serverContext();
         }
 
@@ -421,7 +430,7 @@ class TlsTest {
         lines.start();
         logger.addAppender(lines);
         logger.setLevel(Level.DEBUG);
-        try (var port = TestServer.open(Encryption.REQUIRED, _ -> serverContext(SslProvider.JDK), builder -> builder);
+        try (var port = TestServer.open(Encryption.REQUIRED, () -> serverContext(SslProvider.JDK), builder -> builder);
                 var socket = connect(port)) {
             socket.getOutputStream().write(Bytes.of("GET / HTTP/1.1\r\nauthorization: secret\r\n\r\n"));
             readToEnd(socket);
@@ -461,7 +470,7 @@ class TlsTest {
 
     @Test
     void optional_encryption_accepts_plaintext_and_tls() throws Exception {
-        try (var port = TestServer.open(Encryption.OPTIONAL, _ -> serverContext(), builder -> builder)) {
+        try (var port = TestServer.open(Encryption.OPTIONAL, () -> serverContext(), builder -> builder)) {
             assertGrpcWorks(port, certificate);
             byte[] response = ClientCalls.blockingUnaryCall(
                     port.channel(),
@@ -492,7 +501,7 @@ class TlsTest {
         byte[] clientHello = clientHello();
         SslContext context = serverContext();
         try (var port =
-                TestServer.open(Encryption.OPTIONAL, _ -> context, builder -> builder.pool(Tunings.descriptors(500)))) {
+                TestServer.open(Encryption.OPTIONAL, () -> context, builder -> builder.pool(Tunings.descriptors(500)))) {
             for (int i = 0; i < 3000; i++) {
                 Socket socket = connect(port);
                 sockets.add(socket);
@@ -514,7 +523,7 @@ class TlsTest {
     @Test
     void partial_record_is_charged_until_its_connection_closes() throws Exception {
         ResourcePool pool = ResourcePool.unlimited();
-        try (var port = TestServer.open(Encryption.REQUIRED, _ -> serverContext(), builder -> builder.pool(pool))) {
+        try (var port = TestServer.open(Encryption.REQUIRED, () -> serverContext(), builder -> builder.pool(pool))) {
             try (Socket socket = connect(port)) {
                 var tls = (SSLSocket) jdkTrusting(certificate.getCertificate())
                         .getSocketFactory()
@@ -531,9 +540,9 @@ class TlsTest {
     @Test
     void handshake_timeout_spares_connections_that_may_be_plaintext() throws Exception {
         var tuning = Tunings.handshakeTimeout(Duration.ofMillis(500));
-        try (var port = TestServer.open(Encryption.OPTIONAL, _ -> serverContext(), builder -> builder.tuning(tuning));
+        try (var port = TestServer.open(Encryption.OPTIONAL, () -> serverContext(), builder -> builder.tuning(tuning));
                 var tlsPort =
-                        TestServer.open(Encryption.REQUIRED, _ -> serverContext(), builder -> builder.tuning(tuning));
+                        TestServer.open(Encryption.REQUIRED, () -> serverContext(), builder -> builder.tuning(tuning));
                 var established = connect(port);
                 var silent = connect(port);
                 var silentOnTlsPort = connect(tlsPort);

@@ -22,6 +22,7 @@ import dev.nightjar.wire.client.SimpleHttpClient;
 import io.grpc.ChannelCredentials;
 import io.grpc.Grpc;
 import io.grpc.ManagedChannel;
+import io.netty.handler.ssl.OpenSsl;
 import io.netty.handler.ssl.util.InsecureTrustManagerFactory;
 import java.io.IOException;
 import java.io.InputStream;
@@ -43,6 +44,7 @@ import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import javax.net.ssl.KeyManager;
 import javax.net.ssl.SSLContext;
@@ -57,6 +59,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Runs {@link ChainTable} against every component that verifies certificates, and against etcd to validate the table.
@@ -65,6 +68,13 @@ class CertificateChainTest {
     private static final int TIMEOUT_MILLIS = 60_000;
     private static final List<Row> CLIENT_CHAINS = ChainTable.clientChains();
     private static final List<Row> SERVER_CHAINS = ChainTable.serverChains();
+
+    private static final Set<String> NEED_JDK = Set.of(
+            "leaf: RSA for keyEncipherment",
+            "leaf: EC for keyEncipherment",
+            "leaf: EC for keyAgreement",
+            "leaf: P-521",
+            "leaf: Ed25519");
 
     /** Omits the rules for roots and names, which depend only on the trust manager that all clients share. */
     private static final List<Row> HANDSHAKE_CHAINS = SERVER_CHAINS.stream()
@@ -93,27 +103,40 @@ class CertificateChainTest {
         }
         try (ServerUnderTest server = kind.newServer(directory, flags)) {
             server.start();
-            assertVerdicts(CLIENT_CHAINS, row -> isServed(row, server.clientPort(), "TLSv1.3"));
-            assertVerdicts(CLIENT_CHAINS, row -> isServed(row, peerPort, "TLSv1.2"));
+            List<Row> rows = kind.isEtcd() ? CLIENT_CHAINS : withBoringSsl(CLIENT_CHAINS);
+            assertVerdicts(rows, row -> isServed(row, server.clientPort(), "TLSv1.3"));
+            assertVerdicts(rows, row -> isServed(row, peerPort, "TLSv1.2"));
+            if (!kind.isEtcd()) {
+                server.kill();
+                server.launchWith("--tls-provider=jdk");
+                server.output().await(ServerUnderTest.READY, ServerUnderTest.START_TIMEOUT);
+                assertVerdicts(CLIENT_CHAINS, row -> isServed(row, server.clientPort(), "TLSv1.3"));
+                assertVerdicts(CLIENT_CHAINS, row -> isServed(row, peerPort, "TLSv1.2"));
+            }
         }
     }
 
-    @Test
-    void peer_client_verifies_server_chains() throws Exception {
+    /** Returns the verdicts of the default provider. */
+    private static List<Row> withBoringSsl(List<Row> rows) {
+        return rows.stream()
+                .map(row -> OpenSsl.isAvailable() && NEED_JDK.contains(row.name())
+                        ? new Row(row.name(), false, row.trusted(), row.presented())
+                        : row)
+                .toList();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"auto", "jdk"})
+    void peer_client_verifies_server_chains(String provider) throws Exception {
         Path trusted = trustFile(SERVER_CHAINS);
-        ServerConfig config = ServerConfig.of(Map.of("peer-trusted-ca-file", trusted.toString()));
+        ServerConfig config = ServerConfig.of(Map.of("peer-trusted-ca-file", trusted.toString(), "tls-provider", provider));
         try (EventLoops loops = EventLoops.create(1)) {
             SimpleHttpClient http = new SimpleHttpClient(loops, Runnable::run, 1024);
-            assertVerdicts(SERVER_CHAINS, row -> {
-                TlsEndpoint tls = TlsEndpoint.openForPeerHttp(config.peer().outbound());
-                Client client = port -> {
-                    var address = InetSocketAddress.createUnresolved("127.0.0.1", port);
-                    var ended =
-                            http.get(address, tls.clientContext(), "/version").handle((_, _) -> true);
-                    return () -> ended.get(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
-                };
-                // As between members, a failure with BoringSSL is followed by an attempt with the JDK.
-                return isAcceptedBy(client, row) || (tls.hasFallenBack() && isAcceptedBy(client, row));
+            TlsEndpoint tls = TlsEndpoint.openForPeerHttp(config.peer().outbound());
+            assertClientVerdicts(provider.equals("jdk") ? SERVER_CHAINS : withBoringSsl(SERVER_CHAINS), port -> {
+                var address = InetSocketAddress.createUnresolved("127.0.0.1", port);
+                var ended = http.get(address, tls.clientContext(), "/version").handle((_, _) -> true);
+                return () -> ended.get(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
             });
         }
     }

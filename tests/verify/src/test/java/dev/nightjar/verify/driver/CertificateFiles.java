@@ -48,6 +48,11 @@ public final class CertificateFiles {
      * 127.0.0.1.
      */
     public Path certificate(String name) {
+        return certificate(name, CertificateBuilder.Algorithm.ecp256);
+    }
+
+    /** Like {@link #certificate(String)}, with the given kind of key. */
+    public Path certificate(String name, CertificateBuilder.Algorithm key) {
         Path file = directory.resolve(name + ".crt");
         if (!Files.exists(file)) {
             try {
@@ -56,7 +61,7 @@ public final class CertificateFiles {
                         .addSanIpAddress("127.0.0.1")
                         .addExtendedKeyUsageClientAuth()
                         .addExtendedKeyUsageServerAuth()
-                        .ecp256()
+                        .algorithm(key)
                         .buildIssuedBy(authority);
                 Files.writeString(key(name), issued.getPrivateKeyPEM());
                 Files.writeString(file, issued.getCertificatePathPEM());

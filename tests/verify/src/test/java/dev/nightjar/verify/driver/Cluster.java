@@ -126,7 +126,8 @@ public final class Cluster implements AutoCloseable {
     private PeerUrls allocatePeerUrls(int member) {
         int port = Ports.free();
         int advertised = links == null ? port : links.openProxy(member, port);
-        String host = flags.contains("--peer-auto-tls") ? "https://127.0.0.1:" : "http://127.0.0.1:";
+        boolean secure = flags.contains("--peer-auto-tls") || flags.contains("--peer-client-cert-auth");
+        String host = secure ? "https://127.0.0.1:" : "http://127.0.0.1:";
         return new PeerUrls(host + port, host + advertised);
     }
 
@@ -144,7 +145,7 @@ public final class Cluster implements AutoCloseable {
         }
         ServerUnderTest server = newServer.apply(directory.resolve(name), arguments);
         Optional<SmallDisk> disk = hasDisks ? Optional.of(SmallDisk.mount(server.dataDirectory())) : Optional.empty();
-        handles.add(new MemberHandle(name, urls, server, new ApiClient(server.endpoint()), disk));
+        handles.add(new MemberHandle(name, urls, server, server.newClient(), disk));
         if (links != null) {
             links.add(server);
         }

@@ -6,8 +6,11 @@ package dev.nightjar.verify.upgrade;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.verify.driver.ApiClient;
+import dev.nightjar.verify.driver.CertificateFiles;
 import dev.nightjar.verify.driver.Commands;
 import dev.nightjar.verify.driver.NightjarProcess;
+import dev.nightjar.verify.driver.SecurityMode;
 import dev.nightjar.verify.driver.ToolCache;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -15,6 +18,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /** A server that runs release 0.2.0 until it is switched to this build. Not thread-safe. */
 final class UpgradableServer extends NightjarProcess {
@@ -25,10 +29,39 @@ final class UpgradableServer extends NightjarProcess {
     /** The JVMs here exit before the optimizing compiler has paid for its CPU time. */
     private static final String QUICK_JIT = "-XX:TieredStopAtLevel=1";
 
+    private final @Nullable CertificateFiles certificates;
+    private final String name;
     private boolean upgraded;
 
     UpgradableServer(Path directory, List<String> flags) {
+        this(directory, flags, null);
+    }
+
+    /** @param certificates for mutual TLS; the peer certificate is the one named like the directory */
+    UpgradableServer(Path directory, List<String> flags, @Nullable CertificateFiles certificates) {
         super(directory, flags);
+        this.certificates = certificates;
+        name = String.valueOf(directory.getFileName());
+    }
+
+    @Override
+    protected List<String> commandLine() {
+        List<String> command = new ArrayList<>(super.commandLine());
+        if (certificates != null) {
+            command.addAll(SecurityMode.CERTIFICATE.flags(certificates));
+            command.addAll(List.of(
+                    // The utilities that read metrics and truncate the log use plaintext.
+                    "--listen-client-urls=https://" + endpoint() + ",http://" + endpoint(),
+                    "--peer-cert-file=" + certificates.certificate(name),
+                    "--peer-key-file=" + certificates.key(name),
+                    "--peer-trusted-ca-file=" + certificates.authority()));
+        }
+        return command;
+    }
+
+    @Override
+    protected ApiClient newClient() {
+        return certificates == null ? super.newClient() : new ApiClient(endpoint(), certificates.client("alice"));
     }
 
     /** Selects the version for subsequent starts. */

@@ -20,9 +20,11 @@ import dev.nightjar.api.etcdserverpb.PutRequest;
 import dev.nightjar.api.etcdserverpb.RangeRequest;
 import dev.nightjar.api.mvccpb.Event;
 import dev.nightjar.api.mvccpb.KeyValue;
+import dev.nightjar.common.tls.KeyMaterial;
 import dev.nightjar.verify.driver.Accounts;
 import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.Await;
+import dev.nightjar.verify.driver.CertificateFiles;
 import dev.nightjar.verify.driver.Cluster;
 import dev.nightjar.verify.driver.FreshServer;
 import dev.nightjar.verify.driver.Replicas;
@@ -30,7 +32,12 @@ import dev.nightjar.verify.driver.ServerHttp;
 import dev.nightjar.verify.driver.ServerUnderTest;
 import dev.nightjar.verify.driver.WatchCall;
 import io.grpc.CallOptions;
+import io.grpc.netty.GrpcSslContexts;
 import io.grpc.stub.ClientCalls;
+import io.netty.handler.ssl.SslContext;
+import io.netty.handler.ssl.SslContextBuilder;
+import io.netty.handler.ssl.SslProvider;
+import io.netty.pkitesting.CertificateBuilder;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -40,6 +47,8 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -146,9 +155,63 @@ final class UpgradeTest {
         }
     }
 
+    private Cluster startWithMutualTls(CertificateFiles certificates, int members) {
+        return Cluster.start(
+                (path, flags) -> new UpgradableServer(path, flags, certificates),
+                directory,
+                members,
+                "--snapshot-count=50",
+                "--peer-client-cert-auth");
+    }
+
+    /** With two members, each write needs the connection between them. */
     @Test
-    void rolling_upgrade_under_load_loses_nothing() {
-        try (Cluster cluster = Cluster.start(UpgradableServer::new, directory, 3, "--snapshot-count=50");
+    @EnabledOnOs(OS.LINUX)
+    void only_the_certificates_of_others_need_the_provider_flag_after_an_upgrade() throws Exception {
+        CertificateFiles certificates = new CertificateFiles(directory);
+        Path ed25519 = certificates.certificate("m1", CertificateBuilder.Algorithm.ed25519);
+        SslContext tls = GrpcSslContexts.configure(SslContextBuilder.forClient(), SslProvider.JDK)
+                .trustManager(certificates.authority().toFile())
+                .keyManager(KeyMaterial.load(ed25519, certificates.key("m1")))
+                .build();
+        try (Cluster cluster = startWithMutualTls(certificates, 2);
+                ApiClient client = new ApiClient(cluster.server(0).endpoint(), tls)) {
+            Await.untilSuccess("a write", TIMEOUT, () -> client.put("step/0", ""));
+            UpgradableServer ordinary = server(cluster, 0);
+            var _ = ordinary.terminate();
+            ordinary.setUpgraded(true);
+            ordinary.launch();
+            ordinary.output().await("set --tls-provider=jdk", TIMEOUT);
+
+            ordinary.kill();
+            ordinary.launchWith("--tls-provider=jdk");
+            ordinary.output().await(ServerUnderTest.READY, TIMEOUT);
+            client.resetBackoff();
+            Await.untilSuccess("a write with both versions", TIMEOUT, () -> client.put("step/1", ""));
+
+            upgrade(cluster, 1);
+            Await.untilSuccess("a write after the upgrade", TIMEOUT, () -> client.put("step/2", ""));
+            Await.untilSuccess(
+                    "a read",
+                    TIMEOUT,
+                    () -> assertThat(range(cluster.api(1), "step/", 0)).hasSize(3));
+        }
+        FreshServer.deleteTree(directory);
+    }
+
+    @Test
+    void rolling_upgrade_with_mutual_tls_under_load_loses_nothing() {
+        assertRollingUpgrade(startWithMutualTls(new CertificateFiles(directory), 3));
+    }
+
+    @Tag("soak")
+    @Test
+    void rolling_upgrade_in_plaintext_under_load_loses_nothing() {
+        assertRollingUpgrade(Cluster.start(UpgradableServer::new, directory, 3, "--snapshot-count=50"));
+    }
+
+    private void assertRollingUpgrade(Cluster cluster) {
+        try (cluster;
                 Traffic traffic = new Traffic(cluster)) {
             assertServes(cluster, traffic, 0);
 

@@ -10,6 +10,8 @@ import dev.nightjar.common.tls.ChainTrustManager;
 import dev.nightjar.common.tls.TlsFiles;
 import dev.nightjar.common.tls.TlsFilesException;
 import dev.nightjar.server.config.TlsConfig;
+import io.netty.handler.ssl.OpenSslCertificateException;
+import io.netty.handler.ssl.ReferenceCountedOpenSslEngine;
 import io.netty.handler.ssl.ResumableX509ExtendedTrustManager;
 import java.math.BigInteger;
 import java.nio.file.Path;
@@ -28,6 +30,7 @@ import javax.net.ssl.SSLEngine;
  */
 final class CertificateTrustManager extends ChainTrustManager implements ResumableX509ExtendedTrustManager {
     private static final String UNKNOWN_AUTH_TYPE = "UNKNOWN";
+    private static final int X509_V_ERR_CERT_REJECTED = 28;
 
     private final Set<BigInteger> revoked;
     private final TlsConfig.Verification rules;
@@ -62,6 +65,13 @@ final class CertificateTrustManager extends ChainTrustManager implements Resumab
         }
     }
 
+    /** Makes BoringSSL send the alert {@code bad_certificate} instead of {@code internal_error}. */
+    private static CertificateException withAlert(CertificateException cause, SSLEngine engine) {
+        return engine instanceof ReferenceCountedOpenSslEngine
+                ? new OpenSslCertificateException(cause.getMessage(), cause, X509_V_ERR_CERT_REJECTED)
+                : cause;
+    }
+
     void checkClientChain(X509Certificate[] chain) throws CertificateException {
         checkClientTrusted(chain, UNKNOWN_AUTH_TYPE);
         checkAllowed(chain);
@@ -70,7 +80,11 @@ final class CertificateTrustManager extends ChainTrustManager implements Resumab
     @Override
     public void checkClientTrusted(X509Certificate[] chain, String authType, SSLEngine engine)
             throws CertificateException {
-        checkClientChain(chain);
+        try {
+            checkClientChain(chain);
+        } catch (CertificateException e) {
+            throw withAlert(e, engine);
+        }
     }
 
     @Override
@@ -81,8 +95,12 @@ final class CertificateTrustManager extends ChainTrustManager implements Resumab
     @Override
     public void checkServerTrusted(X509Certificate[] chain, String authType, SSLEngine engine)
             throws CertificateException {
-        super.checkServerTrusted(chain, authType, engine);
-        checkAllowed(chain);
+        try {
+            super.checkServerTrusted(chain, authType, engine);
+            checkAllowed(chain);
+        } catch (CertificateException e) {
+            throw withAlert(e, engine);
+        }
     }
 
     @Override

@@ -5,6 +5,7 @@
 package dev.nightjar.server.security.tls;
 
 import dev.nightjar.common.tls.KeyMaterial;
+import dev.nightjar.common.tls.TlsFiles;
 import dev.nightjar.common.tls.TlsFilesException;
 import dev.nightjar.server.config.TlsConfig;
 import dev.nightjar.wire.EventLoops;
@@ -14,6 +15,7 @@ import io.netty.handler.ssl.ApplicationProtocolConfig;
 import io.netty.handler.ssl.ClientAuth;
 import io.netty.handler.ssl.JdkSslContext;
 import io.netty.handler.ssl.OpenSsl;
+import io.netty.handler.ssl.OpenSslContextOption;
 import io.netty.handler.ssl.SslContext;
 import io.netty.handler.ssl.SslContextBuilder;
 import io.netty.handler.ssl.SslProvider;
@@ -44,14 +46,17 @@ import org.slf4j.LoggerFactory;
  *
  * <p>BoringSSL needs much less CPU time than the JDK's provider, above all in a new JVM. But it aborts the handshake if
  * the other side's certificate lacks the {@code digitalSignature} key usage or has an Ed25519 or P-521 key, all of
- * which Go accepts. That cannot be configured, and the certificate arrives after the provider has been chosen. A
- * listener that verifies certificates therefore uses BoringSSL only for clients that offer {@link #BORINGSSL_PROTOCOL}.
+ * which Go accepts. That cannot be configured, and the certificate arrives after the provider has been chosen. The
+ * JDK is therefore used if one of this member's own certificates is of that kind, or if the operator selects it.
  */
 final class TlsContextFactory {
     private static final Logger LOG = LoggerFactory.getLogger(TlsContextFactory.class);
 
-    /** An ALPN name that is never selected. A member offers it to declare that BoringSSL accepts its certificate. */
-    static final String BORINGSSL_PROTOCOL = "nightjar-boringssl";
+    /** The JDK's limit for a handshake message. BoringSSL keeps the chain for as long as the connection is open. */
+    private static final int MAX_CHAIN_BYTES = 32 << 10;
+
+    /** BoringSSL's cached sessions hold chains that no connection is charged for. Resumption by ticket needs no entry. */
+    private static final int MAX_CACHED_SESSIONS = 128;
 
     /** How long a session can be resumed. */
     private static final int SESSION_TIMEOUT_SECONDS = 60;
@@ -72,6 +77,7 @@ final class TlsContextFactory {
         files = Stream.of(
                         config.certFile(),
                         config.keyFile(),
+                        config.reverseCertFile(),
                         config.verification().trustedCaFile(),
                         config.verification().crlFile())
                 .filter(name -> !name.isEmpty())
@@ -95,31 +101,24 @@ final class TlsContextFactory {
     }
 
     /**
-     * @param standard works with any client or peer
-     * @param boringSsl works with most; null if it is unavailable or not needed
      * @param clientTrust verifies clients' certificates; null if they are not required. The JDK does not call it for a
      *     resumed session.
      */
-    record Contexts(
-            SslContext standard,
-            @Nullable SslContext boringSsl,
-            @Nullable CertificateTrustManager clientTrust) {}
+    record TlsContext(SslContext ssl, @Nullable CertificateTrustManager clientTrust) {}
 
-    /** Builds the contexts for a listener. */
-    Contexts serverContexts(TlsEndpoint.Side side) throws TlsFilesException {
+    /** Builds the context for a listener. */
+    TlsContext serverContext() throws TlsFilesException {
         KeyMaterial keyMaterial = keyMaterial(config.certFile(), config.keyFile());
         SslContextBuilder builder = SslContextBuilder.forServer(keyMaterial);
         if (!config.verification().isCertificateRequired()) {
             SslContext boringSsl = boringSsl(builder, keyMaterial, WireTls.alpn());
-            return new Contexts(
-                    boringSsl != null ? boringSsl : jdkServerContext(keyMaterial, ClientAuth.NONE), null, null);
+            return new TlsContext(boringSsl != null ? boringSsl : jdkServerContext(keyMaterial, ClientAuth.NONE), null);
         }
         var trust = new CertificateTrustManager(config.verification(), "", clock);
         builder.clientAuth(ClientAuth.REQUIRE).trustManager(trust);
-        return new Contexts(
-                jdkServerContext(keyMaterial, ClientAuth.REQUIRE, trust),
-                side == TlsEndpoint.Side.PEER ? boringSsl(builder, keyMaterial, WireTls.alpn()) : null,
-                trust);
+        SslContext boringSsl = boringSsl(builder, keyMaterial, WireTls.alpn());
+        return new TlsContext(
+                boringSsl != null ? boringSsl : jdkServerContext(keyMaterial, ClientAuth.REQUIRE, trust), trust);
     }
 
     /** Avoids Netty's builder, whose first use probes the JDK with a key store, at half a second of CPU time. */
@@ -144,14 +143,14 @@ final class TlsContextFactory {
     }
 
     /**
-     * Builds the contexts for connections to peers with the same configuration. They present this member's certificate,
-     * if there is one, and verify the peer's by the rules of this member's listener. With auto TLS, certificates are
+     * Builds the context for connections to peers with the same configuration. It presents this member's certificate,
+     * if there is one, and verifies the peer's by the rules of this member's listener. With auto TLS, certificates are
      * self-signed and not verified.
      *
      * @param serverName the name that the peer's certificate must match; empty for the host being connected to
      * @param protocol the application protocol to offer
      */
-    Contexts clientContexts(String serverName, String protocol) throws TlsFilesException {
+    TlsContext clientContext(String serverName, String protocol) throws TlsFilesException {
         SslContextBuilder builder = SslContextBuilder.forClient();
         KeyMaterial keyMaterial = config.hasFiles() ? keyMaterial(config.certFile(), config.keyFile()) : null;
         if (keyMaterial != null) {
@@ -162,20 +161,24 @@ final class TlsContextFactory {
         } else {
             builder.trustManager(new CertificateTrustManager(config.verification(), serverName, clock));
         }
-        return new Contexts(
-                build(builder.sslProvider(SslProvider.JDK), WireTls.alpn(protocol)),
-                boringSsl(builder, keyMaterial, WireTls.alpn(protocol, BORINGSSL_PROTOCOL)),
-                null);
+        ApplicationProtocolConfig alpn = WireTls.alpn(protocol);
+        SslContext boringSsl = boringSsl(builder, keyMaterial, alpn);
+        return new TlsContext(boringSsl != null ? boringSsl : build(builder.sslProvider(SslProvider.JDK), alpn), null);
     }
 
     /** Returns null if BoringSSL is unavailable or known to be unusable. Other problems appear in a handshake. */
     private @Nullable SslContext boringSsl(
             SslContextBuilder builder, @Nullable KeyMaterial keyMaterial, ApplicationProtocolConfig alpn) {
-        if (!EventLoops.isNativeAccessEnabled()
-                || (keyMaterial != null && !isSupportedByBoringSsl(keyMaterial.certificate()))
-                || !OpenSsl.isAvailable()) {
+        if (config.options().jdkOnly() || !EventLoops.isNativeAccessEnabled() || !OpenSsl.isAvailable()) {
             return null;
         }
+        if ((keyMaterial != null && !isSupportedByBoringSsl(keyMaterial.certificate()))
+                || reverseCertificateNeedsJdk()) {
+            LOG.info("using the JDK's TLS implementation, because BoringSSL cannot use this member's certificate");
+            return null;
+        }
+        builder.option(OpenSslContextOption.MAX_CERTIFICATE_LIST_BYTES, MAX_CHAIN_BYTES)
+                .sessionCacheSize(MAX_CACHED_SESSIONS);
         try {
             return build(builder.sslProvider(SslProvider.OPENSSL), alpn);
         } catch (TlsFilesException e) {
@@ -184,10 +187,30 @@ final class TlsContextFactory {
         }
     }
 
-    private static boolean isSupportedByBoringSsl(X509Certificate certificate) {
+    /** Peers are likely to present the same kind of certificate as this member does in their role. */
+    private boolean reverseCertificateNeedsJdk() {
+        String file = config.reverseCertFile();
+        try {
+            return !file.isEmpty()
+                    && !isSupportedByBoringSsl(
+                            TlsFiles.certificates(Path.of(file)).getFirst());
+        } catch (TlsFilesException e) {
+            return false; // reported by the endpoint that presents it
+        }
+    }
+
+    /** Netty selects BoringSSL's key by the enabled TLS 1.2 suites, even in TLS 1.3. */
+    private boolean hasCipherSuiteFor(PublicKey key) {
+        String prefix = key instanceof RSAPublicKey ? "TLS_ECDHE_RSA_" : "TLS_ECDHE_ECDSA_";
+        return cipherSuites().stream()
+                .anyMatch(suite -> suite.startsWith(prefix) && OpenSsl.isCipherSuiteAvailable(suite));
+    }
+
+    private boolean isSupportedByBoringSsl(X509Certificate certificate) {
         boolean[] usage = certificate.getKeyUsage();
         PublicKey key = certificate.getPublicKey();
         return (usage == null || usage[DIGITAL_SIGNATURE])
+                && hasCipherSuiteFor(key)
                 && (key instanceof RSAPublicKey
                         || (key instanceof ECPublicKey ec
                                 && ec.getParams().getOrder().bitLength() <= 384));

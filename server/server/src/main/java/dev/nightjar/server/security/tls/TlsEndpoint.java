@@ -11,23 +11,16 @@ import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.TlsConfig;
 import dev.nightjar.server.dns.ReverseResolver;
 import dev.nightjar.server.logging.LogRateLimiter;
-import dev.nightjar.server.security.tls.TlsContextFactory.Contexts;
+import dev.nightjar.server.security.tls.TlsContextFactory.TlsContext;
 import dev.nightjar.wire.WireTls;
-import io.netty.buffer.ByteBuf;
-import io.netty.buffer.ByteBufUtil;
-import io.netty.buffer.Unpooled;
-import io.netty.channel.Channel;
-import io.netty.channel.ChannelHandlerContext;
-import io.netty.channel.ChannelInboundHandlerAdapter;
-import io.netty.handler.codec.DecoderException;
 import io.netty.handler.ssl.ApplicationProtocolNames;
 import io.netty.handler.ssl.DelegatingSslContext;
+import io.netty.handler.ssl.JdkSslContext;
 import io.netty.handler.ssl.NotSslRecordException;
 import io.netty.handler.ssl.SslContext;
 import io.netty.handler.ssl.SslHandler;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
-import java.nio.charset.StandardCharsets;
 import java.security.cert.Certificate;
 import java.security.cert.CertificateException;
 import java.security.cert.X509Certificate;
@@ -45,7 +38,6 @@ import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLPeerUnverifiedException;
 import javax.net.ssl.SSLSession;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -59,9 +51,6 @@ import org.slf4j.LoggerFactory;
  */
 public final class TlsEndpoint implements WireTls {
     private static final Logger LOG = LoggerFactory.getLogger(TlsEndpoint.class);
-
-    private static final ByteBuf BORINGSSL_PROTOCOL =
-            Unpooled.wrappedBuffer(TlsContextFactory.BORINGSSL_PROTOCOL.getBytes(StandardCharsets.US_ASCII));
 
     private static final int MAX_LOOKUP_THREADS = 32;
     private static final int MAX_QUEUED_LOOKUPS = 1024;
@@ -78,27 +67,26 @@ public final class TlsEndpoint implements WireTls {
         }
     }
 
-    /** Contexts and the version of the files they were built from. */
-    private record LoadedContexts(List<?> version, Contexts contexts) {}
+    /** A context and the version of the files it was built from. */
+    private record LoadedContext(List<?> version, TlsContext context) {}
 
     @FunctionalInterface
     private interface ContextLoader {
-        Contexts load(TlsContextFactory factory) throws TlsFilesException;
+        TlsContext load(TlsContextFactory factory) throws TlsFilesException;
     }
 
     private final TlsContextFactory factory;
     private final ContextLoader loader;
     private final Side side;
     private final LogRateLimiter rejectionLogLimiter = new LogRateLimiter(System::nanoTime);
+    private final ProviderHint providerHint = new ProviderHint();
 
     private final boolean verifiesAddress;
     private final PeerAddressVerifier addressVerifier = new PeerAddressVerifier(ReverseResolver.system());
     private final Executor lookups = newLookupExecutor();
 
     /** Written under this object's lock, which is held for the few milliseconds of a reload. */
-    private volatile LoadedContexts current;
-
-    private volatile boolean boringSslFailed;
+    private volatile LoadedContext current;
 
     private TlsEndpoint(TlsConfig config, ContextLoader loader, Side side, InstantSource clock)
             throws TlsFilesException {
@@ -107,7 +95,7 @@ public final class TlsEndpoint implements WireTls {
         verifiesAddress = config.verification().verifyRemoteAddress();
         this.side = side;
         List<?> version = factory.version();
-        current = new LoadedContexts(version, loader.load(factory));
+        current = new LoadedContext(version, loader.load(factory));
     }
 
     /**
@@ -120,7 +108,7 @@ public final class TlsEndpoint implements WireTls {
     }
 
     static TlsEndpoint open(TlsConfig config, Side side, InstantSource clock) throws TlsFilesException {
-        return new TlsEndpoint(config, factory -> factory.serverContexts(side), side, clock);
+        return new TlsEndpoint(config, TlsContextFactory::serverContext, side, clock);
     }
 
     /**
@@ -142,70 +130,35 @@ public final class TlsEndpoint implements WireTls {
     }
 
     private static TlsEndpoint openForPeer(ServerConfig.PeerClient settings, String protocol) throws TlsFilesException {
-        ContextLoader loader = factory -> factory.clientContexts(settings.serverName(), protocol);
+        ContextLoader loader = factory -> factory.clientContext(settings.serverName(), protocol);
         return new TlsEndpoint(settings.tls(), loader, Side.PEER, InstantSource.system());
     }
 
     @Override
-    public SslContext context(ByteBuf clientHello) {
-        Contexts contexts = contexts();
-        SslContext boringSsl = contexts.boringSsl();
-        return boringSsl != null && ByteBufUtil.indexOf(BORINGSSL_PROTOCOL, clientHello) >= 0
-                ? boringSsl
-                : contexts.standard();
+    public SslContext context() {
+        LoadedContext loaded = current;
+        return (factory.version().equals(loaded.version()) ? loaded.context() : reload()).ssl();
     }
 
-    /**
-     * Returns the context for a new outgoing connection. It uses BoringSSL until the first TLS error, whose cause may be
-     * a certificate that only the JDK accepts. Callers must therefore retry.
-     */
+    /** Returns the context for a new outgoing connection. */
     public SslContext clientContext() {
-        Contexts contexts = contexts();
-        SslContext boringSsl = contexts.boringSsl();
-        if (boringSsl == null || boringSslFailed) {
-            return contexts.standard();
+        SslContext context = context();
+        if (context instanceof JdkSslContext) {
+            return context;
         }
-        return new DelegatingSslContext(boringSsl) {
+        return new DelegatingSslContext(context) {
             @Override
             protected void initEngine(SSLEngine engine) {}
 
             @Override
             protected void initHandler(SslHandler handler) {
                 handler.handshakeFuture().addListener(handshake -> {
-                    if (handshake.getNow() instanceof Channel channel) {
-                        String name = channel.pipeline().context(handler).name();
-                        channel.pipeline().addAfter(name, null, new AlertHandler());
-                    } else {
-                        onBoringSslError(handshake.cause());
+                    if (!handshake.isSuccess()) {
+                        providerHint.onHandshakeFailed(handler.engine().getPeerHost(), handshake.cause());
                     }
                 });
             }
         };
-    }
-
-    /** In TLS 1.3, a peer rejects this member's certificate only after this side has completed the handshake. */
-    private final class AlertHandler extends ChannelInboundHandlerAdapter {
-        @Override
-        public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
-            onBoringSslError(cause instanceof DecoderException ? cause.getCause() : cause);
-            ctx.fireExceptionCaught(cause);
-        }
-    }
-
-    private void onBoringSslError(@Nullable Throwable cause) {
-        if (cause instanceof SSLException) {
-            boringSslFailed = true;
-        }
-    }
-
-    /** Returns whether {@link #clientContext} has fallen back to the JDK's provider. */
-    public boolean hasFallenBack() {
-        return boringSslFailed;
-    }
-
-    private Contexts contexts() {
-        LoadedContexts loaded = current;
-        return factory.version().equals(loaded.version()) ? loaded.contexts() : reload();
     }
 
     /**
@@ -214,21 +167,23 @@ public final class TlsEndpoint implements WireTls {
      * {@code SSLEngine}, so a slow DNS lookup would block the event loop.
      */
     @Override
-    public CompletableFuture<?> verifyClient(SSLSession session, SocketAddress client) {
-        CertificateTrustManager trust = current.contexts().clientTrust();
+    public CompletableFuture<String> verifyClient(SSLSession session, SocketAddress client) {
+        CertificateTrustManager trust = current.context().clientTrust();
         if (trust == null) {
-            return CompletableFuture.completedFuture(null);
+            return CompletableFuture.completedFuture("");
         }
         try {
             Certificate[] presented = session.getPeerCertificates();
             X509Certificate[] chain = Arrays.copyOf(presented, presented.length, X509Certificate[].class);
             trust.checkClientChain(chain); // the JDK caches the results of the signature checks
+            String name = CertificateNames.commonName(chain[0]);
             boolean needsLookup = verifiesAddress
                     && client instanceof InetSocketAddress
                     && !PeerAddressVerifier.matchesLiterally(AlternativeNames.of(chain[0]), host(client));
             return needsLookup
                     ? CompletableFuture.runAsync(() -> verifyAddress(chain[0], host(client)), lookups)
-                    : CompletableFuture.completedFuture(null);
+                            .thenApply(_ -> name)
+                    : CompletableFuture.completedFuture(name);
         } catch (SSLPeerUnverifiedException | CertificateException e) {
             return CompletableFuture.failedFuture(e);
         } catch (RejectedExecutionException e) {
@@ -260,22 +215,22 @@ public final class TlsEndpoint implements WireTls {
         return executor;
     }
 
-    private synchronized Contexts reload() {
+    private synchronized TlsContext reload() {
         // Taken before the files are read, so that a concurrent change triggers another reload.
         List<?> version = factory.version();
-        Contexts contexts = current.contexts();
+        TlsContext context = current.context();
         if (!version.equals(current.version())) {
             try {
-                contexts = loader.load(factory);
+                context = loader.load(factory);
                 LOG.info("reloaded TLS files");
             } catch (TlsFilesException e) {
                 LOG.atWarn()
                         .addKeyValue("error", e.getMessage())
                         .log("failed to reload TLS files; keeping the previous ones");
             }
-            current = new LoadedContexts(version, contexts);
+            current = new LoadedContext(version, context);
         }
-        return contexts;
+        return context;
     }
 
     @Override
@@ -284,6 +239,7 @@ public final class TlsEndpoint implements WireTls {
         while (reason.getCause() != null && !(reason instanceof CertificateRejectedException)) {
             reason = reason.getCause();
         }
+        providerHint.onHandshakeFailed(host(client), reason);
         if (side == Side.PEER && !rejectionLogLimiter.tryAcquire(host(client) + " " + reason.getMessage())) {
             return; // peers retry several times per second
         }

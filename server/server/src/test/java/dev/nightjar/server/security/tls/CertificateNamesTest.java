@@ -14,7 +14,6 @@ import java.nio.file.Path;
 import java.security.cert.X509Certificate;
 import java.time.Instant;
 import java.util.List;
-import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -45,11 +44,6 @@ final class CertificateNamesTest {
             })
     void common_name_is_parsed_from_the_subject(String subject, String name) throws Exception {
         assertThat(CertificateNames.commonName(named(subject))).isEqualTo(name);
-    }
-
-    @Test
-    void plaintext_connection_has_no_common_name() {
-        assertThat(CertificateNames.commonName((javax.net.ssl.SSLSession) null)).isNull();
     }
 
     @ParameterizedTest

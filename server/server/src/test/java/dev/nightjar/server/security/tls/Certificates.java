@@ -15,7 +15,10 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.security.KeyPair;
+import java.security.KeyPairGenerator;
 import java.security.KeyStore;
+import java.security.SecureRandom;
 import java.security.cert.X509Certificate;
 import java.time.Duration;
 import java.time.Instant;
@@ -54,6 +57,15 @@ public final class Certificates {
             X509Bundle authority, CertificateBuilder.Algorithm key, CertificateBuilder.KeyUsage usage)
             throws Exception {
         return serverBuilder().algorithm(key).setKeyUsage(true, usage).buildIssuedBy(authority);
+    }
+
+    /** Issues a server certificate with a P-521 key, which the builder cannot generate. */
+    public static X509Bundle p521(X509Bundle authority) throws Exception {
+        KeyPairGenerator generator = KeyPairGenerator.getInstance("EC");
+        generator.initialize(521);
+        KeyPair keys = generator.generateKeyPair();
+        X509Bundle issued = serverBuilder().publicKey(keys.getPublic()).buildIssuedBy(authority);
+        return X509Bundle.fromCertificatePath(issued.getCertificatePath(), authority.getCertificate(), keys);
     }
 
     /** Issues a certificate for one IP address or DNS name. */
@@ -127,6 +139,11 @@ public final class Certificates {
 
     /** Creates a client context that trusts the CA and presents the certificate, if not null. */
     public static SSLContext context(X509Certificate authority, @Nullable X509Bundle client) throws Exception {
+        return context(authority, client, new SecureRandom());
+    }
+
+    static SSLContext context(X509Certificate authority, @Nullable X509Bundle client, SecureRandom random)
+            throws Exception {
         KeyStore trusted = KeyStore.getInstance("PKCS12");
         trusted.load(null, null);
         trusted.setCertificateEntry("authority", authority);
@@ -140,7 +157,7 @@ public final class Certificates {
         KeyManagerFactory keys = KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
         keys.init(keyStore, PASSWORD);
         SSLContext context = SSLContext.getInstance("TLS");
-        context.init(keys.getKeyManagers(), trust.getTrustManagers(), null);
+        context.init(keys.getKeyManagers(), trust.getTrustManagers(), random);
         return context;
     }
 }

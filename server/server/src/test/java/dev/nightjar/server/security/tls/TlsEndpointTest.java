@@ -12,14 +12,19 @@ import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.AppenderBase;
 import dev.nightjar.common.tls.Pem;
 import dev.nightjar.common.tls.TlsFilesException;
+import dev.nightjar.server.LogCapture;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.TlsConfig;
 import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.client.SimpleHttpClient;
 import dev.nightjar.wire.server.WireServer;
 import dev.nightjar.wire.server.WireServer.Encryption;
+import io.netty.handler.ssl.JdkSslContext;
+import io.netty.handler.ssl.OpenSslContext;
 import io.netty.handler.ssl.SslContext;
 import io.netty.pkitesting.CertificateBuilder;
+import io.netty.pkitesting.CertificateBuilder.Algorithm;
+import io.netty.pkitesting.CertificateBuilder.KeyUsage;
 import io.netty.pkitesting.X509Bundle;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -28,6 +33,7 @@ import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.security.SecureRandom;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.HashMap;
@@ -36,13 +42,18 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import javax.net.ssl.SNIHostName;
+import javax.net.ssl.SNIServerName;
+import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLSocket;
 import javax.net.ssl.SSLSocketFactory;
+import javax.net.ssl.StandardConstants;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -50,9 +61,12 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.KeyValuePair;
@@ -64,6 +78,9 @@ final class TlsEndpointTest {
 
     @TempDir
     Path directory;
+
+    @RegisterExtension
+    final LogCapture hints = LogCapture.of(ProviderHint.class);
 
     private final BlockingQueue<String> log = new LinkedBlockingQueue<>();
     private final EventLoops loops = EventLoops.create(1);
@@ -132,7 +149,8 @@ final class TlsEndpointTest {
                 .http(exchange -> exchange.respond(
                         200,
                         "text/plain",
-                        String.valueOf(CertificateNames.commonName(exchange.tlsSession()))
+                        Objects.requireNonNull(exchange.tlsSession())
+                                .clientName()
                                 .getBytes(StandardCharsets.UTF_8),
                         Map.of()))
                 .start();
@@ -154,10 +172,10 @@ final class TlsEndpointTest {
                 protocol);
     }
 
-    private static String exchange(SSLSocket connected, String protocol) throws IOException {
+    private static String exchange(SSLSocket connected, String... protocols) throws IOException {
         try (SSLSocket socket = connected) {
             socket.setSoTimeout(60_000);
-            socket.setEnabledProtocols(new String[] {protocol});
+            socket.setEnabledProtocols(protocols);
             socket.getOutputStream()
                     .write("GET / HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n"
                             .getBytes(StandardCharsets.US_ASCII));
@@ -185,8 +203,8 @@ final class TlsEndpointTest {
     @Test
     void without_a_client_ca_all_clients_are_accepted_anonymously() throws Exception {
         serve();
-        assertThat(request(null)).isEqualTo("null");
-        assertThat(request(Certificates.client(authority, "alice"))).isEqualTo("null");
+        assertThat(request(null)).isEmpty();
+        assertThat(request(Certificates.client(authority, "alice"))).isEmpty();
     }
 
     @Test
@@ -203,16 +221,202 @@ final class TlsEndpointTest {
         assertThat(request(alice)).isEqualTo("alice");
     }
 
+    private SSLSocket connect(SSLContext context) throws IOException {
+        return (SSLSocket)
+                context.getSocketFactory().createSocket("localhost", address().getPort());
+    }
+
+    @ParameterizedTest
+    @CsvSource({"auto, TLSv1.2", "auto, TLSv1.3", "jdk, TLSv1.2", "jdk, TLSv1.3"})
+    void resumed_session_keeps_its_common_name_until_a_reload_rejects_it(String provider, String protocol)
+            throws Exception {
+        X509Bundle alice = Certificates.client(authority, "alice");
+        Path list = Certificates.write(directory.resolve("crl"), Certificates.crl(authority.getCertificate()));
+        flags.put("client-crl-file", list.toString());
+        flags.put("trusted-ca-file", file("ca.pem", authority.getCertificatePEM()));
+        flags.put("tls-provider", provider);
+        serve();
+        var revoked = Certificates.context(authority.getCertificate(), alice);
+        assertResumes(revoked, protocol, "alice");
+        Certificates.write(list, Certificates.crl(alice.getCertificate()));
+        assertThatThrownBy(() -> exchange(connect(revoked), protocol)).isInstanceOf(IOException.class);
+
+        var distrusted = Certificates.context(authority.getCertificate(), Certificates.client(authority, "bob"));
+        assertResumes(distrusted, protocol, "bob");
+        flags.put("trusted-ca-file", file("ca.pem", Certificates.authority("ca").getCertificatePEM()));
+        assertThatThrownBy(() -> exchange(connect(distrusted), protocol)).isInstanceOf(IOException.class);
+        assertThat(hints.messages()).isEmpty();
+    }
+
+    private void assertResumes(SSLContext client, String protocol, String name) throws IOException {
+        SSLSocket first = connect(client);
+        assertThat(exchange(first, protocol)).isEqualTo(name);
+        SSLSocket second = connect(client);
+        assertThat(exchange(second, protocol)).isEqualTo(name);
+        assertThat(second.getSession().getCreationTime())
+                .isEqualTo(first.getSession().getCreationTime());
+    }
+
+    /** TLS 1.2 sends session IDs in the clear. Another cipher suite makes the server find the session but not resume it. */
     @Test
-    void resumed_session_keeps_its_common_name() throws Exception {
+    @EnabledOnOs(OS.LINUX)
+    void client_that_offers_the_session_id_of_another_keeps_its_own_name() throws Exception {
+        flags.put("trusted-ca-file", file("ca.pem", authority.getCertificatePEM()));
+        flags.put("tls-max-version", "TLS1.2");
+        serve();
+        SSLSocket root =
+                connect(Certificates.context(authority.getCertificate(), Certificates.client(authority, "root")));
+        root.setEnabledCipherSuites(new String[] {"TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256"});
+        byte[] sessionId = root.getSession().getId();
+        assertThat(sessionId).hasSize(32);
+        assertThat(exchange(root, "TLSv1.2")).isEqualTo("root");
+
+        // A JDK client that offers TLS 1.3 sends a random session ID.
+        var random = new SecureRandom() {
+            private static final long serialVersionUID = 1;
+
+            @Override
+            public void nextBytes(byte[] bytes) {
+                super.nextBytes(bytes);
+                if (bytes.length == sessionId.length) {
+                    System.arraycopy(sessionId, 0, bytes, 0, bytes.length);
+                }
+            }
+        };
+        SSLSocket mallory = connect(
+                Certificates.context(authority.getCertificate(), Certificates.client(authority, "mallory"), random));
+        mallory.setEnabledCipherSuites(
+                new String[] {"TLS_AES_128_GCM_SHA256", "TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384"});
+        assertThat(exchange(mallory, "TLSv1.3", "TLSv1.2")).isEqualTo("mallory");
+    }
+
+    static Stream<Arguments> unsupportedCertificates() {
+        return Stream.of("Ed25519", "P-521", "RSA key usage", "EC key usage")
+                .flatMap(kind -> Stream.of(Arguments.of(kind, "1.2"), Arguments.of(kind, "1.3")));
+    }
+
+    private X509Bundle unsupported(String kind) throws Exception {
+        return switch (kind) {
+            case "Ed25519" -> Certificates.server(authority, Algorithm.ed25519, KeyUsage.digitalSignature);
+            case "P-521" -> Certificates.p521(authority);
+            case "RSA key usage" -> Certificates.server(authority, Algorithm.rsa2048, KeyUsage.keyEncipherment);
+            default -> Certificates.server(authority, Algorithm.ecp256, KeyUsage.keyAgreement);
+        };
+    }
+
+    @ParameterizedTest
+    @MethodSource("unsupportedCertificates")
+    @EnabledOnOs(OS.LINUX)
+    void listener_logs_the_flag_that_makes_it_accept_a_certificate(String kind, String version) throws Exception {
         flags.put("trusted-ca-file", file("ca.pem", authority.getCertificatePEM()));
         serve();
-        var context = Certificates.context(authority.getCertificate(), Certificates.client(authority, "alice"));
-        for (String protocol : new String[] {"TLSv1.2", "TLSv1.2", "TLSv1.3", "TLSv1.3"}) {
-            var socket = (SSLSocket) context.getSocketFactory()
-                    .createSocket("localhost", address().getPort());
-            assertThat(exchange(socket, protocol)).isEqualTo("alice");
+        X509Bundle client = unsupported(kind);
+        for (int i = 0; i < 2; i++) {
+            assertThatThrownBy(() -> request(client, "TLSv" + version)).isInstanceOf(IOException.class);
+            assertThat(log.take()).startsWith("rejected connection on client endpoint");
         }
+        assertThat(hints.messages()).singleElement().asString().contains("--tls-provider=jdk");
+
+        Objects.requireNonNull(server).shutdown(Duration.ZERO).join();
+        flags.put("tls-provider", "jdk");
+        serve();
+        assertThat(request(client, "TLSv" + version)).isEqualTo("server");
+    }
+
+    @ParameterizedTest
+    @MethodSource("unsupportedCertificates")
+    @EnabledOnOs(OS.LINUX)
+    void dialer_logs_the_flag_that_makes_it_accept_a_certificate(String kind, String version) throws Exception {
+        flags.put("peer-trusted-ca-file", file("ca.pem", authority.getCertificatePEM()));
+        flags.put("tls-max-version", "TLS" + version);
+        writeCertificate(unsupported(kind));
+        serve();
+        SimpleHttpClient client = new SimpleHttpClient(loops, Runnable::run, 1024);
+        SslContext tls = dialer();
+        for (int i = 0; i < 3; i++) {
+            assertThatThrownBy(() -> client.get(address(), tls, "/").get()).isInstanceOf(ExecutionException.class);
+        }
+        assertThat(hints.messages()).singleElement().asString().contains("--tls-provider=jdk");
+
+        flags.put("tls-provider", "jdk");
+        assertThat(client.get(address(), dialer(), "/").get().status()).isEqualTo(200);
+    }
+
+    private SslContext dialer() throws Exception {
+        return TlsEndpoint.openForPeerHttp(ServerConfig.of(flags).peer().outbound())
+                .clientContext();
+    }
+
+    @Test
+    @EnabledOnOs(OS.LINUX)
+    void reload_selects_the_provider_for_the_new_certificate() throws Exception {
+        flags.put("trusted-ca-file", file("ca.pem", authority.getCertificatePEM()));
+        serve();
+        TlsEndpoint endpoint = TlsEndpoint.open(config(), TlsEndpoint.Side.CLIENT);
+        assertThat(endpoint.context()).isInstanceOf(OpenSslContext.class);
+        writeCertificate(unsupported("Ed25519"));
+        assertThat(endpoint.context()).isInstanceOf(JdkSslContext.class);
+        assertThat(request(unsupported("Ed25519"))).isEqualTo("server");
+        writeCertificate(Certificates.server(authority));
+        assertThat(endpoint.context()).isInstanceOf(OpenSslContext.class);
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256, TLSv1.3",
+        "'TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256,TLS_ECDHE_ECDSA_WITH_RC4_128_SHA', TLSv1.2",
+        "'TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256,TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA256', TLSv1.2"
+    })
+    void cipher_suites_that_boringssl_cannot_use_do_not_prevent_connections(String suites, String protocol)
+            throws Exception {
+        flags.put("cipher-suites", suites);
+        serve();
+        assertThat(request(null, protocol)).isEmpty();
+    }
+
+    @Test
+    void min_version_rejects_tls_1_2() throws Exception {
+        flags.put("trusted-ca-file", file("ca.pem", authority.getCertificatePEM()));
+        flags.put("tls-min-version", "TLS1.3");
+        serve();
+        X509Bundle alice = Certificates.client(authority, "alice");
+        assertThat(request(alice)).isEqualTo("alice");
+        assertThatThrownBy(() -> request(alice, "TLSv1.2")).isInstanceOf(IOException.class);
+    }
+
+    @Test
+    void chain_of_more_than_32_kib_is_rejected() throws Exception {
+        flags.put("trusted-ca-file", file("ca.pem", authority.getCertificatePEM()));
+        serve();
+        X509Bundle large = Certificates.clientBuilder("alice")
+                .addExtensionOctetString("1.2.3.4", false, new byte[32 << 10])
+                .buildIssuedBy(authority);
+        assertRejected(large, "error=");
+    }
+
+    @Test
+    @EnabledOnOs(OS.LINUX)
+    void boringssl_accepts_host_names_with_underscores() throws Exception {
+        String host = "stack_etcd.stack_default";
+        writeCertificate(Certificates.of(authority, host));
+        flags.put("peer-trusted-ca-file", file("ca.pem", authority.getCertificatePEM()));
+        flags.put("trusted-ca-file", flags.get("peer-trusted-ca-file"));
+        flags.put("peer-cert-file", flags.get("cert-file"));
+        flags.put("peer-key-file", flags.get("key-file"));
+        serve();
+        var named = new InetSocketAddress(
+                InetAddress.getByAddress(host, address().getAddress().getAddress()),
+                address().getPort());
+        SimpleHttpClient client = new SimpleHttpClient(loops, Runnable::run, 1024);
+        assertThat(client.get(named, dialer(), "/").get().body()).isEqualTo(host);
+
+        SSLSocket socket =
+                connect(Certificates.context(authority.getCertificate(), Certificates.client(authority, "alice")));
+        SSLParameters parameters = socket.getSSLParameters();
+        parameters.setServerNames(List.of(
+                new SNIServerName(StandardConstants.SNI_HOST_NAME, host.getBytes(StandardCharsets.US_ASCII)) {}));
+        socket.setSSLParameters(parameters);
+        assertThat(exchange(socket, "TLSv1.3")).isEqualTo("alice");
     }
 
     @Test
@@ -224,8 +428,9 @@ final class TlsEndpointTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"TLSv1.2", "TLSv1.3"})
-    void session_cannot_be_resumed_after_its_ca_has_expired(String protocol) throws Exception {
+    @CsvSource({"auto, TLSv1.2", "auto, TLSv1.3", "jdk, TLSv1.2", "jdk, TLSv1.3"})
+    void session_cannot_be_resumed_after_its_ca_has_expired(String provider, String protocol) throws Exception {
+        flags.put("tls-provider", provider);
         X509Bundle expiring = intermediate()
                 .subject("CN=expiring")
                 .notAfter(Instant.now().plus(Duration.ofHours(1)))
@@ -270,7 +475,7 @@ final class TlsEndpointTest {
 
     @ParameterizedTest
     @CsvSource({"ecp256, TLS1.2", "ecp256, TLS1.3", "ed25519, TLS1.2", "ed25519, TLS1.3"})
-    void peer_reconnects_when_the_chain_has_an_intermediate(CertificateBuilder.Algorithm key, String version)
+    void peer_reconnects_when_the_chain_has_an_intermediate(Algorithm key, String version)
             throws Exception {
         authority = Certificates.authority("ca", key);
         X509Bundle certificate = Certificates.server(intermediate().buildIssuedBy(authority));
@@ -300,7 +505,7 @@ final class TlsEndpointTest {
     void certificates_after_the_first_may_be_in_any_order(String layout) throws Exception {
         writeCombinedFile(layout);
         serve();
-        assertThat(request(null)).isEqualTo("null");
+        assertThat(request(null)).isEmpty();
         Objects.requireNonNull(server).shutdown(Duration.ZERO).join();
         assertPeersConnect();
     }
@@ -336,7 +541,7 @@ final class TlsEndpointTest {
         "ecp384, digitalSignature",
         "ed25519, digitalSignature"
     })
-    void key_usage_of_the_leaf_is_ignored(CertificateBuilder.Algorithm key, CertificateBuilder.KeyUsage usage)
+    void key_usage_of_the_leaf_is_ignored(Algorithm key, KeyUsage usage)
             throws Exception {
         writeCertificate(Certificates.serverBuilder()
                 .algorithm(key)
@@ -366,19 +571,19 @@ final class TlsEndpointTest {
         authority = new CertificateBuilder()
                 .subject("CN=ca")
                 .setIsCertificateAuthority(true)
-                .algorithm(CertificateBuilder.Algorithm.ed25519)
+                .algorithm(Algorithm.ed25519)
                 .buildSelfSigned();
         flags.put("trusted-ca-file", file("ca.pem", authority.getCertificatePEM()));
         writeCertificate(Certificates.serverBuilder()
-                .algorithm(CertificateBuilder.Algorithm.ed25519)
+                .algorithm(Algorithm.ed25519)
                 .buildIssuedBy(authority));
         serve();
         assertThat(request(Certificates.clientBuilder("alice")
-                        .algorithm(CertificateBuilder.Algorithm.ecp384)
+                        .algorithm(Algorithm.ecp384)
                         .buildIssuedBy(authority)))
                 .isEqualTo("alice");
         assertThat(request(Certificates.clientBuilder("bob")
-                        .algorithm(CertificateBuilder.Algorithm.ed25519)
+                        .algorithm(Algorithm.ed25519)
                         .buildIssuedBy(authority)))
                 .isEqualTo("bob");
     }
@@ -420,13 +625,13 @@ final class TlsEndpointTest {
     void changed_certificate_is_reloaded_and_an_invalid_one_is_ignored() throws Exception {
         serve();
         Files.writeString(directory.resolve("cert.pem"), "-----BEGIN CERTIFICATE-----\nMIIB");
-        assertThat(request(null)).isEqualTo("null");
-        assertThat(request(null)).isEqualTo("null");
+        assertThat(request(null)).isEmpty();
+        assertThat(request(null)).isEmpty();
         assertThat(log.take()).startsWith("failed to reload TLS files");
         X509Bundle old = authority;
         authority = Certificates.authority("new");
         writeCertificate(Certificates.server(authority));
-        assertThat(request(null)).isEqualTo("null");
+        assertThat(request(null)).isEmpty();
         assertThat(log.take()).as("the failure is logged only once").startsWith("reloaded TLS files");
         authority = old;
         assertThatThrownBy(() -> request(null)).isInstanceOf(IOException.class);
@@ -488,7 +693,7 @@ final class TlsEndpointTest {
         flags.put("tls-max-version", "TLS1.2");
         flags.put("cipher-suites", "TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256");
         serve();
-        assertThat(request(null, "TLSv1.2")).isEqualTo("null");
+        assertThat(request(null, "TLSv1.2")).isEmpty();
         assertThatThrownBy(() -> request(null, "TLSv1.3")).isInstanceOf(IOException.class);
         var context = Certificates.context(authority.getCertificate(), null);
         var socket = (SSLSocket) context.getSocketFactory()
