@@ -78,6 +78,7 @@ public final class MaintenanceServer implements MethodRegistry.Service {
 
     private final MemberAdmin admin;
     private final ReadPath reads;
+private final HashCoalescer hashes;
     private final WritePath writes;
     private final RaftStatus raft;
     private final Registries registries;
@@ -97,6 +98,7 @@ public final class MaintenanceServer implements MethodRegistry.Service {
             Duration maxThrottleDelay) {
         this.admin = admin;
         this.reads = reads;
+this.hashes = new HashCoalescer(reads.store()::hash);
         this.writes = writes;
         this.raft = raft;
         this.registries = registries;
@@ -110,7 +112,7 @@ public final class MaintenanceServer implements MethodRegistry.Service {
         AccessPolicy root = AccessPolicy.ROOT_MAINTENANCE;
         registry.unary(MaintenanceGrpc.getStatusMethod(), AccessPolicy.USER, (call, _) -> status(call));
         registry.unary(MaintenanceGrpc.getAlarmMethod(), AccessPolicy.USER_PROPOSAL, this::alarm);
-        registry.unary(MaintenanceGrpc.getHashMethod(), root, (call, _) -> computeHash(call, this::hash));
+        registry.unary(MaintenanceGrpc.getHashMethod(), root, (call, _) -> { var keys = hashes.request(0); computeHash(call, canceled -> hash(() -> keys.apply(canceled))); });
         registry.unary(MaintenanceGrpc.getHashKVMethod(), root, this::hashKv);
         registry.unary(MaintenanceGrpc.getDefragmentMethod(), root, (call, _) -> defragment(call));
         registry.unary(MaintenanceGrpc.getMoveLeaderMethod(), root, this::moveLeader);
@@ -171,9 +173,9 @@ public final class MaintenanceServer implements MethodRegistry.Service {
     }
 
     /** Hashes all replicated state: keys, members and alarms. */
-    private HashResponse hash(BooleanSupplier canceled) {
+    private HashResponse hash(Supplier<KvHash> keyHash) {
         long startNanos = System.nanoTime();
-        KvHash keys = reads.store().hash(0, canceled);
+        KvHash keys = keyHash.get();
         CRC32C crc = new CRC32C();
         crc.update(ByteBuffer.allocate(Integer.BYTES).putInt(0, keys.hash()));
         registries.members().all().stream()
@@ -190,9 +192,10 @@ public final class MaintenanceServer implements MethodRegistry.Service {
     }
 
     private void hashKv(UnaryCall call, HashKVRequest request) {
+var keys = hashes.request(request.getRevision());
         computeHash(call, canceled -> {
             long startNanos = System.nanoTime();
-            KvHash hash = reads.store().hash(request.getRevision(), canceled);
+            KvHash hash = keys.apply(canceled);
             observer.onHashKv(System.nanoTime() - startNanos);
             return HashKVResponse.newBuilder()
                     .setHeader(header())
