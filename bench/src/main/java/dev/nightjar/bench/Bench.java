@@ -4,9 +4,9 @@
  */
 package dev.nightjar.bench;
 
-import dev.nightjar.bench.large.LargeStoreScenario;
 import dev.nightjar.bench.cluster.Target;
 import dev.nightjar.bench.kv.GeneratorWarmUp;
+import dev.nightjar.bench.large.LargeStoreScenario;
 import dev.nightjar.bench.report.Report;
 import dev.nightjar.bench.result.ResultWriter;
 import dev.nightjar.bench.result.Results;
@@ -103,7 +103,9 @@ public final class Bench implements Callable<Integer> {
         this.sourceTree = sourceTree;
         this.scenarios = scenarios;
         line = new CommandLine(this);
-scenarios.stream().filter(LargeStoreScenario.class::isInstance).forEach(scenario -> line.addMixin(scenario.name(), scenario));
+        scenarios.stream()
+                .filter(LargeStoreScenario.class::isInstance)
+                .forEach(scenario -> line.addMixin(scenario.name(), scenario));
     }
 
     public static void main(String[] args) {
@@ -185,7 +187,8 @@ scenarios.stream().filter(LargeStoreScenario.class::isInstance).forEach(scenario
                     Files.getFileStore(Files.createDirectories(local.dataRoot(directory)))
                             .type());
         } else if (local.anyGiven()) {
-            throw new ParameterException(line, "--nightjar, --etcd, --no-etcd and --data-dir cannot be combined with --endpoints");
+            throw new ParameterException(
+                    line, "--nightjar, --etcd, --no-etcd and --data-dir cannot be combined with --endpoints");
         } else if (selected.stream().allMatch(Scenario::localOnly)) {
             throw new ParameterException(
                     line, "these scenarios need servers of their own, so they cannot run with --endpoints");

@@ -4,7 +4,6 @@
  */
 package dev.nightjar.bench;
 
-import java.util.ArrayList;
 import dev.nightjar.bench.cluster.LocalTarget;
 import dev.nightjar.bench.cluster.Target;
 import java.io.File;
@@ -12,6 +11,7 @@ import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
@@ -27,11 +27,12 @@ final class LocalOptions {
     @Option(
             names = "--etcd",
             paramLabel = "PROGRAM",
-            description = "etcd to start; large needs etcdutl next to it. Default: the version that the tests use, built with Go.")
+            description =
+                    "etcd to start; large needs etcdutl next to it. Default: the version that the tests use, built with Go.")
     private @Nullable Path etcd;
 
-@Option(names = "--no-etcd", description = "Measure only Nightjar.")
-private boolean noEtcd;
+    @Option(names = "--no-etcd", description = "Measure only Nightjar.")
+    private boolean noEtcd;
 
     @Option(
             names = "--data-dir",
@@ -55,13 +56,13 @@ private boolean noEtcd;
             }
         }
         List<Target> targets = new ArrayList<>();
-if (!noEtcd) {
-Path etcdProgram = etcd == null ? buildEtcd(sourceTree, out) : etcd;
-targets.add(new LocalTarget("etcd", etcdProgram.toAbsolutePath(), dataRoot(output)));
-}
+        if (!noEtcd) {
+            Path etcdProgram = etcd == null ? buildEtcd(sourceTree, out) : etcd;
+            targets.add(new LocalTarget("etcd", etcdProgram.toAbsolutePath(), dataRoot(output)));
+        }
         Path nightjarProgram = nightjar == null ? buildNightjar(sourceTree) : nightjar;
         targets.addFirst(new LocalTarget(LocalTarget.NIGHTJAR, nightjarProgram.toAbsolutePath(), dataRoot(output)));
-return targets;
+        return targets;
     }
 
     private static Path buildNightjar(Path sourceTree) throws IOException, InterruptedException {
@@ -83,8 +84,15 @@ return targets;
         Path binary = sourceTree.resolve("bench/target/tools/etcd").toAbsolutePath();
         out.println("Building etcd; the first time takes a few minutes.");
         Path module = sourceTree.resolve("tests/verify/clients/peers");
-execute(module, go.toString(), "build", "-trimpath", "-o", binary.toString(), "go.etcd.io/etcd/server/v3");
-execute(module, go.toString(), "build", "-trimpath", "-o", binary.resolveSibling("etcdutl").toString(), "go.etcd.io/etcd/etcdutl/v3");
+        execute(module, go.toString(), "build", "-trimpath", "-o", binary.toString(), "go.etcd.io/etcd/server/v3");
+        execute(
+                module,
+                go.toString(),
+                "build",
+                "-trimpath",
+                "-o",
+                binary.resolveSibling("etcdutl").toString(),
+                "go.etcd.io/etcd/etcdutl/v3");
         return binary;
     }
 

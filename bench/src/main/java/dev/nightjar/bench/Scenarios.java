@@ -4,13 +4,13 @@
  */
 package dev.nightjar.bench;
 
-import dev.nightjar.bench.large.LargeStoreScenario;
 import dev.nightjar.bench.capacity.CapacityScenario;
 import dev.nightjar.bench.client.ClientRecoveryScenario;
 import dev.nightjar.bench.client.ClientSpeedScenario;
 import dev.nightjar.bench.everyday.EverydayScenario;
 import dev.nightjar.bench.kv.BackupScenario;
 import dev.nightjar.bench.kv.KvScenarios;
+import dev.nightjar.bench.large.LargeStoreScenario;
 import dev.nightjar.bench.recovery.FailoverScenario;
 import dev.nightjar.bench.recovery.RestartScenario;
 import dev.nightjar.bench.recovery.StartUpScenario;
@@ -45,7 +45,7 @@ final class Scenarios {
                 new DegradedScenario(),
                 new CapacityScenario(),
                 new LargeStoreScenario(),
-new ReplicaScenario(),
+                new ReplicaScenario(),
                 new BackupScenario(),
                 new ClientSpeedScenario(),
                 new ClientRecoveryScenario()));

@@ -4,7 +4,6 @@
  */
 package dev.nightjar.bench;
 
-import dev.nightjar.bench.large.LargeStoreScenario;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -24,6 +23,7 @@ import dev.nightjar.bench.cluster.Member;
 import dev.nightjar.bench.cluster.Target;
 import dev.nightjar.bench.everyday.EverydayScenario;
 import dev.nightjar.bench.kv.BackupScenario;
+import dev.nightjar.bench.large.LargeStoreScenario;
 import dev.nightjar.bench.load.Load;
 import dev.nightjar.bench.recovery.StartUpScenario;
 import dev.nightjar.bench.result.Metric;
@@ -168,19 +168,26 @@ class ScenariosTest {
     }
 
     @Test
-@Tag("soak")
-void large_scenario_reports_durations_bystanders_and_disk_use() throws IOException, InterruptedException {
-StringWriter output = new StringWriter();
+    @Tag("soak")
+    void large_scenario_reports_durations_bystanders_and_disk_use() throws IOException, InterruptedException {
+        StringWriter output = new StringWriter();
 
-int failures = runner(output).run(List.of(new LargeStoreScenario()));
+        int failures = runner(output).run(List.of(new LargeStoreScenario()));
 
-assertThat(failures).as(output.toString()).isZero();
-assertThat(Results.read(directory).rows()).extracting(Row::title)
-.contains("Disk, sequential read", "A new member catches up, bystander", "Data directory, peak", "Snapshot restore", "Backup restore");
-assertNothingIsLeft();
-}
+        assertThat(failures).as(output.toString()).isZero();
+        assertThat(Results.read(directory).rows())
+                .extracting(Row::title)
+                .contains(
+                        "Disk, sequential read",
+                        "A new member catches up, bystander",
+                        "Data directory, peak",
+                        "Snapshot restore",
+                        "Backup restore");
+        assertNothingIsLeft();
+    }
 
-@Test void client_scenario_measures_both_libraries() throws IOException, InterruptedException {
+    @Test
+    void client_scenario_measures_both_libraries() throws IOException, InterruptedException {
         StringWriter output = new StringWriter();
 
         int failures = runner(output).run(List.of(new ClientSpeedScenario()));

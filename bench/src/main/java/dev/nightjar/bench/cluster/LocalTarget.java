@@ -15,10 +15,8 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
 import java.util.UUID;
-import java.util.stream.Stream;
 
 /**
  * A server program that accepts etcd's flags. Every cluster consists of new processes with empty data directories.
@@ -28,7 +26,7 @@ import java.util.stream.Stream;
 public record LocalTarget(String label, Path program, Path dataRoot) implements Target {
     public static final String NIGHTJAR = "Nightjar";
 
-/** The largest quota that etcd recommends. The default of 2 GiB is too small for ten million keys. */
+    /** The largest quota that etcd recommends. The default of 2 GiB is too small for ten million keys. */
     private static final long QUOTA_BYTES = 8L << 30;
 
     @Override
@@ -120,12 +118,14 @@ public record LocalTarget(String label, Path program, Path dataRoot) implements 
                 command.addAll(List.of("--initial-cluster-state=existing", "--read-replica"));
             }
             List<String> limit = spec.memoryLimitMib() > 0 ? cgroups.limit(spec.memoryLimitMib()) : List.of();
-command.addAll(0, limit);
-List<String> tool = new ArrayList<>(limit);
-tool.add((label.equals(NIGHTJAR) ? program : program.resolveSibling("etcdutl")).toString());
+            command.addAll(0, limit);
+            List<String> tool = new ArrayList<>(limit);
+            tool.add((label.equals(NIGHTJAR) ? program : program.resolveSibling("etcdutl")).toString());
             command.addAll(tlsFlags);
             command.addAll(spec.flags());
-            members.add(new Member(command, tool,
+            members.add(new Member(
+                    command,
+                    tool,
                     URI.create(url(spec, clientPort)),
                     credentials,
                     advertised[i],
@@ -168,7 +168,5 @@ tool.add((label.equals(NIGHTJAR) ? program : program.resolveSibling("etcdutl")).
                 cgroups.close();
             }
         }
-
-        
     }
 }

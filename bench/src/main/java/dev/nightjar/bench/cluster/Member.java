@@ -4,7 +4,6 @@
  */
 package dev.nightjar.bench.cluster;
 
-import java.util.Comparator;
 import com.google.protobuf.ByteString;
 import io.grpc.ChannelCredentials;
 import io.grpc.Metadata;
@@ -17,6 +16,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -37,25 +37,31 @@ public final class Member {
 
     private final List<String> command;
     private final List<String> tool;
-private final URI clientUrl;
+    private final URI clientUrl;
     private final ChannelCredentials credentials;
     private final String peerUrl;
     private final Path dataDirectory;
-private final Path log;
+    private final Path log;
 
     private @Nullable Process process;
     private long startNanos;
     private Duration earlierCpuTime = Duration.ZERO;
 
     /** @param tool the start of an offline command */
-Member(List<String> command, List<String> tool, URI clientUrl, ChannelCredentials credentials, String peerUrl, Path dataDirectory) {
+    Member(
+            List<String> command,
+            List<String> tool,
+            URI clientUrl,
+            ChannelCredentials credentials,
+            String peerUrl,
+            Path dataDirectory) {
         this.command = List.copyOf(command);
         this.tool = List.copyOf(tool);
-this.clientUrl = clientUrl;
+        this.clientUrl = clientUrl;
         this.credentials = credentials;
         this.peerUrl = peerUrl;
         this.dataDirectory = dataDirectory;
-this.log = Path.of(dataDirectory + ".log");
+        this.log = Path.of(dataDirectory + ".log");
     }
 
     /** Starts the process without waiting for it. The given flags override the member's own, for this start only. */
@@ -109,10 +115,11 @@ this.log = Path.of(dataDirectory + ".log");
      * Like {@link #awaitReady}, for any request. All attempts share a connection, because TLS handshakes would take CPU
      * time from the starting server.
      */
-public Duration awaitResponse(Function<Client, CompletableFuture<?>> request, Duration timeout)
+    public Duration awaitResponse(Function<Client, CompletableFuture<?>> request, Duration timeout)
             throws IOException, InterruptedException {
         while (!acceptsConnections()) {
-            awaitNextAttempt(timeout); }
+            awaitNextAttempt(timeout);
+        }
         try (Client client = new Client(endpoint())) {
             CompletableFuture<Boolean> anySuccess = new CompletableFuture<>(); // also of an attempt that took too long
             while (true) {
@@ -121,7 +128,8 @@ public Duration awaitResponse(Function<Client, CompletableFuture<?>> request, Du
                     CompletableFuture.anyOf(anySuccess, attempt).get(1, TimeUnit.SECONDS);
                     return uptime();
                 } catch (ExecutionException | TimeoutException e) {
-                    awaitNextAttempt(timeout); client.channel().resetConnectBackoff();
+                    awaitNextAttempt(timeout);
+                    client.channel().resetConnectBackoff();
                 }
             }
         }
@@ -160,24 +168,32 @@ public Duration awaitResponse(Function<Client, CompletableFuture<?>> request, Du
     }
 
     /** Kills the process and deletes its data directory. */
-public void wipe() throws IOException {
-checkNotExited();
-kill();
-delete(dataDirectory);
-}
+    public void wipe() throws IOException {
+        checkNotExited();
+        kill();
+        delete(dataDirectory);
+    }
 
-static void delete(Path directory) throws IOException { try (Stream<Path> files = Files.walk(directory)) { for (Path file : files.sorted(Comparator.reverseOrder()).toList()) { Files.delete(file); } } }
+    static void delete(Path directory) throws IOException {
+        try (Stream<Path> files = Files.walk(directory)) {
+            for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {
+                Files.delete(file);
+            }
+        }
+    }
 
-/** Stops the process with SIGSTOP. Its connections stay open until it is killed. */
+    /** Stops the process with SIGSTOP. Its connections stay open until it is killed. */
     public void suspend() throws IOException, InterruptedException {
         if (new ProcessBuilder("sh", "-c", "kill -STOP " + pid()).start().waitFor() != 0) {
             throw failure("could not be stopped");
         }
     }
 
-    public Path dataDirectory() { return dataDirectory; }
+    public Path dataDirectory() {
+        return dataDirectory;
+    }
 
-public URI clientUrl() {
+    public URI clientUrl() {
         return clientUrl;
     }
 

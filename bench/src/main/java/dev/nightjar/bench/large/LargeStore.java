@@ -4,10 +4,10 @@
  */
 package dev.nightjar.bench.large;
 
-import dev.nightjar.api.etcdserverpb.DefragmentRequest;
 import com.google.protobuf.ByteString;
 import dev.nightjar.api.etcdserverpb.ClusterGrpc;
 import dev.nightjar.api.etcdserverpb.CompactionRequest;
+import dev.nightjar.api.etcdserverpb.DefragmentRequest;
 import dev.nightjar.api.etcdserverpb.KVGrpc;
 import dev.nightjar.api.etcdserverpb.MaintenanceGrpc;
 import dev.nightjar.api.etcdserverpb.MemberAddRequest;
@@ -72,10 +72,14 @@ final class LargeStore {
         this.bytes = bytes;
         keys = Math.ceilDiv(bytes * 2 / 3, 2L * KEYS_PER_PAGE * VALUE_BYTES) * 2 * KEYS_PER_PAGE;
         String quota = "--quota-backend-bytes=" + Math.max(2 * bytes, 1L << 30);
-        ClusterSpec spec = ClusterSpec.of(2).withManualStart().withMemoryLimit(trial.scale().pick(0, MEMORY_MIB));
+        ClusterSpec spec = ClusterSpec.of(2)
+                .withManualStart()
+                .withMemoryLimit(trial.scale().pick(0, MEMORY_MIB));
         // etcd keeps its Raft log in memory, and is killed with the default number of entries of this size.
-        cluster = trial.open(trial.isNightjar() ? spec.withFlags(quota)
-                : spec.withFlags(quota, "--snapshot-count=50", "--snapshot-catchup-entries=50"));
+        cluster = trial.open(
+                trial.isNightjar()
+                        ? spec.withFlags(quota)
+                        : spec.withFlags(quota, "--snapshot-count=50", "--snapshot-catchup-entries=50"));
         member = cluster.members().getFirst();
         initialCluster = "--initial-cluster=m0=" + member.peerUrl();
         data = new Dataset(cluster.key("data/"), VALUE_BYTES);
@@ -92,8 +96,8 @@ final class LargeStore {
             member.stop();
             report("Restart after a stop", time(this::start));
             withBystander("100 pages of 500 keys", this::readPages);
-withBystander("Compaction", this::compact);
-withBystander("Defragmentation", this::defragment);
+            withBystander("Compaction", this::compact);
+            withBystander("Defragmentation", this::defragment);
             addMember();
             withBystander("Snapshot save", () -> save(snapshot));
             diskUse.stop();
@@ -114,8 +118,9 @@ withBystander("Defragmentation", this::defragment);
         long free = Files.getFileStore(member.clusterDirectory()).getUsableSpace();
         long needed = bytes * 2;
         if (free < needed) {
-            throw new IOException("this size needs %.0f GB of disk space, but %.0f GB are free; see --size and --data-dir"
-                    .formatted(needed / 1e9, free / 1e9));
+            throw new IOException(
+                    "this size needs %.0f GB of disk space, but %.0f GB are free; see --size and --data-dir"
+                            .formatted(needed / 1e9, free / 1e9));
         }
         Path file = member.clusterDirectory().resolve("sequential");
         long size = Math.min(bytes, MAX_DISK_TEST_BYTES);
@@ -149,57 +154,84 @@ withBystander("Defragmentation", this::defragment);
     private void write(long count, LongUnaryOperator keyAt, LongUnaryOperator valueOf) throws InterruptedException {
         Client client = cluster.connect(0);
         Load.closedLoop(WRITERS, (_, txn) -> {
-            List<KeyValue> writes = LongStream.range(txn * KEYS_PER_TXN, (txn + 1) * KEYS_PER_TXN)
-                    .map(keyAt)
-                    .mapToObj(key -> KeyValue.newBuilder().setKey(data.key(key)).setValue(data.value(valueOf.applyAsLong(key))).build())
-                    .toList();
-            return client.putAll(writes);
-        }).run(count / KEYS_PER_TXN);
+                    List<KeyValue> writes = LongStream.range(txn * KEYS_PER_TXN, (txn + 1) * KEYS_PER_TXN)
+                            .map(keyAt)
+                            .mapToObj(key -> KeyValue.newBuilder()
+                                    .setKey(data.key(key))
+                                    .setValue(data.value(valueOf.applyAsLong(key)))
+                                    .build())
+                            .toList();
+                    return client.putAll(writes);
+                })
+                .run(count / KEYS_PER_TXN);
     }
 
     private void compact() throws InterruptedException {
         Client client = cluster.connect(0);
-        var _ = KVGrpc.newBlockingStub(client.channel()).withDeadlineAfter(TIMEOUT)
-                .compact(CompactionRequest.newBuilder().setRevision(client.revision(data.prefix())).setPhysical(true).build());
+        var _ = KVGrpc.newBlockingStub(client.channel())
+                .withDeadlineAfter(TIMEOUT)
+                .compact(CompactionRequest.newBuilder()
+                        .setRevision(client.revision(data.prefix()))
+                        .setPhysical(true)
+                        .build());
     }
 
     /** Nightjar would do this in the background, during the next steps, and etcd would copy its free pages in them. */
-private void defragment() throws InterruptedException {
-var _ = MaintenanceGrpc.newBlockingStub(cluster.connect(0).channel()).withDeadlineAfter(TIMEOUT).defragment(DefragmentRequest.getDefaultInstance());
-}
+    private void defragment() throws InterruptedException {
+        var _ = MaintenanceGrpc.newBlockingStub(cluster.connect(0).channel())
+                .withDeadlineAfter(TIMEOUT)
+                .defragment(DefragmentRequest.getDefaultInstance());
+    }
 
-/** Reads and checks pages that are spread over all keys. */
+    /** Reads and checks pages that are spread over all keys. */
     private void readPages() throws InterruptedException {
         Client client = cluster.connect(0);
         data.checkCount(client, keys);
         long allPages = keys / KEYS_PER_PAGE;
         long pages = Math.min(PAGES, allPages);
-        Load.closedLoop(1, (_, i) -> data.read(client, i * allPages / pages * KEYS_PER_PAGE, KEYS_PER_PAGE)).run(pages);
+        Load.closedLoop(1, (_, i) -> data.read(client, i * allPages / pages * KEYS_PER_PAGE, KEYS_PER_PAGE))
+                .run(pages);
     }
 
     /** Adds a learner, so that the first member keeps serving, and removes it once it has caught up. */
     private void addMember() throws IOException, InterruptedException {
         Client client = cluster.connect(0);
         Member learner = cluster.members().getLast();
-        long id = Client.await(client.call(ClusterGrpc.getMemberAddMethod(),
-                MemberAddRequest.newBuilder().addPeerURLs(learner.peerUrl()).setIsLearner(true).build())).getMember().getID();
+        long id = Client.await(client.call(
+                        ClusterGrpc.getMemberAddMethod(),
+                        MemberAddRequest.newBuilder()
+                                .addPeerURLs(learner.peerUrl())
+                                .setIsLearner(true)
+                                .build()))
+                .getMember()
+                .getID();
         long revision = client.revision(data.prefix());
-        RangeRequest lastKey = RangeRequest.newBuilder().setKey(data.key(keys - 1)).setRevision(revision).setSerializable(true).build();
+        RangeRequest lastKey = RangeRequest.newBuilder()
+                .setKey(data.key(keys - 1))
+                .setRevision(revision)
+                .setSerializable(true)
+                .build();
         withBystander("A new member catches up", () -> {
             learner.start("--initial-cluster-state=existing");
             learner.awaitResponse(probe -> probe.range(lastKey), TIMEOUT);
         });
-        Check.equal("last value on the new member", data.value(keys - 1),
+        Check.equal(
+                "last value on the new member",
+                data.value(keys - 1),
                 Client.await(cluster.connect(1).range(lastKey)).getKvs(0).getValue());
         reportSize("Data directory of the new member", Disk.usedBytes(learner.dataDirectory()));
         learner.wipe();
-        Client.await(client.call(ClusterGrpc.getMemberRemoveMethod(), MemberRemoveRequest.newBuilder().setID(id).build()));
+        Client.await(client.call(
+                ClusterGrpc.getMemberRemoveMethod(),
+                MemberRemoveRequest.newBuilder().setID(id).build()));
     }
 
     /** Does what {@code etcdctl snapshot save} does. The restore verifies the file's checksum. */
     private void save(Path file) throws IOException, InterruptedException {
-        Iterator<SnapshotResponse> chunks = MaintenanceGrpc.newBlockingStub(cluster.connect(0).channel())
-                .withDeadlineAfter(TIMEOUT).snapshot(SnapshotRequest.getDefaultInstance());
+        Iterator<SnapshotResponse> chunks = MaintenanceGrpc.newBlockingStub(
+                        cluster.connect(0).channel())
+                .withDeadlineAfter(TIMEOUT)
+                .snapshot(SnapshotRequest.getDefaultInstance());
         try (FileOutputStream out = new FileOutputStream(file.toFile())) {
             while (chunks.hasNext()) {
                 chunks.next().getBlob().writeTo(out);
@@ -220,8 +252,16 @@ var _ = MaintenanceGrpc.newBlockingStub(cluster.connect(0).channel()).withDeadli
 
     private void restore(String name, String command, String source) throws IOException, InterruptedException {
         member.wipe();
-        report(name, member.runCommand(command, "restore", source, "--data-dir=" + member.dataDirectory(), "--name=m0",
-                initialCluster, "--initial-advertise-peer-urls=" + member.peerUrl()));
+        report(
+                name,
+                member.runCommand(
+                        command,
+                        "restore",
+                        source,
+                        "--data-dir=" + member.dataDirectory(),
+                        "--name=m0",
+                        initialCluster,
+                        "--initial-advertise-peer-urls=" + member.peerUrl()));
         trial.report(row(name + ", first start").figure(time(this::start)));
         readPages();
     }
@@ -230,8 +270,11 @@ var _ = MaintenanceGrpc.newBlockingStub(cluster.connect(0).channel()).withDeadli
     private void withBystander(String name, Step step) throws IOException, InterruptedException {
         ByteString key = cluster.key("bystander");
         try (Client client = cluster.connect(0);
-                Load.Run puts = Load.paced(BYSTANDER_PUTS_PER_SECOND, (_, _) -> client.put(key, key)
-                        .handle((_, failure) -> failedPuts.addAndGet(failure == null ? 0 : 1))).start()) {
+                Load.Run puts = Load.paced(
+                                BYSTANDER_PUTS_PER_SECOND,
+                                (_, _) -> client.put(key, key)
+                                        .handle((_, failure) -> failedPuts.addAndGet(failure == null ? 0 : 1)))
+                        .start()) {
             report(name, time(step));
             trial.report(row(name + ", bystander").latency(puts.stop()));
         }

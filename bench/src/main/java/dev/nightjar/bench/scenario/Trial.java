@@ -4,9 +4,9 @@
  */
 package dev.nightjar.bench.scenario;
 
-import dev.nightjar.bench.cluster.LocalTarget;
 import dev.nightjar.bench.cluster.Cluster;
 import dev.nightjar.bench.cluster.ClusterSpec;
+import dev.nightjar.bench.cluster.LocalTarget;
 import dev.nightjar.bench.cluster.Target;
 import dev.nightjar.bench.result.Row;
 import java.io.IOException;
@@ -49,11 +49,11 @@ public final class Trial implements AutoCloseable {
     }
 
     /** Returns whether the members are local processes of Nightjar. */
-public boolean isNightjar() {
-return target instanceof LocalTarget local && local.label().equals(LocalTarget.NIGHTJAR);
-}
+    public boolean isNightjar() {
+        return target instanceof LocalTarget local && local.label().equals(LocalTarget.NIGHTJAR);
+    }
 
-/**
+    /**
      * Starts an empty cluster and waits until all members are ready, or returns the remote cluster, whatever its size.
      */
     public Cluster open(int members) throws IOException, InterruptedException {

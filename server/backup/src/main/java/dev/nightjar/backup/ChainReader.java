@@ -52,7 +52,8 @@ final class ChainReader implements BackupRecord.Cursor, AutoCloseable {
     private record Download(Future<Content> content, long bytes) {}
 
     /** @param onRead receives the size of each file */
-    ChainReader(Archive archive, Branch.Chain chain, RestoreTarget target, long indexBeforeTarget, LongConsumer onRead) {
+    ChainReader(
+            Archive archive, Branch.Chain chain, RestoreTarget target, long indexBeforeTarget, LongConsumer onRead) {
         this.archive = archive;
         this.remaining = new ArrayDeque<>(chain.entries());
         this.target = target;

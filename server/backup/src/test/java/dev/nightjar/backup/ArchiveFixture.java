@@ -247,7 +247,8 @@ abstract class ArchiveFixture implements Restore.Listener {
             assertRestores(member, branch, RestoreTarget.ofRevision(next));
         }
         assertRestores(member, branch, RestoreTarget.LATEST);
-        assertThat(restore(RestoreTarget.LATEST).verify(directory).written().hash()).isNotNull();
+        assertThat(restore(RestoreTarget.LATEST).verify(directory).written().hash())
+                .isNotNull();
     }
 
     final AbstractThrowableAssert<?, ?> assertRestoreFails(RestoreTarget target) {

@@ -130,12 +130,14 @@ class BranchTest extends ArchiveFixture {
 
         assertThat(bases()).hasSize(1);
         assertRestores(resumed, catalog().select(null), RestoreTarget.LATEST);
-        assertThat(restore(RestoreTarget.LATEST).verify(directory).written().hash()).isNotNull();
+        assertThat(restore(RestoreTarget.LATEST).verify(directory).written().hash())
+                .isNotNull();
         assertRestores(original);
         assertRestoreFails(RestoreTarget.ofRevision(1000)).hasMessageContaining("revision 1000 has never existed");
         addBase(resumed);
         assertRestores(resumed, catalog().select(null), RestoreTarget.LATEST);
-        assertThat(restore(RestoreTarget.LATEST).verify(directory).written().hash()).isNotNull();
+        assertThat(restore(RestoreTarget.LATEST).verify(directory).written().hash())
+                .isNotNull();
     }
 
     /** As after {@code --force-new-cluster} on a member that has missed the last entry. */

@@ -100,7 +100,8 @@ class DamagedArchiveTest extends ArchiveFixture {
         Path file = file(deltas().get(1));
         damage(file, damage);
 
-        assertRestoreFails(RestoreTarget.LATEST).hasMessageStartingWith("the file " + name(file) + " " + damage.message);
+        assertRestoreFails(RestoreTarget.LATEST)
+                .hasMessageStartingWith("the file " + name(file) + " " + damage.message);
         assertLastGoodPoint(RestoreTarget.LATEST, lastGood);
         assertVerifyFails().hasMessageContaining(name(file));
         assertThat(directory).isDirectoryNotContaining("glob:**/nightjar-restore-*");
@@ -208,7 +209,8 @@ class DamagedArchiveTest extends ArchiveFixture {
         int compactedRevisionOffset = 10 + name(file).length();
         Files.write(file, withValidChecksum(flip(bytes, inHeader ? compactedRevisionOffset : bytes.length - 30, 1)));
 
-        assertRestoreFails(RestoreTarget.LATEST).hasMessageContaining(name(file) + " is altered: it cannot be decrypted");
+        assertRestoreFails(RestoreTarget.LATEST)
+                .hasMessageContaining(name(file) + " is altered: it cannot be decrypted");
         assertLastGoodPoint(RestoreTarget.LATEST, lastGood);
     }
 
@@ -222,7 +224,8 @@ class DamagedArchiveTest extends ArchiveFixture {
         useKey("wrong");
         assertRestoreFails(RestoreTarget.LATEST).hasMessageContaining("is encrypted with another key");
         keyFile = null;
-        assertRestoreFails(RestoreTarget.LATEST).hasMessageEndingWith("is encrypted; pass its key with --backup-key-file");
+        assertRestoreFails(RestoreTarget.LATEST)
+                .hasMessageEndingWith("is encrypted; pass its key with --backup-key-file");
     }
 
     @Test

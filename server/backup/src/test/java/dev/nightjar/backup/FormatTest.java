@@ -86,7 +86,10 @@ class FormatTest extends ArchiveFixture {
                 auth enabled=true revision=11
                 compacted 1000000000
                 """);
-        assertThat(restore(RestoreTarget.ofRevision(6)).verify(directory).written().hash())
+        assertThat(restore(RestoreTarget.ofRevision(6))
+                        .verify(directory)
+                        .written()
+                        .hash())
                 .isNotNull();
     }
 }

@@ -53,7 +53,8 @@ class RestoreTest extends ArchiveFixture {
     private void assertRestoresTimes(int step) throws IOException {
         Branch branch = catalog().select(null);
         for (int i = 1; i < member.points().size(); i += step) {
-            assertRestores(member, branch, new RestoreTarget(0, member.points().get(i).millis()));
+            assertRestores(
+                    member, branch, new RestoreTarget(0, member.points().get(i).millis()));
         }
     }
 
@@ -247,8 +248,10 @@ class RestoreTest extends ArchiveFixture {
 
         assertRestoreFails(RestoreTarget.ofRevision(revision + 1))
                 .hasMessageContaining("is not backed up; the backup ends at revision " + revision);
-        assertRestoreFails(RestoreTarget.ofRevision(revision - 1)).hasMessageContaining("it starts at revision " + revision);
-        assertRestoreFails(new RestoreTarget(0, clock.get() - 1)).hasMessageContaining("it starts at revision " + revision);
+        assertRestoreFails(RestoreTarget.ofRevision(revision - 1))
+                .hasMessageContaining("it starts at revision " + revision);
+        assertRestoreFails(new RestoreTarget(0, clock.get() - 1))
+                .hasMessageContaining("it starts at revision " + revision);
     }
 
     @Test

@@ -105,8 +105,7 @@ public final class FaultHooks {
 
     private CompletableFuture<Void> onShards(Consumer<WatchShard> action) {
         return CompletableFuture.allOf(loops.stream()
-                .map(eventLoop -> CompletableFuture.runAsync(
-                        () -> action.accept(shards.get(eventLoop)), eventLoop))
+                .map(eventLoop -> CompletableFuture.runAsync(() -> action.accept(shards.get(eventLoop)), eventLoop))
                 .toArray(CompletableFuture[]::new));
     }
 }

@@ -278,7 +278,8 @@ final class ApplierTest {
     @Test
     void put_with_an_unmatched_end_group_tag_is_malformed() {
         byte[] body = {0x0a, 1, 'k', 0x7c};
-        assertThatThrownBy(() -> ProtoParser.parseAliased(PutRequest.parser(), body)).isInstanceOf(InvalidProtocolBufferException.class);
+        assertThatThrownBy(() -> ProtoParser.parseAliased(PutRequest.parser(), body))
+                .isInstanceOf(InvalidProtocolBufferException.class);
         assertThatThrownBy(() -> PutRequest.parseFrom(body)).isInstanceOf(InvalidProtocolBufferException.class);
     }
 

@@ -4,7 +4,6 @@
  */
 package dev.nightjar.core.apply;
 
-import static dev.nightjar.core.apply.Requests.b;
 import static dev.nightjar.core.apply.Requests.compare;
 import static dev.nightjar.core.apply.Requests.deleteOp;
 import static dev.nightjar.core.apply.Requests.nested;
@@ -62,10 +61,8 @@ final class RequestChecksTest {
     void ignore_flags_conflict_with_a_given_value_or_lease() throws Exception {
         assertThat(RequestChecks.check(put("a", "v").setIgnoreValue(true).build()))
                 .isEqualTo(ApiError.VALUE_PROVIDED);
-        assertThat(RequestChecks.check(put("a", "v")
-                                .setIgnoreLease(true)
-                                .setLease(7)
-                                .build()))
+        assertThat(RequestChecks.check(
+                        put("a", "v").setIgnoreLease(true).setLease(7).build()))
                 .isEqualTo(ApiError.LEASE_PROVIDED);
         assertThat(RequestChecks.check(txn(op(put("a", "v").setIgnoreValue(true))), MAX_OPS))
                 .isEqualTo(ApiError.VALUE_PROVIDED);

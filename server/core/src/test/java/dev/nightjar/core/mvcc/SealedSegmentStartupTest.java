@@ -4,14 +4,13 @@
  */
 package dev.nightjar.core.mvcc;
 
-import static dev.nightjar.core.mvcc.StoreTestUtil.merge;
-import static dev.nightjar.core.mvcc.StoreTestUtil.compactAll;
-import static dev.nightjar.core.mvcc.StoreTestUtil.commit;
-import static dev.nightjar.core.mvcc.StoreTestUtil.put;
-import dev.nightjar.common.fs.testing.TestFileSystems;
 import static dev.nightjar.core.mvcc.StoreTestUtil.all;
+import static dev.nightjar.core.mvcc.StoreTestUtil.commit;
+import static dev.nightjar.core.mvcc.StoreTestUtil.compactAll;
 import static dev.nightjar.core.mvcc.StoreTestUtil.log;
+import static dev.nightjar.core.mvcc.StoreTestUtil.merge;
 import static dev.nightjar.core.mvcc.StoreTestUtil.overwrite;
+import static dev.nightjar.core.mvcc.StoreTestUtil.put;
 import static dev.nightjar.core.mvcc.StoreTestUtil.range;
 import static dev.nightjar.core.mvcc.StoreTestUtil.scan;
 import static dev.nightjar.core.mvcc.StoreTestUtil.writeSnapshot;
@@ -19,6 +18,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.common.fs.testing.AlsoWithWindowsRules;
+import dev.nightjar.common.fs.testing.TestFileSystems;
 import dev.nightjar.core.storage.CorruptStoreException;
 import dev.nightjar.core.storage.FaultyFileSystem;
 import java.io.IOException;
@@ -86,51 +86,59 @@ class SealedSegmentStartupTest {
     }
 
     @Test
-void compaction_and_merges_each_make_an_index_snapshot_due() throws IOException {
-try (MvccStore store = MvccStore.open(log(files, "/other"))) {
-for (int i = 0; i < 300; i++) {
-put(store, "kept" + i, "value");
-overwrite(store, 3);
-}
-writeSnapshot(store);
-store.compact(store.currentRevision());
-commit(store);
-assertThat(store.compaction().isIndexSnapshotDue()).isFalse();
+    void compaction_and_merges_each_make_an_index_snapshot_due() throws IOException {
+        try (MvccStore store = MvccStore.open(log(files, "/other"))) {
+            for (int i = 0; i < 300; i++) {
+                put(store, "kept" + i, "value");
+                overwrite(store, 3);
+            }
+            writeSnapshot(store);
+            store.compact(store.currentRevision());
+            commit(store);
+            assertThat(store.compaction().isIndexSnapshotDue()).isFalse();
 
-compactAll(store);
-assertThat(store.compaction().isIndexSnapshotDue()).as("after the compaction").isTrue();
-writeSnapshot(store);
-assertThat(store.compaction().isIndexSnapshotDue()).isFalse();
+            compactAll(store);
+            assertThat(store.compaction().isIndexSnapshotDue())
+                    .as("after the compaction")
+                    .isTrue();
+            writeSnapshot(store);
+            assertThat(store.compaction().isIndexSnapshotDue()).isFalse();
 
-merge(store);
-assertThat(store.compaction().isIndexSnapshotDue()).as("after the merges").isTrue();
-writeSnapshot(store);
-assertThat(store.compaction().isIndexSnapshotDue()).isFalse();
-}
-}
+            merge(store);
+            assertThat(store.compaction().isIndexSnapshotDue())
+                    .as("after the merges")
+                    .isTrue();
+            writeSnapshot(store);
+            assertThat(store.compaction().isIndexSnapshotDue()).isFalse();
+        }
+    }
 
-@Test
-void sealed_segments_are_not_read_to_install_a_checkpoint() throws IOException {
-Path checkpoint = Path.of("/checkpoint");
-files.createDirectories(checkpoint);
-try (MvccStore leader = MvccStore.open(log(files, "/store")); MvccStore follower = MvccStore.open(log(files, "/other"))) {
-for (int i = 0; i < 300; i++) { put(leader, "large", "v".repeat(2000)); }
-writeSnapshot(leader);
-leader.rollSegment();
-leader.checkpoint(checkpoint);
-long before = files.readBytes();
+    @Test
+    void sealed_segments_are_not_read_to_install_a_checkpoint() throws IOException {
+        Path checkpoint = Path.of("/checkpoint");
+        files.createDirectories(checkpoint);
+        try (MvccStore leader = MvccStore.open(log(files, "/store"));
+                MvccStore follower = MvccStore.open(log(files, "/other"))) {
+            for (int i = 0; i < 300; i++) {
+                put(leader, "large", "v".repeat(2000));
+            }
+            writeSnapshot(leader);
+            leader.rollSegment();
+            leader.checkpoint(checkpoint);
+            long before = files.readBytes();
 
-follower.install(checkpoint);
-follower.publish();
+            follower.install(checkpoint);
+            follower.publish();
 
-if (!TestFileSystems.of(files).locksMappedFiles()) { // otherwise the files are copied
-assertThat(files.readBytes() - before).isLessThan(leader.sizeBytes() / 2);
-}
-assertThat(range(follower, all())).isEqualTo(range(leader, all()));
-}
-}
+            if (!TestFileSystems.of(files).locksMappedFiles()) { // otherwise the files are copied
+                assertThat(files.readBytes() - before).isLessThan(leader.sizeBytes() / 2);
+            }
+            assertThat(range(follower, all())).isEqualTo(range(leader, all()));
+        }
+    }
 
-@Test void truncated_segment_is_rejected() {
+    @Test
+    void truncated_segment_is_rejected() {
         for (Path segment : segments().subList(0, segments().size() - 1)) {
             FaultyFileSystem damaged = files.copy();
             damaged.truncate(segment, 300);

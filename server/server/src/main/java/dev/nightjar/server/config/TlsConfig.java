@@ -16,7 +16,12 @@ import java.util.List;
  * @param autoTls whether to generate a self-signed certificate if none is configured
  */
 public record TlsConfig(
-        String certFile, String keyFile, String reverseCertFile, boolean autoTls, Verification verification, Options options) {
+        String certFile,
+        String keyFile,
+        String reverseCertFile,
+        boolean autoTls,
+        Verification verification,
+        Options options) {
 
     /**
      * Verification of the remote certificate.

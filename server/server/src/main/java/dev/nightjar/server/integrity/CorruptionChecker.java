@@ -172,7 +172,7 @@ public final class CorruptionChecker {
             corrupt.forEach(this::raiseAlarm);
         } else if (comparison.isOutvoted(raft.identity().memberId())) {
             stopMember.accept(new IllegalStateException("the data of this read replica differs from the voters';"
-                            + " remove it from the cluster, delete its data and add it again"));
+                    + " remove it from the cluster, delete its data and add it again"));
         }
         return true;
     }
@@ -190,8 +190,8 @@ public final class CorruptionChecker {
                 .setMemberID(member.value())
                 .setAlarm(AlarmType.CORRUPT)
                 .build();
-        boolean removed =
-                !member.equals(Comparison.UNKNOWN_MEMBER) && registries.members().find(member.value()) == null;
+        boolean removed = !member.equals(Comparison.UNKNOWN_MEMBER)
+                && registries.members().find(member.value()) == null;
         if (removed || registries.alarms().all().contains(alarm)) {
             return;
         }

@@ -58,7 +58,8 @@ public final class HashExchange {
     private final PeerQueries queries;
     private final MemberAdmin admin;
 
-    public HashExchange(MemberId self, MvccStore store, MemberRegistry members, PeerQueries queries, MemberAdmin admin) {
+    public HashExchange(
+            MemberId self, MvccStore store, MemberRegistry members, PeerQueries queries, MemberAdmin admin) {
         this.self = self;
         this.store = store;
         this.members = members;

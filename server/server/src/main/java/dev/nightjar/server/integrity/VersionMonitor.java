@@ -136,8 +136,8 @@ public final class VersionMonitor {
         responses.add(CompletableFuture.completedFuture(localVersion));
         for (Member member : registries.members().all()) {
             if (member.getID() != raft.identity().memberId().value()) {
-                CompletableFuture<MinorVersion> response = queries
-                        .send(new MemberId(member.getID()), Topic.VERSION, ByteBuffer.allocate(0), QUERY_TIMEOUT)
+                CompletableFuture<MinorVersion> response = queries.send(
+                                new MemberId(member.getID()), Topic.VERSION, ByteBuffer.allocate(0), QUERY_TIMEOUT)
                         .thenApply(bytes ->
                                 parse(StandardCharsets.US_ASCII.decode(bytes).toString()));
                 // An unreachable read replica does not delay the decision; it stops later if it is too old.

@@ -177,10 +177,10 @@ public final class ClientServices {
                 .handlers();
         handlers.replaceAll(hooks.decorator());
         health = new HealthService(raft::isOrdinaryLearner, () -> raft.storageFault() == null);
-        standardHandlers = newStandardHandlers(new MethodRegistry(interceptor, authenticator, node.retentionLimiter, slowThreshold));
+        standardHandlers = newStandardHandlers(
+                new MethodRegistry(interceptor, authenticator, node.retentionLimiter, slowThreshold));
         gateway = config.http().gateway()
-                ? new Gateway(
-                        handlers, calls, requests.maxMessageBytes(), node.threads.json, authenticator::isEnabled)
+                ? new Gateway(handlers, calls, requests.maxMessageBytes(), node.threads.json, authenticator::isEnabled)
                 : null;
 
         long periodMillis = electionTimeout.toMillis();
@@ -190,7 +190,7 @@ public final class ClientServices {
     }
 
     private Map<String, RawHandler> newStandardHandlers(MethodRegistry registry) {
-registry.add(health);
+        registry.add(health);
         if (config.client().grpc().reflection()) {
             registry.add(new ReflectionService(descriptors()));
         }

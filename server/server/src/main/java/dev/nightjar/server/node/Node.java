@@ -38,7 +38,6 @@ import dev.nightjar.server.node.datadir.UnusableFilesException;
 import dev.nightjar.server.node.handshake.IdentityCheck;
 import dev.nightjar.server.node.maintenance.AutoCompaction;
 import dev.nightjar.server.node.maintenance.AutoDisarm;
-import dev.nightjar.server.node.maintenance.CompactionWaiters.CompactionWaiter;
 import dev.nightjar.server.node.maintenance.Defragmenter;
 import dev.nightjar.server.node.maintenance.MaintenanceObserver;
 import dev.nightjar.server.node.maintenance.QuotaUsage;
@@ -250,7 +249,8 @@ public final class Node implements AutoCloseable {
         // Reads and writes.
         readBarrier = new ReadBarrier(consensus, tasks, stopped::isDone, settings.requestTimeout());
         reads = new ReadPath(readBarrier, store, responseBudget, threads.readers, threads.coldReaders);
-        stateLimit = new StateLimit(self, store, registries, pool, settings.budget().limitsIndex(), queries);
+        stateLimit =
+                new StateLimit(self, store, registries, pool, settings.budget().limitsIndex(), queries);
         quota = newQuota();
         var limits = new Proposer.Limits(timeouts, settings.budget().backlogBytes());
         clock = new ClusterClock(self, settings.clock(), members::all, network, store::times);
@@ -281,7 +281,8 @@ public final class Node implements AutoCloseable {
         long self = files.identity().memberId().value();
         return new StoreMaintenance(
                 store,
-                () -> QuotaUsage.of(store, settings.quotaBytes(), registries.members().isReplica(self)),
+                () -> QuotaUsage.of(
+                        store, settings.quotaBytes(), registries.members().isReplica(self)),
                 threads.maintenance,
                 settings.compaction(),
                 stopped::complete,
@@ -335,7 +336,9 @@ public final class Node implements AutoCloseable {
         maintenance.start();
         new SpaceReclaimer(
                         diskReserve,
-                        maintenance::isMerging, () -> stateMachine.snapshotCopyBytes() == 0 && !reconciler.isLogNeededByFollower(), store::sizeBytes,
+                        maintenance::isMerging,
+                        () -> stateMachine.snapshotCopyBytes() == 0 && !reconciler.isLogNeededByFollower(),
+                        store::sizeBytes,
                         defragmenter::forceSnapshot,
                         consensus::snapshot)
                 .start(threads.maintenance);
@@ -388,8 +391,7 @@ public final class Node implements AutoCloseable {
     private void updateMemoryUse() {
         stateLimit.tick();
         long unreservedBytes = Math.max(0, responseBudget.usedBytes() - pool.used(Resource.HEAP, Use.CURSORS));
-        pool.setServerUse(
-                        Resource.HEAP, Use.CACHES, watches.limitHistory(pool.free(Resource.HEAP)) + unreservedBytes);
+        pool.setServerUse(Resource.HEAP, Use.CACHES, watches.limitHistory(pool.free(Resource.HEAP)) + unreservedBytes);
     }
 
     /** Stops only this member, because a {@code CORRUPT} alarm would block writes on the healthy members too. */

@@ -4,11 +4,8 @@
  */
 package dev.nightjar.server.node;
 
-import org.jspecify.annotations.Nullable;
-import dev.nightjar.core.storage.log.LogCheck;
-import java.nio.ByteOrder;
-import dev.nightjar.common.fs.FileWindow;
 import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.common.fs.FileWindow;
 import dev.nightjar.consensus.ConsensusStatus;
 import dev.nightjar.consensus.LostStateException;
 import dev.nightjar.consensus.StateMachine;
@@ -18,10 +15,12 @@ import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.storage.FrameInfo;
 import dev.nightjar.core.storage.RecordStore.PendingCheckpoint;
 import dev.nightjar.core.storage.log.Checkpoint;
+import dev.nightjar.core.storage.log.LogCheck;
 import dev.nightjar.server.node.handshake.PeerIdentities;
 import dev.nightjar.server.node.maintenance.MaintenanceObserver;
 import dev.nightjar.server.node.proposal.PendingProposals;
 import java.io.IOException;
+import java.nio.ByteOrder;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.CancellationException;
@@ -30,6 +29,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Consumer;
 import java.util.zip.CRC32C;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -75,9 +75,9 @@ final class NodeStateMachine implements StateMachine {
     private volatile Applied lastApplied;
     private volatile boolean stopping;
 
-// Written by the thread that downloads a snapshot.
-private volatile FileWindow downloadWindow = new FileWindow(ByteOrder.LITTLE_ENDIAN);
-private volatile @Nullable FrameInfo verifiedSnapshot;
+    // Written by the thread that downloads a snapshot.
+    private volatile FileWindow downloadWindow = new FileWindow(ByteOrder.LITTLE_ENDIAN);
+    private volatile @Nullable FrameInfo verifiedSnapshot;
 
     /** @param maintenance completes snapshots in the background, so that writes do not wait for them */
     NodeStateMachine(
@@ -205,14 +205,14 @@ private volatile @Nullable FrameInfo verifiedSnapshot;
 
     @Override
     public void checkSnapshotFile(String name, Path file) throws IOException {
-LogCheck.checkCheckpointFile(FileSystem.real(), name, file, downloadWindow);
-}
+        LogCheck.checkCheckpointFile(FileSystem.real(), name, file, downloadWindow);
+    }
 
-@Override
-public void checkSnapshot(Path directory) throws IOException {
-downloadWindow = new FileWindow(ByteOrder.LITTLE_ENDIAN); // drops the buffer
-Checkpoint.checkStructure(FileSystem.real(), directory);
-verifiedSnapshot = Checkpoint.endOf(FileSystem.real(), directory);
+    @Override
+    public void checkSnapshot(Path directory) throws IOException {
+        downloadWindow = new FileWindow(ByteOrder.LITTLE_ENDIAN); // drops the buffer
+        Checkpoint.checkStructure(FileSystem.real(), directory);
+        verifiedSnapshot = Checkpoint.endOf(FileSystem.real(), directory);
     }
 
     @Override
@@ -228,9 +228,9 @@ verifiedSnapshot = Checkpoint.endOf(FileSystem.real(), directory);
         observer.onSnapshotInstallStarted();
         try {
             if (!end.equals(verifiedSnapshot)) {
-Checkpoint.check(FileSystem.real(), directory); // it is from before this start
-}
-applier.install(directory);
+                Checkpoint.check(FileSystem.real(), directory); // it is from before this start
+            }
+            applier.install(directory);
         } finally {
             observer.onSnapshotInstallFinished(System.nanoTime() - startNanos);
         }

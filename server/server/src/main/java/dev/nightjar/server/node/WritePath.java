@@ -4,10 +4,10 @@
  */
 package dev.nightjar.server.node;
 
-import dev.nightjar.server.node.maintenance.CompactionWaiters.CompactionWaiter;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.Result;
+import dev.nightjar.server.node.maintenance.CompactionWaiters.CompactionWaiter;
 import dev.nightjar.server.node.maintenance.StateGrowth;
 import dev.nightjar.server.node.maintenance.StateLimit;
 import dev.nightjar.server.node.maintenance.StoreMaintenance;

@@ -464,9 +464,7 @@ final class PeerLink implements PeerStream.Listener {
     /** Returns the error text, with either provider's alert for a rejected certificate mapped to the message that etcd logs. */
     private static String errorText(Status reason) {
         String errorText = String.valueOf(reason.getDescription());
-        return BAD_CERTIFICATE_ALERT.matcher(errorText).find()
-                ? "remote error: tls: bad certificate"
-                : errorText;
+        return BAD_CERTIFICATE_ALERT.matcher(errorText).find() ? "remote error: tls: bad certificate" : errorText;
     }
 
     /** A stream that this member has dialed. It is open once both ends have verified each other. */

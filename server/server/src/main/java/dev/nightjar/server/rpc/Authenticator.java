@@ -84,9 +84,7 @@ public final class Authenticator {
     /** Returns the author of a call's writes if it has no user. Nothing that the client sends in the call affects it. */
     Author origin(RawCall call) {
         String commonName = certificateAuth ? call.clientName() : "";
-        return commonName.isEmpty()
-                ? Author.address(call.remoteAddress())
-                : Author.certificate(commonName);
+        return commonName.isEmpty() ? Author.address(call.remoteAddress()) : Author.certificate(commonName);
     }
 
     private static @Nullable String header(Http2Headers headers, String name) {

@@ -131,7 +131,12 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
     }
 
     private AuthorizedCall(
-            RawCall call, Http2Headers headers, Method method, Authenticator authenticator, RetentionLimiter readers, Handler handler) {
+            RawCall call,
+            Http2Headers headers,
+            Method method,
+            Authenticator authenticator,
+            RetentionLimiter readers,
+            Handler handler) {
         super(call);
         this.transport = call;
         this.connection = call.memory().connection();
@@ -314,7 +319,8 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
         if (admission == Admission.WAITING) {
             pause(message);
         } else {
-            reject(Statuses.status(method.longLived ? ApiError.NO_MEMORY_FOR_STREAM : ApiError.NO_MEMORY_FOR_CONNECTION));
+            reject(Statuses.status(
+                    method.longLived ? ApiError.NO_MEMORY_FOR_STREAM : ApiError.NO_MEMORY_FOR_CONNECTION));
         }
         return false;
     }

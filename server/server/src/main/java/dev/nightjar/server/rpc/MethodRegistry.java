@@ -37,7 +37,11 @@ public final class MethodRegistry {
     private @Nullable AuditLog auditLog;
 
     /** @param slowThreshold unary calls that take longer are logged as warnings */
-    public MethodRegistry(CallInterceptor interceptor, Authenticator authenticator, RetentionLimiter readers, Duration slowThreshold) {
+    public MethodRegistry(
+            CallInterceptor interceptor,
+            Authenticator authenticator,
+            RetentionLimiter readers,
+            Duration slowThreshold) {
         this.interceptor = interceptor;
         this.authenticator = authenticator;
         this.readers = readers;
@@ -97,7 +101,8 @@ public final class MethodRegistry {
     }
 
     private void put(MethodDescriptor<?, ?> method, boolean stream, AccessPolicy policy, Authorization.Handler start) {
-        RawHandler handler = AuthorizedCall.wrap(AuthorizedCall.Method.of(method, policy), authenticator, readers, start);
+        RawHandler handler =
+                AuthorizedCall.wrap(AuthorizedCall.Method.of(method, policy), authenticator, readers, start);
         if (auditLog != null) {
             RawHandler authorized = handler;
             Function<RawCall, AuditedCall> audit = AuditedCall.factory(auditLog, method);

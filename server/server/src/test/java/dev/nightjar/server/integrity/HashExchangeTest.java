@@ -69,7 +69,12 @@ class HashExchangeTest {
     private static List<HashExchange> exchanges(ThreeNodeCluster cluster) {
         return ThreeNodeCluster.ALL.stream()
                 .map(cluster::node)
-                .map(node -> new HashExchange(node.raft.identity().memberId(), node.store, node.registries.members(), node.queries, node.admin))
+                .map(node -> new HashExchange(
+                        node.raft.identity().memberId(),
+                        node.store,
+                        node.registries.members(),
+                        node.queries,
+                        node.admin))
                 .toList();
     }
 

@@ -31,7 +31,10 @@ class VersionMonitorTest {
 
     private void runVersion(ThreeNodeCluster cluster, MemberId member, String version) {
         Node node = cluster.node(member);
-        monitors.put(member, new VersionMonitor(node.raft, node.registries, node.queries, node.writes, node.stopped()::complete, version));
+        monitors.put(
+                member,
+                new VersionMonitor(
+                        node.raft, node.registries, node.queries, node.writes, node.stopped()::complete, version));
     }
 
     /** Runs one check on every member and waits for the leader's queries to finish. */

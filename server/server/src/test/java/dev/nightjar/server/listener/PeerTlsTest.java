@@ -16,7 +16,6 @@ import dev.nightjar.server.peer.TestPeers;
 import dev.nightjar.server.peer.TestPeers.Peer;
 import dev.nightjar.server.security.tls.Certificates;
 import dev.nightjar.server.security.tls.TlsEndpoint;
-import dev.nightjar.wire.WireTls;
 import dev.nightjar.wire.testing.Polling;
 import io.netty.handler.ssl.OpenSslContext;
 import io.netty.pkitesting.CertificateBuilder;

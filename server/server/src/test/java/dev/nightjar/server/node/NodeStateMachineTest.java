@@ -4,9 +4,6 @@
  */
 package dev.nightjar.server.node;
 
-import dev.nightjar.core.storage.segment.SegmentHeader;
-import java.util.Collections;
-import java.util.Arrays;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -28,6 +25,7 @@ import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.ResponseBudget;
 import dev.nightjar.core.storage.log.Checkpoint;
 import dev.nightjar.core.storage.log.SegmentLog;
+import dev.nightjar.core.storage.segment.SegmentHeader;
 import dev.nightjar.core.watch.WatchObserver;
 import dev.nightjar.core.watch.WatchableStore;
 import dev.nightjar.core.watch.model.WatchLimits;
@@ -42,6 +40,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collections;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Queue;
@@ -311,37 +311,39 @@ final class NodeStateMachineTest {
     }
 
     @Test
-void damage_in_a_segment_that_the_index_snapshot_lists_is_found_on_download_and_on_a_later_load() throws IOException {
-machine.apply(new Committed(replayed(3, put("a", 1))));
-store.rollSegment();
-machine.apply(new Committed(replayed(4, put("b", 1))));
-while (store.compaction().indexSnapshotStep()) {}
-Path snapshot = saveSnapshot();
-store.close();
-open(Files.createDirectory(directory.resolve("other")));
-String name = Collections.min(FileSystem.real().list(snapshot));
-Path segment = snapshot.resolve(name);
-machine.checkSnapshotFile(name, segment);
-byte[] intact = Files.readAllBytes(segment);
-List<byte[]> variants = new ArrayList<>();
-variants.add(Arrays.copyOf(Arrays.copyOf(intact, SegmentHeader.BYTES), intact.length));
-for (int i = 0; i < intact.length; i++) {
-variants.add(intact.clone());
-variants.getLast()[i] ^= 1;
-}
+    void damage_in_a_segment_that_the_index_snapshot_lists_is_found_on_download_and_on_a_later_load()
+            throws IOException {
+        machine.apply(new Committed(replayed(3, put("a", 1))));
+        store.rollSegment();
+        machine.apply(new Committed(replayed(4, put("b", 1))));
+        while (store.compaction().indexSnapshotStep()) {}
+        Path snapshot = saveSnapshot();
+        store.close();
+        open(Files.createDirectory(directory.resolve("other")));
+        String name = Collections.min(FileSystem.real().list(snapshot));
+        Path segment = snapshot.resolve(name);
+        machine.checkSnapshotFile(name, segment);
+        byte[] intact = Files.readAllBytes(segment);
+        List<byte[]> variants = new ArrayList<>();
+        variants.add(Arrays.copyOf(Arrays.copyOf(intact, SegmentHeader.BYTES), intact.length));
+        for (int i = 0; i < intact.length; i++) {
+            variants.add(intact.clone());
+            variants.getLast()[i] ^= 1;
+        }
 
-for (byte[] damaged : variants) {
-Files.write(segment, damaged);
-assertThatThrownBy(() -> machine.checkSnapshotFile(name, segment)).isInstanceOf(IOException.class);
-assertThatThrownBy(() -> machine.loadSnapshot(snapshot, 4)).isInstanceOf(IOException.class);
-}
+        for (byte[] damaged : variants) {
+            Files.write(segment, damaged);
+            assertThatThrownBy(() -> machine.checkSnapshotFile(name, segment)).isInstanceOf(IOException.class);
+            assertThatThrownBy(() -> machine.loadSnapshot(snapshot, 4)).isInstanceOf(IOException.class);
+        }
 
-Files.write(segment, intact);
-machine.loadSnapshot(snapshot, 4);
-assertThat(store.publishedRevision()).isEqualTo(3);
-}
+        Files.write(segment, intact);
+        machine.loadSnapshot(snapshot, 4);
+        assertThat(store.publishedRevision()).isEqualTo(3);
+    }
 
-@Test void trailing_jraft_entries_do_not_make_a_snapshot_newer_than_the_store() throws IOException {
+    @Test
+    void trailing_jraft_entries_do_not_make_a_snapshot_newer_than_the_store() throws IOException {
         machine.apply(new Committed(replayed(4, put("a", 1))));
         Path snapshot = saveSnapshot();
         machine.loadSnapshot(snapshot, 4);

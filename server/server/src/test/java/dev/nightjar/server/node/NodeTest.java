@@ -261,7 +261,8 @@ final class NodeTest {
             assertThat(Objects.requireNonNull(node.writes.requestSpace(1)).tryComplete(Runnable::run, error::complete))
                     .isTrue();
             assertThat(error.get()).isEqualTo(ApiError.NO_SPACE);
-            assertThat(node.registries.alarms().all().iterator().next().getMemberID()).isEqualTo(SELF.value());
+            assertThat(node.registries.alarms().all().iterator().next().getMemberID())
+                    .isEqualTo(SELF.value());
         }
     }
 }

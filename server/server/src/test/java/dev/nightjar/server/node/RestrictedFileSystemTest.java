@@ -61,7 +61,8 @@ final class RestrictedFileSystemTest {
         ThreeNodeCluster.await(() -> {
             CompletableFuture<Result> result = new CompletableFuture<>();
             EventLoop loop = cluster.loop(member);
-            loop.execute(() -> cluster.node(member).writes.submit(PendingWrite.of(type, request, loop, result::complete)));
+            loop.execute(
+                    () -> cluster.node(member).writes.submit(PendingWrite.of(type, request, loop, result::complete)));
             return !(result.join() instanceof Result.Failed);
         });
     }

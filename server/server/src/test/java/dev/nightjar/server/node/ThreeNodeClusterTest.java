@@ -67,8 +67,8 @@ final class ThreeNodeClusterTest {
         if (node == null) {
             result.complete(new Result.Failed(ApiError.STOPPED));
         } else {
-            loop.execute(
-                    () -> node.writes.submit(PendingWrite.of(CommandType.PUT, request.toByteArray(), loop, result::complete)));
+            loop.execute(() -> node.writes.submit(
+                    PendingWrite.of(CommandType.PUT, request.toByteArray(), loop, result::complete)));
         }
         return result;
     }
@@ -112,7 +112,10 @@ final class ThreeNodeClusterTest {
             ThreeNodeCluster.await(() -> !cluster.node(alone).raft.hasLeader());
             CompletableFuture<Result> waiting = put(cluster, alone, "after");
             CompletableFuture<String> defragmented = new CompletableFuture<>();
-            cluster.node(alone).admin.defragmenter().defragment(failure -> defragmented.complete(String.valueOf(failure)));
+            cluster.node(alone)
+                    .admin
+                    .defragmenter()
+                    .defragment(failure -> defragmented.complete(String.valueOf(failure)));
             assertThat(defragmented.join()).isEqualTo("null");
             assertThat(waiting).isNotDone();
         }
@@ -212,7 +215,7 @@ final class ThreeNodeClusterTest {
         try (ThreeNodeCluster cluster = new ThreeNodeCluster(directory)) {
             List<NodeHealth> members = ThreeNodeCluster.ALL.stream()
                     .map(cluster::node)
-                .map(node -> new NodeHealth(node.raft, node.reads, node.registries, node.commits))
+                    .map(node -> new NodeHealth(node.raft, node.reads, node.registries, node.commits))
                     .toList();
             members.forEach(
                     member -> assertThat(member.linearizableRead().join()).isNull());

@@ -150,7 +150,8 @@ class TlsTest {
                         HttpResponse<String> response = client.send(request, HttpResponse.BodyHandlers.ofString());
                         assertThat(response.version()).isEqualTo(version);
                         assertThat(response.body()).isEqualTo("https");
-                        assertThat(response.sslSession().orElseThrow().getProtocol()).isEqualTo("TLSv1.3");
+                        assertThat(response.sslSession().orElseThrow().getProtocol())
+                                .isEqualTo("TLSv1.3");
                     }
                 }
             }
@@ -500,8 +501,8 @@ class TlsTest {
         var sockets = new ArrayList<Socket>();
         byte[] clientHello = clientHello();
         SslContext context = serverContext();
-        try (var port =
-                TestServer.open(Encryption.OPTIONAL, () -> context, builder -> builder.pool(Tunings.descriptors(500)))) {
+        try (var port = TestServer.open(
+                Encryption.OPTIONAL, () -> context, builder -> builder.pool(Tunings.descriptors(500)))) {
             for (int i = 0; i < 3000; i++) {
                 Socket socket = connect(port);
                 sockets.add(socket);

@@ -129,7 +129,8 @@ class CertificateChainTest {
     @ValueSource(strings = {"auto", "jdk"})
     void peer_client_verifies_server_chains(String provider) throws Exception {
         Path trusted = trustFile(SERVER_CHAINS);
-        ServerConfig config = ServerConfig.of(Map.of("peer-trusted-ca-file", trusted.toString(), "tls-provider", provider));
+        ServerConfig config =
+                ServerConfig.of(Map.of("peer-trusted-ca-file", trusted.toString(), "tls-provider", provider));
         try (EventLoops loops = EventLoops.create(1)) {
             SimpleHttpClient http = new SimpleHttpClient(loops, Runnable::run, 1024);
             TlsEndpoint tls = TlsEndpoint.openForPeerHttp(config.peer().outbound());

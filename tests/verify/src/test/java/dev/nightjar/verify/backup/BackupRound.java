@@ -440,7 +440,8 @@ final class BackupRound implements AutoCloseable {
             List<RestoreTarget> restorable = points.stream()
                     .filter(point -> isRestorable(checker, point))
                     .toList();
-            List<RestoreTarget> certain = restorable.stream().filter(model::isCertain).toList();
+            List<RestoreTarget> certain =
+                    restorable.stream().filter(model::isCertain).toList();
             LOG.info(
                     "of {} points, {} are restorable and {} certain", points.size(), restorable.size(), certain.size());
             assertThat(restorable.size()).as("restorable points").isGreaterThan(points.size() / 2);

@@ -64,7 +64,10 @@ final class RestoreChecker implements Restore.Listener {
 
     /** Does what {@code nightjar backup verify} does. */
     void verify() throws IOException {
-        assertThat(restore(RestoreTarget.LATEST).verify(scratchDirectory).written().hash())
+        assertThat(restore(RestoreTarget.LATEST)
+                        .verify(scratchDirectory)
+                        .written()
+                        .hash())
                 .isNotNull();
     }
 

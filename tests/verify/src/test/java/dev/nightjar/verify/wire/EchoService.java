@@ -185,7 +185,8 @@ final class EchoService {
     }
 
     private RawCall.Listener metadata(RawCall call, Http2Headers headers) {
-        String values = String.join(",", headers.getAll("x-echo")) + ";" + String.join(",", headers.getAll("x-echo-bin"));
+        String values =
+                String.join(",", headers.getAll("x-echo")) + ";" + String.join(",", headers.getAll("x-echo-bin"));
         return new ListenerAdapter() {
             @Override
             public void onMessage(ByteBuf message) {

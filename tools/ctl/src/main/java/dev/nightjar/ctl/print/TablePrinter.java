@@ -27,12 +27,16 @@ final class TablePrinter extends Printer {
 
     @Override
     public void endpointHealth(List<EndpointHealth> endpoints) {
-        printTable(TableRows.HEALTH_COLUMNS, endpoints.stream().map(TableRows::health).toList());
+        printTable(
+                TableRows.HEALTH_COLUMNS,
+                endpoints.stream().map(TableRows::health).toList());
     }
 
     @Override
     public void endpointHashKv(List<EndpointHashKv> endpoints) {
-        printTable(TableRows.HASH_COLUMNS, endpoints.stream().map(TableRows::hashKv).toList());
+        printTable(
+                TableRows.HASH_COLUMNS,
+                endpoints.stream().map(TableRows::hashKv).toList());
     }
 
     @Override

@@ -40,8 +40,8 @@ final class IncomingFiles {
     private final Path directory;
     private final boolean fsync;
 
-/** The complete files that this process has verified, so that a retry does not read them again. */
-private final Set<Path> verified = new HashSet<>();
+    /** The complete files that this process has verified, so that a retry does not read them again. */
+    private final Set<Path> verified = new HashSet<>();
 
     /**
      * A file to download.
@@ -59,9 +59,11 @@ private final Set<Path> verified = new HashSet<>();
     }
 
     /** Checks the content of a complete file. */
-interface Verifier { void verify(Path file) throws IOException; }
+    interface Verifier {
+        void verify(Path file) throws IOException;
+    }
 
-IncomingFiles(FileSystem fileSystem, Path snapshotDirectory, boolean fsync) {
+    IncomingFiles(FileSystem fileSystem, Path snapshotDirectory, boolean fsync) {
         this.fileSystem = fileSystem;
         this.directory = snapshotDirectory.resolve(DIRECTORY);
         this.fsync = fsync;
@@ -93,14 +95,20 @@ IncomingFiles(FileSystem fileSystem, Path snapshotDirectory, boolean fsync) {
     }
 
     /** Downloads the missing part of a file, verifies it and returns its local path. The file must not be modified. */
-Path download(RemoteFile file, Source source, Verifier verifier) throws IOException {
-Path path = completePath(file);
-if (!fileSystem.exists(path)) { verified.remove(path); fetch(file, source); }
-if (!verified.contains(path)) { verifier.verify(path); verified.add(path); }
-return path;
-}
+    Path download(RemoteFile file, Source source, Verifier verifier) throws IOException {
+        Path path = completePath(file);
+        if (!fileSystem.exists(path)) {
+            verified.remove(path);
+            fetch(file, source);
+        }
+        if (!verified.contains(path)) {
+            verifier.verify(path);
+            verified.add(path);
+        }
+        return path;
+    }
 
-private void fetch(RemoteFile file, Source source) throws IOException {
+    private void fetch(RemoteFile file, Source source) throws IOException {
         long offset = downloadedBytes(file);
         try (FileHandle out =
                 fileSystem.open(partialPath(file), offset == 0 ? OpenMode.OVERWRITE : OpenMode.READ_WRITE)) {
@@ -143,7 +151,7 @@ private void fetch(RemoteFile file, Source source) throws IOException {
     }
 
     private void deleteAllExcept(Set<Path> kept) throws IOException {
-verified.retainAll(kept);
+        verified.retainAll(kept);
         for (String name : fileSystem.list(directory)) {
             if (NAME.matcher(name).matches() && !kept.contains(directory.resolve(name))) {
                 fileSystem.delete(directory.resolve(name));

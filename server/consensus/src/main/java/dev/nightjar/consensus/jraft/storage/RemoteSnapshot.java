@@ -149,7 +149,7 @@ final class RemoteSnapshot implements IncomingFiles.Source {
                 minLatencyNanos = Math.min(minLatencyNanos, nanoClock.getAsLong() - startNanos);
             }
             readAhead(name, offset + PeerMessages.MAX_CHUNK_BYTES); // arrives while the caller writes this chunk
-return switch (PeerMessages.decode(response)) {
+            return switch (PeerMessages.decode(response)) {
                 case GetFileResponse chunk
                 when !chunk.hasErrorResponse() -> chunk.getData().asReadOnlyByteBuffer();
                 case GetFileResponse error ->

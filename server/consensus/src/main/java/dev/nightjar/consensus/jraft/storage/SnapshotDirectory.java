@@ -307,9 +307,11 @@ public final class SnapshotDirectory implements SnapshotStorage {
     }
 
     @FunctionalInterface
-private interface Check { void run() throws IOException; }
+    private interface Check {
+        void run() throws IOException;
+    }
 
-private void validate(Check check) throws IOException {
+    private void validate(Check check) throws IOException {
         try {
             check.run();
         } catch (IOException | RuntimeException e) {
@@ -371,7 +373,12 @@ private void validate(Check check) throws IOException {
                     .log("receiving database snapshot");
             Map<String, Path> localFiles = new HashMap<>();
             for (RemoteFile file : files) {
-                localFiles.put(file.name(), incoming.download(file, remote, path -> validate(() -> stateMachine.checkSnapshotFile(file.name(), path))));
+                localFiles.put(
+                        file.name(),
+                        incoming.download(
+                                file,
+                                remote,
+                                path -> validate(() -> stateMachine.checkSnapshotFile(file.name(), path))));
             }
             install(table.getMeta(), localFiles);
         }

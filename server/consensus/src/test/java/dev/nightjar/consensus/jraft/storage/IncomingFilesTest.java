@@ -4,8 +4,6 @@
  */
 package dev.nightjar.consensus.jraft.storage;
 
-import java.nio.file.Files;
-import java.util.ArrayList;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -16,8 +14,10 @@ import dev.nightjar.consensus.jraft.storage.IncomingFiles.RemoteFile;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 import java.util.UUID;
@@ -35,7 +35,7 @@ final class IncomingFilesTest {
     private final Path directory;
     private final IncomingFiles incoming;
     private final List<Path> verified = new ArrayList<>();
-private int chunksLeft = Integer.MAX_VALUE;
+    private int chunksLeft = Integer.MAX_VALUE;
 
     IncomingFilesTest(@TempDir Path snapshots) throws IOException {
         new Random(1).nextBytes(content);
@@ -45,11 +45,15 @@ private int chunksLeft = Integer.MAX_VALUE;
     }
 
     private Path download(RemoteFile remote) throws IOException {
-        return incoming.download(remote, (_, offset) -> {
-            if (chunksLeft-- == 0) {
-                throw new IOException("broken");
-            }
-            return ByteBuffer.wrap(content, (int) offset, (int) Math.min(CHUNK_BYTES, content.length - offset)); }, verified::add);
+        return incoming.download(
+                remote,
+                (_, offset) -> {
+                    if (chunksLeft-- == 0) {
+                        throw new IOException("broken");
+                    }
+                    return ByteBuffer.wrap(content, (int) offset, (int) Math.min(CHUNK_BYTES, content.length - offset));
+                },
+                verified::add);
     }
 
     @Test
@@ -78,18 +82,18 @@ private int chunksLeft = Integer.MAX_VALUE;
     }
 
     @Test
-void file_is_verified_once_for_each_download() throws IOException {
-Path path = download(file);
-assertThat(incoming.prepare(List.of(file))).isZero();
-download(file);
-assertThat(verified).containsExactly(path);
+    void file_is_verified_once_for_each_download() throws IOException {
+        Path path = download(file);
+        assertThat(incoming.prepare(List.of(file))).isZero();
+        download(file);
+        assertThat(verified).containsExactly(path);
 
-Files.delete(path);
-download(file);
-assertThat(verified).containsExactly(path, path);
-}
+        Files.delete(path);
+        download(file);
+        assertThat(verified).containsExactly(path, path);
+    }
 
-@ParameterizedTest
+    @ParameterizedTest
     @ValueSource(ints = {-1, 1})
     void file_with_an_unexpected_size_is_rejected(int error) {
         assertThatThrownBy(() -> download(new RemoteFile("segment", file.id(), content.length + error)))

@@ -4,15 +4,14 @@
  */
 package dev.nightjar.core.storage.log;
 
-import org.jspecify.annotations.Nullable;
-import dev.nightjar.core.storage.IndexSnapshotReader;
-import dev.nightjar.core.storage.IndexSnapshotFormat.SnapshotHeader;
 import dev.nightjar.common.fs.FileHandle;
 import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.common.fs.FileSystem.OpenMode;
 import dev.nightjar.common.fs.ReadOnlyFileSystem;
 import dev.nightjar.core.storage.CorruptStoreException;
 import dev.nightjar.core.storage.FrameInfo;
+import dev.nightjar.core.storage.IndexSnapshotFormat.SnapshotHeader;
+import dev.nightjar.core.storage.IndexSnapshotReader;
 import dev.nightjar.core.storage.log.CheckResult.Finding;
 import dev.nightjar.core.storage.segment.Segment;
 import dev.nightjar.core.storage.segment.SegmentHeader;
@@ -24,6 +23,7 @@ import java.nio.file.Path;
 import java.util.HexFormat;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A consistent copy of the log, which serves as the Raft snapshot. It shares the log's files through hard links where
@@ -87,27 +87,30 @@ public record Checkpoint(long endPosition, FrameInfo last, int format) {
      * @throws CorruptStoreException if a store would reject the checkpoint
      */
     public static void check(FileSystem files, Path directory) throws IOException {
-        var _ = verify(files, directory, null); }
+        var _ = verify(files, directory, null);
+    }
 
-/**
+    /**
      * Verifies that the segments are complete and belong together. Like a start, this does not read the frames of those
      * that the index snapshot lists.
      *
      * @throws CorruptStoreException if a store would reject the checkpoint
      */
-public static void checkStructure(FileSystem files, Path directory) throws IOException {
-var _ = verifyStructure(files, directory);
-}
+    public static void checkStructure(FileSystem files, Path directory) throws IOException {
+        var _ = verifyStructure(files, directory);
+    }
 
-private static Recovery.Result verifyStructure(FileSystem files, Path directory) throws IOException {
-try (IndexSnapshotReader indexSnapshot = IndexSnapshotManager.open(files, directory)) {
-return verify(files, directory, indexSnapshot == null ? null : indexSnapshot.header());
-}
-}
+    private static Recovery.Result verifyStructure(FileSystem files, Path directory) throws IOException {
+        try (IndexSnapshotReader indexSnapshot = IndexSnapshotManager.open(files, directory)) {
+            return verify(files, directory, indexSnapshot == null ? null : indexSnapshot.header());
+        }
+    }
 
     /** Runs {@link Recovery#inspect} on the checkpoint. The returned segments are closed. */
-    Recovery.Result inspect(FileSystem files, Path directory, @Nullable SnapshotHeader indexSnapshot) throws IOException {
-        Recovery.Result result = Recovery.inspect(new ReadOnlyFileSystem(files), directory, endPosition, true, indexSnapshot);
+    Recovery.Result inspect(FileSystem files, Path directory, @Nullable SnapshotHeader indexSnapshot)
+            throws IOException {
+        Recovery.Result result =
+                Recovery.inspect(new ReadOnlyFileSystem(files), directory, endPosition, true, indexSnapshot);
         result.close();
         Segment end = result.segments().getLast();
         if (end.endPosition() != endPosition || !result.last().equals(last)) {
@@ -117,7 +120,8 @@ return verify(files, directory, indexSnapshot == null ? null : indexSnapshot.hea
     }
 
     /** Rejects a checkpoint that needs any repair, since its files are shared with the log that created it. */
-    private static Recovery.Result verify(FileSystem files, Path checkpoint, @Nullable SnapshotHeader indexSnapshot) throws IOException {
+    private static Recovery.Result verify(FileSystem files, Path checkpoint, @Nullable SnapshotHeader indexSnapshot)
+            throws IOException {
         Recovery.Result inspection = read(files, checkpoint).inspect(files, checkpoint, indexSnapshot);
         if (!inspection.findings().isEmpty()) {
             Finding finding = inspection.findings().getFirst();

@@ -4,8 +4,6 @@
  */
 package dev.nightjar.core.storage.log;
 
-import java.util.concurrent.atomic.AtomicLong;
-import java.util.Set;
 import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.core.storage.CorruptStoreException;
 import dev.nightjar.core.storage.IndexSnapshotFormat.SealedSegment;
@@ -23,6 +21,8 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -55,10 +55,10 @@ final class IndexSnapshotManager {
     private volatile long sizeBytes;
     private volatile long cleanRevision = Long.MAX_VALUE;
 
-/** The IDs of the files that the snapshot's addresses refer to. */
-private volatile Set<Integer> knownFiles = Set.of();
+    /** The IDs of the files that the snapshot's addresses refer to. */
+    private volatile Set<Integer> knownFiles = Set.of();
 
-private final AtomicLong releasedBytes = new AtomicLong();
+    private final AtomicLong releasedBytes = new AtomicLong();
 
     IndexSnapshotManager(FileSystem files, Path directory) {
         this.files = files;
@@ -116,19 +116,21 @@ private final AtomicLong releasedBytes = new AtomicLong();
         position = snapshotHeader.position();
         cleanRevision = snapshotHeader.indexCompactedRevision();
         sizeBytes = bytes;
-knownFiles = Set.copyOf(snapshotHeader.usage().keySet());
-releasedBytes.set(0);
-}
+        knownFiles = Set.copyOf(snapshotHeader.usage().keySet());
+        releasedBytes.set(0);
+    }
 
-/** Records that compaction has dropped a change, which a start would have to read and drop again. */
-void onReleased(long bytes) { releasedBytes.addAndGet(bytes); }
+    /** Records that compaction has dropped a change, which a start would have to read and drop again. */
+    void onReleased(long bytes) {
+        releasedBytes.addAndGet(bytes);
+    }
 
     void onRejected(CorruptStoreException cause) {
         LOG.warn("the index snapshot is unusable; replaying the whole log: {}", cause.getMessage());
         position = 0;
         cleanRevision = Long.MAX_VALUE;
         sizeBytes = 0;
-knownFiles = Set.of();
+        knownFiles = Set.of();
     }
 
     /**
@@ -145,20 +147,20 @@ knownFiles = Set.of();
     }
 
     /** Returns the bytes that a start would read: those appended, merged or released since the snapshot. */
-long bytesSince(SegmentTable table) {
-long bytes = releasedBytes.get();
-for (int i = 0; i < table.count(); i++) {
-Segment segment = table.get(i);
-if (!knownFiles.contains(segment.header().fileId())) {
-bytes += segment.end() - SegmentHeader.BYTES;
-} else if (segment.header().lastSequence() == RecordAddress.sequence(position)) {
-bytes += Math.max(0, segment.end() - RecordAddress.offset(position));
-}
-}
-return bytes;
-}
+    long bytesSince(SegmentTable table) {
+        long bytes = releasedBytes.get();
+        for (int i = 0; i < table.count(); i++) {
+            Segment segment = table.get(i);
+            if (!knownFiles.contains(segment.header().fileId())) {
+                bytes += segment.end() - SegmentHeader.BYTES;
+            } else if (segment.header().lastSequence() == RecordAddress.sequence(position)) {
+                bytes += Math.max(0, segment.end() - RecordAddress.offset(position));
+            }
+        }
+        return bytes;
+    }
 
-/** Returns the usage of the segments up to a position; {@code rowBytes} is that of the last one at the position. */
+    /** Returns the usage of the segments up to a position; {@code rowBytes} is that of the last one at the position. */
     private static Map<Integer, SnapshotHeader.Usage> usageUpTo(SegmentTable table, long position, long rowBytes) {
         Map<Integer, SnapshotHeader.Usage> usage = new HashMap<>();
         int last = table.indexOfSequence(RecordAddress.sequence(position));

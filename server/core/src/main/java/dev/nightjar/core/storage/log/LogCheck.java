@@ -107,18 +107,21 @@ public final class LogCheck {
      * @param name the name that the file has in the checkpoint
      * @throws CorruptStoreException at the first flaw
      */
-public static void checkCheckpointFile(FileSystem files, String name, Path path, FileWindow window) throws IOException {
-SegmentName segment = SegmentName.parse(name);
-if (segment == null) { return; }
-SegmentCheck check = new SegmentCheck(segment, path, window);
-check.run(files, 0);
-if (!check.flaws.isEmpty() || check.end != window.size()) {
-Flaw flaw = check.flaws.isEmpty() ? new Flaw(check.end, "the end is missing") : check.flaws.getFirst();
-throw new CorruptStoreException(Path.of(name), flaw.offset(), flaw.description());
-}
-}
+    public static void checkCheckpointFile(FileSystem files, String name, Path path, FileWindow window)
+            throws IOException {
+        SegmentName segment = SegmentName.parse(name);
+        if (segment == null) {
+            return;
+        }
+        SegmentCheck check = new SegmentCheck(segment, path, window);
+        check.run(files, 0);
+        if (!check.flaws.isEmpty() || check.end != window.size()) {
+            Flaw flaw = check.flaws.isEmpty() ? new Flaw(check.end, "the end is missing") : check.flaws.getFirst();
+            throw new CorruptStoreException(Path.of(name), flaw.offset(), flaw.description());
+        }
+    }
 
-private static String name(Path path) {
+    private static String name(Path path) {
         return String.valueOf(path.getFileName());
     }
 
@@ -237,10 +240,13 @@ private static String name(Path path) {
 
         /** @param storeId the expected store ID, or 0 to accept the one in the header */
         void run(FileSystem files, long storeId) throws IOException {
-try (FileHandle file = files.open(path, OpenMode.READ)) { window.open(file, path.toString()); checkContent(storeId); }
-}
+            try (FileHandle file = files.open(path, OpenMode.READ)) {
+                window.open(file, path.toString());
+                checkContent(storeId);
+            }
+        }
 
-private void checkContent(long storeId) throws IOException {
+        private void checkContent(long storeId) throws IOException {
             SegmentHeader found = SegmentHeader.decode(window.seek(0, SegmentHeader.BYTES), path);
             if (found == null) {
                 flaws.add(new Flaw(0, "the segment header is damaged or foreign"));

@@ -150,7 +150,12 @@ final class Recovery {
      * @param indexSnapshot lists segments whose frames need not be read; null to read all
      * @throws CorruptStoreException if recovery would reject the log
      */
-    static Result inspect(FileSystem files, Path directory, long syncedPosition, boolean isCheckpoint, @Nullable SnapshotHeader indexSnapshot)
+    static Result inspect(
+            FileSystem files,
+            Path directory,
+            long syncedPosition,
+            boolean isCheckpoint,
+            @Nullable SnapshotHeader indexSnapshot)
             throws IOException {
         Recovery recovery = new Recovery(files, directory, syncedPosition, false);
         Result result = recovery.run(indexSnapshot, Runnable::run);

@@ -212,7 +212,7 @@ public final class SegmentLog implements RecordStore {
 
     /** Verifies a checkpoint and atomically replaces a closed log with its content. */
     public static void restore(Options options, Path checkpoint) throws IOException {
-Checkpoint.check(options.files, checkpoint);
+        Checkpoint.check(options.files, checkpoint);
         try (StoreDirectory directory = StoreDirectory.open(options.files, options.directory)) {
             directory.switchTo(Checkpoint.linkInto(options.files, checkpoint, directory));
             directory.deleteStale();
@@ -316,8 +316,8 @@ Checkpoint.check(options.files, checkpoint);
     public long release(long address) {
         try (SegmentTable table = acquire()) {
             long bytes = table.release(address);
-indexSnapshots.onReleased(bytes);
-return bytes;
+            indexSnapshots.onReleased(bytes);
+            return bytes;
         }
     }
 

@@ -54,9 +54,9 @@ public final class Segment implements StoredRecord.Source {
     static final int MIN_PREALLOCATION_BYTES = 256 << 10;
 
     /** Such a frame is worth a mapping of its own. A whole step of zeros after each would double the disk traffic. */
-private static final int LARGE_FRAME_BYTES = 1 << 20;
+    private static final int LARGE_FRAME_BYTES = 1 << 20;
 
-/** Covers many frames, but is quick to read. */
+    /** Covers many frames, but is quick to read. */
     private static final int CHECKSUM_BYTES = 64 << 10;
 
     private static final int ZEROS_BYTES = 64 << 10;
@@ -186,7 +186,8 @@ private static final int LARGE_FRAME_BYTES = 1 << 20;
         target.writeFully(frame, start);
         // A merged file is not read before it is finished.
         if (!header.isMerged() && newEnd > memory.byteSize()) {
-            preallocate(target, newEnd, newEnd - start < LARGE_FRAME_BYTES ? PREALLOCATION_BYTES : MIN_PREALLOCATION_BYTES);
+            preallocate(
+                    target, newEnd, newEnd - start < LARGE_FRAME_BYTES ? PREALLOCATION_BYTES : MIN_PREALLOCATION_BYTES);
         }
         usage.addRowBytes(frameRowBytes);
         addFrame(start, newEnd, info.revision());

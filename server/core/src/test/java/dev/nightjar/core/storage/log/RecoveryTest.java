@@ -124,8 +124,10 @@ class RecoveryTest {
             long end = log.sizeBytes();
             assertThat(files.content(segment)).hasSize((int) end + Segment.PREALLOCATION_BYTES);
             append(log, 3, "b", "x".repeat(Segment.PREALLOCATION_BYTES));
-assertThat(files.content(segment).length - log.sizeBytes()).as("zeros after a large frame").isEqualTo(256 << 10);
-append(log, 4, "c", "x".repeat(256 << 10));
+            assertThat(files.content(segment).length - log.sizeBytes())
+                    .as("zeros after a large frame")
+                    .isEqualTo(256 << 10);
+            append(log, 4, "c", "x".repeat(256 << 10));
             assertThat(files.content(segment)).hasSize((int) segmentBytes);
         }
         int length = files.content(DATA.resolve(files.list(DATA).getFirst())).length;

@@ -7,7 +7,6 @@ package dev.nightjar.server.node.datadir;
 import dev.nightjar.common.fs.FileErrors;
 import dev.nightjar.common.fs.LockFile;
 import dev.nightjar.server.node.datadir.FileOwnership.OwnerFile;
-import dev.nightjar.server.node.datadir.FileOwnership.OwnerFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

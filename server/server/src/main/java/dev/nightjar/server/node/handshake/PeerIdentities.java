@@ -8,7 +8,6 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.nightjar.common.ThreadTracker;
 import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.consensus.log.StateFile;
-import dev.nightjar.server.node.handshake.IdentityCheck;
 import java.io.IOException;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;

@@ -37,7 +37,8 @@ public final class CompactionWaiters {
     }
 
     /** Reserves a waiter that calls back on the given event loop; returns null if there are too many. Thread-safe. */
-    @Nullable CompactionWaiter reserve(Executor eventLoop) {
+    @Nullable
+    CompactionWaiter reserve(Executor eventLoop) {
         if (reservedWaiters.incrementAndGet() > MAX_WAITERS) {
             reservedWaiters.decrementAndGet();
             return null;
@@ -47,9 +48,8 @@ public final class CompactionWaiters {
 
     void completeFinished() {
         long revision = store.compaction().indexCompactedRevision();
-        List<CompactionWaiter> ready = waiters.stream()
-                .filter(waiter -> waiter.revision <= revision)
-                .toList();
+        List<CompactionWaiter> ready =
+                waiters.stream().filter(waiter -> waiter.revision <= revision).toList();
         if (!ready.isEmpty()) {
             executor.runOrFail(() -> {
                 store.sync();

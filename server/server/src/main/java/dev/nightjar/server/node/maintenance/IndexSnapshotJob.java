@@ -77,8 +77,7 @@ final class IndexSnapshotJob {
             } else if (started) { // otherwise a merge in progress prevented the start
                 long nowNanos = executor.nanoTime();
                 long tookNanos = nowNanos - startNanos;
-                nextNanos =
-                        nowNanos + Math.max(MIN_GAP_NANOS, BACKOFF_FACTOR * tookNanos);
+                nextNanos = nowNanos + Math.max(MIN_GAP_NANOS, BACKOFF_FACTOR * tookNanos);
                 savedRevision = store.compaction().indexCompactedRevision();
                 LOG.atInfo().addKeyValue("took", Duration.ofNanos(tookNanos)).log("saved index snapshot");
             }

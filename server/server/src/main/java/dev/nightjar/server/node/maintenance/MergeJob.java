@@ -120,9 +120,7 @@ final class MergeJob {
             long startNanos = executor.nanoTime();
             QuotaUsage current = usage.get();
             // A compaction in progress makes merges cheaper, so they wait for it if they can.
-            store.compaction()
-                    .setShortOfSpace(current.isShortOfSpace()
-                            && (!compacting || current.isUrgent()));
+            store.compaction().setShortOfSpace(current.isShortOfSpace() && (!compacting || current.isUrgent()));
             boolean hasMore = store.compaction().mergeStep(defragmenting) || indexSnapshots.unblockTombstones(current);
             setWriteStall(hasMore && current.isOverrun());
             if (hasMore) {

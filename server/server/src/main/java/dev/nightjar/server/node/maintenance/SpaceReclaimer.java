@@ -32,11 +32,11 @@ public final class SpaceReclaimer {
      * A large store does not wait until it has halved: its merged segments would be on disk next to all their sources.
      * It takes a snapshot whenever it has shrunk by this fraction (1/n), and by {@link #MIN_STEP_BYTES}.
      */
-private static final int STEP_DIVISOR = 32;
+    private static final int STEP_DIVISOR = 32;
 
-private static final long MIN_STEP_BYTES = 128 << 20;
+    private static final long MIN_STEP_BYTES = 128 << 20;
 
-static final long MIN_GAIN_ON_FULL_DISK_BYTES = 1 << 20;
+    static final long MIN_GAIN_ON_FULL_DISK_BYTES = 1 << 20;
 
     /** A full disk also gets periodic snapshots, which truncate the log and make up for failed ones. */
     static final int FULL_DISK_SNAPSHOT_SECONDS = 5;
@@ -46,7 +46,7 @@ static final long MIN_GAIN_ON_FULL_DISK_BYTES = 1 << 20;
     private final DiskReserve reserve;
     private final BooleanSupplier isMerging;
     private final BooleanSupplier isSnapshotCheap;
-private final LongSupplier storeBytes;
+    private final LongSupplier storeBytes;
     private final Supplier<CompletableFuture<Long>> forceSnapshot;
     private final Supplier<CompletableFuture<Long>> snapshot;
 
@@ -68,13 +68,15 @@ private final LongSupplier storeBytes;
      */
     public SpaceReclaimer(
             DiskReserve reserve,
-            BooleanSupplier isMerging, BooleanSupplier isSnapshotCheap, LongSupplier storeBytes,
+            BooleanSupplier isMerging,
+            BooleanSupplier isSnapshotCheap,
+            LongSupplier storeBytes,
             Supplier<CompletableFuture<Long>> forceSnapshot,
             Supplier<CompletableFuture<Long>> snapshot) {
         this.reserve = reserve;
         this.isMerging = isMerging;
         this.isSnapshotCheap = isSnapshotCheap;
-this.storeBytes = storeBytes;
+        this.storeBytes = storeBytes;
         this.forceSnapshot = forceSnapshot;
         this.snapshot = snapshot;
         this.pinnedBytes = storeBytes.getAsLong();
@@ -126,19 +128,18 @@ this.storeBytes = storeBytes;
         replacementBytes = Math.max(replacementBytes, bytes);
         if (backoffSeconds > 0) {
             backoffSeconds--;
-        } else if (replacement == null
-                && isWorthReplacing(pinnedBytes - bytes, bytes)) {
+        } else if (replacement == null && isWorthReplacing(pinnedBytes - bytes, bytes)) {
             replacementBytes = bytes;
             replacement = forceSnapshot.get();
         }
     }
 
     private boolean isWorthReplacing(long gainBytes, long bytes) {
-return (gainBytes >= Math.max(bytes, MIN_GAIN_BYTES) && !isMerging.getAsBoolean())
-|| (gainBytes >= Math.max(bytes / STEP_DIVISOR, MIN_STEP_BYTES) && isSnapshotCheap.getAsBoolean());
-}
+        return (gainBytes >= Math.max(bytes, MIN_GAIN_BYTES) && !isMerging.getAsBoolean())
+                || (gainBytes >= Math.max(bytes / STEP_DIVISOR, MIN_STEP_BYTES) && isSnapshotCheap.getAsBoolean());
+    }
 
-private void onReplacementDone(CompletableFuture<Long> result) {
+    private void onReplacementDone(CompletableFuture<Long> result) {
         if (result.isCompletedExceptionally()) {
             // Retry even if a concurrent snapshot was the cause, because that one may link the same segments.
             backoffSeconds = BACKOFF_SECONDS;

@@ -69,9 +69,7 @@ public final class MemberStatusCollector {
         this.localStatus = localStatus;
         this.nanoClock = nanoClock;
         queries.serve(
-                Topic.STATUS,
-                (_, _) -> CompletableFuture.completedFuture(
-                        ByteBuffer.wrap(status().toByteArray())));
+                Topic.STATUS, (_, _) -> CompletableFuture.completedFuture(ByteBuffer.wrap(status().toByteArray())));
     }
 
     /** Adds the state of the continuous backup to this member's status. */
@@ -82,7 +80,9 @@ public final class MemberStatusCollector {
     private MemberStatus status() {
         MemberStatus status = localStatus.get();
         Supplier<BackupStatus> backup = backupStatus;
-        return backup == null ? status : status.toBuilder().setBackup(backup.get()).build();
+        return backup == null
+                ? status
+                : status.toBuilder().setBackup(backup.get()).build();
     }
 
     /** Returns the status of each member that responds in time. The future never fails. */

@@ -118,7 +118,8 @@ public final class ClusterServer implements MethodRegistry.Service {
 
     private void describeCluster(UnaryCall call) {
         call.reauthorizeBeforeResponse(Authorization.Check.NONE);
-        var _ = admin.statuses().collect()
+        var _ = admin.statuses()
+                .collect()
                 .thenAcceptAsync(
                         statuses -> call.runStep(() -> call.respond(clusterDescription(statuses))), call.eventLoop());
     }

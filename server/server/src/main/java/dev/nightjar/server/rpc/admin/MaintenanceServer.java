@@ -78,7 +78,7 @@ public final class MaintenanceServer implements MethodRegistry.Service {
 
     private final MemberAdmin admin;
     private final ReadPath reads;
-private final HashCoalescer hashes;
+    private final HashCoalescer hashes;
     private final WritePath writes;
     private final RaftStatus raft;
     private final Registries registries;
@@ -98,7 +98,7 @@ private final HashCoalescer hashes;
             Duration maxThrottleDelay) {
         this.admin = admin;
         this.reads = reads;
-this.hashes = new HashCoalescer(reads.store()::hash);
+        this.hashes = new HashCoalescer(reads.store()::hash);
         this.writes = writes;
         this.raft = raft;
         this.registries = registries;
@@ -112,7 +112,10 @@ this.hashes = new HashCoalescer(reads.store()::hash);
         AccessPolicy root = AccessPolicy.ROOT_MAINTENANCE;
         registry.unary(MaintenanceGrpc.getStatusMethod(), AccessPolicy.USER, (call, _) -> status(call));
         registry.unary(MaintenanceGrpc.getAlarmMethod(), AccessPolicy.USER_PROPOSAL, this::alarm);
-        registry.unary(MaintenanceGrpc.getHashMethod(), root, (call, _) -> { var keys = hashes.request(0); computeHash(call, canceled -> hash(() -> keys.apply(canceled))); });
+        registry.unary(MaintenanceGrpc.getHashMethod(), root, (call, _) -> {
+            var keys = hashes.request(0);
+            computeHash(call, canceled -> hash(() -> keys.apply(canceled)));
+        });
         registry.unary(MaintenanceGrpc.getHashKVMethod(), root, this::hashKv);
         registry.unary(MaintenanceGrpc.getDefragmentMethod(), root, (call, _) -> defragment(call));
         registry.unary(MaintenanceGrpc.getMoveLeaderMethod(), root, this::moveLeader);
@@ -192,7 +195,7 @@ this.hashes = new HashCoalescer(reads.store()::hash);
     }
 
     private void hashKv(UnaryCall call, HashKVRequest request) {
-var keys = hashes.request(request.getRevision());
+        var keys = hashes.request(request.getRevision());
         computeHash(call, canceled -> {
             long startNanos = System.nanoTime();
             KvHash hash = keys.apply(canceled);

@@ -7,8 +7,8 @@ package dev.nightjar.server.rpc.admin;
 import com.google.protobuf.Descriptors.Descriptor;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Descriptors.FileDescriptor;
-import dev.nightjar.server.rpc.ProtoEncoding;
 import dev.nightjar.server.rpc.MethodRegistry;
+import dev.nightjar.server.rpc.ProtoEncoding;
 import dev.nightjar.server.rpc.UnauthenticatedCall;
 import dev.nightjar.wire.RawCall;
 import io.grpc.ServiceDescriptor;
@@ -137,7 +137,9 @@ public final class ReflectionService implements MethodRegistry.Service {
         private static List<FileDescriptor> withImports(FileDescriptor file) {
             List<FileDescriptor> all = new ArrayList<>(List.of(file));
             for (int i = 0; i < all.size(); i++) {
-                all.addAll(all.get(i).getDependencies().stream().filter(each -> !all.contains(each)).toList());
+                all.addAll(all.get(i).getDependencies().stream()
+                        .filter(each -> !all.contains(each))
+                        .toList());
             }
             return all;
         }
@@ -168,7 +170,9 @@ public final class ReflectionService implements MethodRegistry.Service {
                 return error(Status.Code.NOT_FOUND, "Type not found.");
             }
             var response = ServerReflectionResponse.newBuilder();
-            response.getAllExtensionNumbersResponseBuilder().setBaseTypeName(type).addAllExtensionNumber(found.keySet());
+            response.getAllExtensionNumbersResponseBuilder()
+                    .setBaseTypeName(type)
+                    .addAllExtensionNumber(found.keySet());
             return response;
         }
 
@@ -178,7 +182,9 @@ public final class ReflectionService implements MethodRegistry.Service {
             }
             var response = ServerReflectionResponse.newBuilder();
             var protos = response.getFileDescriptorResponseBuilder();
-            withImports(file).forEach(each -> protos.addFileDescriptorProto(each.toProto().toByteString()));
+            withImports(file)
+                    .forEach(
+                            each -> protos.addFileDescriptorProto(each.toProto().toByteString()));
             return response;
         }
 

@@ -25,7 +25,7 @@ class SpaceReclaimerTest {
     private long storeBytes;
     private boolean merging;
     private boolean cheap = true;
-private int snapshots;
+    private int snapshots;
     private int forcedSnapshots;
     private CompletableFuture<Long> result = CompletableFuture.completedFuture(7L);
     private DiskReserve reserve;
@@ -42,7 +42,8 @@ private int snapshots;
                 FileSystem.real(), directory.resolve("reserve"), () -> usableBytes, () -> Long.MAX_VALUE);
         reclaimer = new SpaceReclaimer(
                 reserve,
-                () -> merging, () -> cheap,
+                () -> merging,
+                () -> cheap,
                 () -> storeBytes,
                 () -> {
                     forcedSnapshots++;
@@ -100,24 +101,25 @@ private int snapshots;
     }
 
     @Test
-void large_store_frees_merged_segments_in_steps_while_it_merges() {
-merging = true;
-assertThat(snapshotsAt(33_000)).isZero();
-assertThat(snapshotsAt(32_001)).isZero();
-assertThat(snapshotsAt(32_000)).isEqualTo(1);
-assertThat(snapshotsAt(31_100)).isEqualTo(1);
-assertThat(snapshotsAt(31_000)).isEqualTo(2);
-}
+    void large_store_frees_merged_segments_in_steps_while_it_merges() {
+        merging = true;
+        assertThat(snapshotsAt(33_000)).isZero();
+        assertThat(snapshotsAt(32_001)).isZero();
+        assertThat(snapshotsAt(32_000)).isEqualTo(1);
+        assertThat(snapshotsAt(31_100)).isEqualTo(1);
+        assertThat(snapshotsAt(31_000)).isEqualTo(2);
+    }
 
-@Test
-void expensive_snapshot_waits_until_a_large_store_has_halved() {
-cheap = false;
-assertThat(snapshotsAt(32_000)).isZero();
-assertThat(snapshotsAt(16_001)).isZero();
-assertThat(snapshotsAt(16_000)).isEqualTo(1);
-}
+    @Test
+    void expensive_snapshot_waits_until_a_large_store_has_halved() {
+        cheap = false;
+        assertThat(snapshotsAt(32_000)).isZero();
+        assertThat(snapshotsAt(16_001)).isZero();
+        assertThat(snapshotsAt(16_000)).isEqualTo(1);
+    }
 
-@Test void small_gain_does_not_trigger_a_snapshot() {
+    @Test
+    void small_gain_does_not_trigger_a_snapshot() {
         assertThat(snapshotsAt(16)).isEqualTo(1);
         assertThat(snapshotsAt(1)).isEqualTo(1);
         assertThat(snapshotsAt(0)).isEqualTo(2);

@@ -32,7 +32,8 @@ final class MembershipReconcilerTest {
             Member member = Member.newBuilder().setID(removed.value()).build();
             CompletableFuture<Result> result = new CompletableFuture<>();
             cluster.node(removed)
-                    .writes.submit(
+                    .writes
+                    .submit(
                             CommandType.MEMBER_CHANGE,
                             new MemberChange(MemberChange.Kind.REMOVE, member, 0).encode(),
                             result::complete);

@@ -475,8 +475,7 @@ final class TlsEndpointTest {
 
     @ParameterizedTest
     @CsvSource({"ecp256, TLS1.2", "ecp256, TLS1.3", "ed25519, TLS1.2", "ed25519, TLS1.3"})
-    void peer_reconnects_when_the_chain_has_an_intermediate(Algorithm key, String version)
-            throws Exception {
+    void peer_reconnects_when_the_chain_has_an_intermediate(Algorithm key, String version) throws Exception {
         authority = Certificates.authority("ca", key);
         X509Bundle certificate = Certificates.server(intermediate().buildIssuedBy(authority));
         flags.put("peer-key-file", file("key.pem", certificate.getPrivateKeyPEM()));
@@ -541,8 +540,7 @@ final class TlsEndpointTest {
         "ecp384, digitalSignature",
         "ed25519, digitalSignature"
     })
-    void key_usage_of_the_leaf_is_ignored(Algorithm key, KeyUsage usage)
-            throws Exception {
+    void key_usage_of_the_leaf_is_ignored(Algorithm key, KeyUsage usage) throws Exception {
         writeCertificate(Certificates.serverBuilder()
                 .algorithm(key)
                 .setKeyUsage(true, usage)
@@ -574,9 +572,8 @@ final class TlsEndpointTest {
                 .algorithm(Algorithm.ed25519)
                 .buildSelfSigned();
         flags.put("trusted-ca-file", file("ca.pem", authority.getCertificatePEM()));
-        writeCertificate(Certificates.serverBuilder()
-                .algorithm(Algorithm.ed25519)
-                .buildIssuedBy(authority));
+        writeCertificate(
+                Certificates.serverBuilder().algorithm(Algorithm.ed25519).buildIssuedBy(authority));
         serve();
         assertThat(request(Certificates.clientBuilder("alice")
                         .algorithm(Algorithm.ecp384)

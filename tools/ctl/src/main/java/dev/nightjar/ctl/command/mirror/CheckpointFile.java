@@ -80,7 +80,8 @@ final class CheckpointFile implements CheckpointStore {
             return;
         }
         try {
-            FileSystem.real().writeAtomically(file, false, out -> out.writeFully(StandardCharsets.UTF_8.encode(json), 0));
+            FileSystem.real()
+                    .writeAtomically(file, false, out -> out.writeFully(StandardCharsets.UTF_8.encode(json), 0));
         } catch (IOException e) {
             throw failure("write", e);
         }
