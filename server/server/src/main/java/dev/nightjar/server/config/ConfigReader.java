@@ -234,8 +234,7 @@ final class ConfigReader {
                 flags.get(Flags.LISTEN_PEER_URLS),
                 flags.get(Flags.INITIAL_ADVERTISE_PEER_URLS),
                 listenerTls,
-                new ServerConfig.PeerClient(
-                        tls.outboundPeer(listenerTls, member().dataDir()), serverName, readTimeout));
+                new ServerConfig.PeerClient(tls.outboundPeer(listenerTls), serverName, readTimeout));
     }
 
     private ServerConfig.Grpc grpc() {

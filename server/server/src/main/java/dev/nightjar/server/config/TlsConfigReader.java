@@ -5,7 +5,6 @@
 package dev.nightjar.server.config;
 
 import dev.nightjar.server.config.StartRequest.Notice;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
@@ -108,16 +107,16 @@ final class TlsConfigReader {
     }
 
     /** Returns the settings for outgoing peer connections, which default to those of the peer listener. */
-    TlsConfig outboundPeer(TlsConfig listener, Path dataDir) {
+    TlsConfig outboundPeer(TlsConfig listener) {
         String certFile = flags.get(Flags.PEER_CLIENT_CERT_FILE);
         String keyFile = flags.get(Flags.PEER_CLIENT_KEY_FILE);
-        boolean selfSigned = listener.autoTls() && !listener.hasFiles();
+
         boolean overridden = !certFile.isEmpty() || !keyFile.isEmpty();
         return new TlsConfig(
                 overridden ? certFile : listener.certFile(),
                 overridden ? keyFile : listener.keyFile(),
-                selfSigned ? dataDir.resolve("fixtures", "peer", "cert.pem").toString() : listener.certFile(),
-                selfSigned,
+                listener.certFile(),
+                listener.autoTls() && !listener.hasFiles(),
                 listener.verification(),
                 listener.options());
     }

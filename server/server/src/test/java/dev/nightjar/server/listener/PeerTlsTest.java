@@ -23,7 +23,6 @@ import io.netty.pkitesting.CertificateBuilder.Algorithm;
 import io.netty.pkitesting.CertificateBuilder.KeyUsage;
 import io.netty.pkitesting.X509Bundle;
 import java.nio.ByteBuffer;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashMap;
@@ -295,11 +294,10 @@ class PeerTlsTest {
     @Test
     void peers_with_auto_tls_accept_the_p521_certificates_that_etcd_generated() throws Exception {
         X509Bundle certificate = Certificates.p521(Certificates.authority("ca"));
-        Files.createDirectories(directory.resolve("fixtures/peer"));
         var _ = start(Map.of(
-                "peer-cert-file", file("fixtures/peer/cert.pem", certificate.getCertificatePEM()),
-                "peer-key-file", file("fixtures/peer/key.pem", certificate.getPrivateKeyPEM())));
-        assertReachable(start(Map.of("peer-auto-tls", "true", "data-dir", directory.toString())), 1);
+                "peer-cert-file", file("p521.crt", certificate.getCertificatePEM()),
+                "peer-key-file", file("p521.key", certificate.getPrivateKeyPEM())));
+        assertReachable(start(Map.of("peer-auto-tls", "true")), 1);
     }
 
     @Test

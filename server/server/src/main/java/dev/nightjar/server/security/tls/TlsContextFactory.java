@@ -55,7 +55,7 @@ final class TlsContextFactory {
     /** The JDK's limit for a handshake message. BoringSSL keeps the chain for as long as the connection is open. */
     private static final int MAX_CHAIN_BYTES = 32 << 10;
 
-    /** BoringSSL's cached sessions hold chains that no connection is charged for. Resumption by ticket needs no entry. */
+    /** BoringSSL's cached sessions hold chains that no connection is charged for. TLS 1.3 needs no entry. */
     private static final int MAX_CACHED_SESSIONS = 128;
 
     /** How long a session can be resumed. */
@@ -162,7 +162,8 @@ final class TlsContextFactory {
             builder.trustManager(new CertificateTrustManager(config.verification(), serverName, clock));
         }
         ApplicationProtocolConfig alpn = WireTls.alpn(protocol);
-        SslContext boringSsl = boringSsl(builder, keyMaterial, alpn);
+        // A peer that was migrated from etcd keeps the P-521 certificate that etcd generated.
+        SslContext boringSsl = config.autoTls() ? null : boringSsl(builder, keyMaterial, alpn);
         return new TlsContext(boringSsl != null ? boringSsl : build(builder.sslProvider(SslProvider.JDK), alpn), null);
     }
 
