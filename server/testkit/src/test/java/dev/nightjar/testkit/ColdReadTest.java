@@ -93,6 +93,7 @@ final class ColdReadTest {
     private static ManagedChannel channel;
     private static ExecutorService clients;
     private static long hotRevision;
+    private static long largeRevision;
 
     @BeforeAll
     static void start() throws Exception {
@@ -112,6 +113,10 @@ final class ColdReadTest {
         Collections.shuffle(cold, new Random(1));
         write(cold);
         write(puts("ordered/", 1500, VALUE));
+        largeRevision = kv().put(put("skipped", VALUE).build()).getHeader().getRevision();
+        for (int i = 0; i < 10; i++) {
+            write(puts("skipped/" + i, 20, LARGE_VALUE));
+        }
         write(puts("hot/", HOT_KEYS, bytes("hot")));
         hotRevision = kv().put(put("watched", VALUE).build()).getHeader().getRevision();
         // A restart empties the in-memory history, so that watchers catch up from the files.
@@ -323,6 +328,9 @@ final class ColdReadTest {
         return Stream.of(
                 named("range in write order", () -> kv().range(list("ordered/", 1500))),
                 named("catch-up", () -> firstEvent(watch("watched").setStartRevision(2), () -> {})),
+                named(
+                        "catch-up past large values",
+                        () -> firstEvent(watch("watched").setStartRevision(largeRevision), () -> {})),
                 named(
                         "hash",
                         () -> MaintenanceGrpc.newBlockingStub(channel).hashKV(HashKVRequest.getDefaultInstance())),

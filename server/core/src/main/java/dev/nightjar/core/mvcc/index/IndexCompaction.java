@@ -77,7 +77,9 @@ public final class IndexCompaction {
 
     /** Returns the addresses of the records that the last step dropped. */
     public long[] dropped() {
-        return Arrays.copyOf(dropped, droppedCount);
+        long[] addresses = Arrays.copyOf(dropped, droppedCount);
+        Arrays.sort(addresses); // the caller reads the records, and readahead works only forwards
+        return addresses;
     }
 
     public void step() {

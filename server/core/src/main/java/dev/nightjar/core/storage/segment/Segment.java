@@ -473,7 +473,8 @@ public final class Segment implements StoredRecord.Source {
 
     private void readFromDisk(long from, long to, int minBytes) {
         DiskReads.beforeRead();
-        boolean continues = from > loadedFrom && from <= loadedTo + 2 * PageCache.PAGE_BYTES && to > loadedTo;
+        long maxGap = Math.max(2 * PageCache.PAGE_BYTES, minBytes); // a scan skips the values of large records
+        boolean continues = from > loadedFrom && from <= loadedTo + maxGap && to > loadedTo;
         long bytes = Math.clamp(continues ? 2 * (loadedTo - loadedFrom) : 0, minBytes, MAX_READAHEAD_BYTES);
         long stop = Math.clamp(from + bytes, to, end);
         loadedFrom = from;
