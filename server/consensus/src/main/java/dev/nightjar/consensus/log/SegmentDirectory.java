@@ -69,6 +69,7 @@ final class SegmentDirectory {
                 || StateFile.isOwnName(name, FIRST)
                 || StateFile.isOwnName(name, LAST)
                 || name.equals(TEMPORARY)
+                || name.equals(SegmentPreallocator.TEMPORARY)
                 || name.equals(SegmentPreallocator.PREALLOCATED);
     }
 

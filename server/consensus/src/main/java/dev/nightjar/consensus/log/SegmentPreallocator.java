@@ -27,7 +27,7 @@ final class SegmentPreallocator implements AutoCloseable {
     /** Name of the complete, durable file of zeros. */
     static final String PREALLOCATED = "prepared";
 
-    private static final String TEMPORARY = "prepared.tmp";
+    static final String TEMPORARY = "prepared.tmp";
 
     /** Zeros are synced in steps so that an append's fsync never queues behind much data. */
     private static final int STEP_BYTES = 1 << 20;

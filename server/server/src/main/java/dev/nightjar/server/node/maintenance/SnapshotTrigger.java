@@ -5,6 +5,8 @@
 package dev.nightjar.server.node.maintenance;
 
 import dev.nightjar.common.Supervisor;
+import dev.nightjar.consensus.ConsensusException;
+import dev.nightjar.consensus.Proposal.ProposalFailure;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
@@ -78,7 +80,9 @@ public final class SnapshotTrigger {
         bytesSinceSnapshot = 0;
         Supervisor.observe(snapshot.get().whenComplete((snapshotIndex, failure) -> {
             running = false;
-            if (failure != null) {
+            if (failure instanceof ConsensusException e && e.failure() == ProposalFailure.OVERLOADED) {
+                LOG.debug("another snapshot is in progress");
+            } else if (failure != null) {
                 LOG.atWarn().addKeyValue("error", failure.toString()).log("failed to save snapshot");
             } else {
                 LOG.atInfo().addKeyValue("snapshot-index", snapshotIndex).log("saved snapshot");
