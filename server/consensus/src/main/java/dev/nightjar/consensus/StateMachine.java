@@ -11,8 +11,8 @@ import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The replicated state machine. Methods are called on the apply thread, except for {@link #checkSnapshot} and
- * {@link #lastApplied}.
+ * The replicated state machine. Methods are called on the apply thread, except for {@link #checkSnapshotFile},
+ * {@link #checkSnapshot} and {@link #lastApplied}.
  */
 public interface StateMachine {
 

@@ -108,6 +108,11 @@ class SealedSegmentStartupTest {
             assertThat(store.compaction().isIndexSnapshotDue())
                     .as("after the merges")
                     .isTrue();
+            files.setFreeBytes(1000);
+            assertThat(store.compaction().isIndexSnapshotDue())
+                    .as("on a full disk")
+                    .isFalse();
+            files.setFreeBytes(Long.MAX_VALUE);
             writeSnapshot(store);
             assertThat(store.compaction().isIndexSnapshotDue()).isFalse();
         }

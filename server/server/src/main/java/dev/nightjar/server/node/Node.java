@@ -337,7 +337,9 @@ public final class Node implements AutoCloseable {
         new SpaceReclaimer(
                         diskReserve,
                         maintenance::isMerging,
-                        () -> stateMachine.snapshotCopyBytes() == 0 && !reconciler.isLogNeededByFollower(),
+                        () -> stateMachine.snapshotCopyBytes() == 0
+                                && !reconciler.isLogNeededByFollower()
+                                && !reconciler.isAnyMemberDisconnected(),
                         store::sizeBytes,
                         defragmenter::forceSnapshot,
                         consensus::snapshot)

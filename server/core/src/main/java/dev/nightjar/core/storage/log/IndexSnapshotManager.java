@@ -146,6 +146,11 @@ final class IndexSnapshotManager {
         return Math.max(segmentBytes / SEGMENT_DIVISOR, sizeBytes / SNAPSHOT_DIVISOR);
     }
 
+    /** Returns whether another snapshot would leave this much disk space, which merges need more urgently. */
+    boolean leavesFree(long bytes) {
+        return files.usableBytes(directory) - sizeBytes >= bytes;
+    }
+
     /** Returns the bytes that a start would read: those appended, merged or released since the snapshot. */
     long bytesSince(SegmentTable table) {
         long bytes = releasedBytes.get();

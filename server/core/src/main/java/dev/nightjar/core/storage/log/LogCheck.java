@@ -115,6 +115,7 @@ public final class LogCheck {
         }
         SegmentCheck check = new SegmentCheck(segment, path, window);
         check.run(files, 0);
+        // A checkpoint's segments have no preallocated space, so zeros at the end are lost frames.
         if (!check.flaws.isEmpty() || check.end != window.size()) {
             Flaw flaw = check.flaws.isEmpty() ? new Flaw(check.end, "the end is missing") : check.flaws.getFirst();
             throw new CorruptStoreException(Path.of(name), flaw.offset(), flaw.description());

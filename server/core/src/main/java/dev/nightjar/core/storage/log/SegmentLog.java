@@ -352,7 +352,9 @@ public final class SegmentLog implements RecordStore {
 
     @Override
     public boolean isIndexSnapshotDue() {
-        return !syncer.hasFailed() && bytesSinceIndexSnapshot() >= indexSnapshots.dueAfterBytes(options.segmentBytes);
+        return !syncer.hasFailed()
+                && bytesSinceIndexSnapshot() >= indexSnapshots.dueAfterBytes(options.segmentBytes)
+                && indexSnapshots.leavesFree(options.segmentBytes);
     }
 
     @Override

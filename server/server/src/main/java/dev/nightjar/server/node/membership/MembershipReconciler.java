@@ -426,6 +426,13 @@ public final class MembershipReconciler {
                         .anyMatch(member -> membership.lastLogIndex(member) <= status.snapshotIndex());
     }
 
+    /** Returns whether a voter or learner is disconnected, and will need the log when it returns. */
+    public boolean isAnyMemberDisconnected() {
+        return registry.withoutReplicas().stream()
+                .map(member -> new MemberId(member.getID()))
+                .anyMatch(member -> !member.equals(self) && !isConnected(member));
+    }
+
     private boolean isConnected(MemberId member) {
         return network.connectedSinceNanos(member) != 0;
     }
