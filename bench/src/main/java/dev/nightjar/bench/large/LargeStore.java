@@ -27,14 +27,16 @@ import dev.nightjar.bench.load.Load;
 import dev.nightjar.bench.result.Metric;
 import dev.nightjar.bench.result.Row;
 import dev.nightjar.bench.scenario.Trial;
+import io.grpc.stub.StreamObserver;
+import io.netty.channel.EventLoopGroup;
 import java.io.FileOutputStream;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.Iterator;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongUnaryOperator;
 import java.util.stream.LongStream;
@@ -228,15 +230,38 @@ final class LargeStore {
 
     /** Does what {@code etcdctl snapshot save} does. The restore verifies the file's checksum. */
     private void save(Path file) throws IOException, InterruptedException {
-        Iterator<SnapshotResponse> chunks = MaintenanceGrpc.newBlockingStub(
-                        cluster.connect(0).channel())
-                .withDeadlineAfter(TIMEOUT)
-                .snapshot(SnapshotRequest.getDefaultInstance());
-        try (FileOutputStream out = new FileOutputStream(file.toFile())) {
-            while (chunks.hasNext()) {
-                chunks.next().getBlob().writeTo(out);
-            }
+        EventLoopGroup loops = Client.newEventLoops("bench-snapshot"); // these may block, unlike the bystander's
+        CompletableFuture<Void> received = new CompletableFuture<>();
+        try (FileOutputStream out = new FileOutputStream(file.toFile());
+                Client client = cluster.connect(0, channel -> channel.eventLoopGroup(loops))) {
+            MaintenanceGrpc.newStub(client.channel())
+                    .withDeadlineAfter(TIMEOUT)
+                    .snapshot(SnapshotRequest.getDefaultInstance(), new StreamObserver<>() {
+                        @Override
+                        public void onNext(SnapshotResponse chunk) {
+                            try {
+                                chunk.getBlob().writeTo(out);
+                            } catch (IOException e) {
+                                onError(e);
+                            }
+                        }
+
+                        @Override
+                        public void onError(Throwable failure) {
+                            received.completeExceptionally(failure);
+                        }
+
+                        @Override
+                        public void onCompleted() {
+                            received.complete(null);
+                        }
+                    });
+            received.get();
             out.getFD().sync();
+        } catch (ExecutionException e) {
+            throw new IOException("cannot save the snapshot", e);
+        } finally {
+            var _ = loops.shutdownGracefully();
         }
     }
 
