@@ -31,6 +31,9 @@ public interface PageCache {
     /** Reads the pages of {@code [from, to)} from disk without readahead, and waits for them. */
     void load(MemorySegment mapping, long from, long to);
 
+    /** Starts to read the pages of {@code [from, to)} without waiting for them, where the system allows that. */
+    default void prefetch(MemorySegment mapping, long from, long to) {}
+
     /** Expires old results of {@link #contains}. Call before each group of reads, so that they need not read the clock. */
     static void refresh() {
         SystemPageCache.updateEpoch();

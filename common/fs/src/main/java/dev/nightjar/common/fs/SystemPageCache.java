@@ -32,6 +32,9 @@ final class SystemPageCache implements PageCache {
     private static final long BLOCK_BYTES = (long) BLOCK_PAGES * PAGE_BYTES;
     private static final long ALL_PAGES = (1L << BLOCK_PAGES) - 1;
 
+    private static final int MADV_WILLNEED = 3;
+    private static final int MADV_POPULATE_READ = 22;
+
     private static volatile int epoch;
 
     /** For each block, an epoch in the upper half, and a bit for each page found resident in it in the lower half. */
@@ -105,11 +108,22 @@ final class SystemPageCache implements PageCache {
 
     @Override
     public void load(MemorySegment mapping, long from, long to) {
-        // Without native access, linking a function would print a warning.
-        boolean canAdvise = OS.equals("Linux") && getClass().getModule().isNativeAccessEnabled();
-        if (!canAdvise || !Madvise.populate(mapping, from, to)) {
+        // The first call requests exactly these pages, so the second waits for them without starting readahead.
+        if (!advise(mapping, from, to, MADV_WILLNEED) || !advise(mapping, from, to, MADV_POPULATE_READ)) {
             mapping.asSlice(from, to - from).load();
         }
+    }
+
+    @Override
+    public void prefetch(MemorySegment mapping, long from, long to) {
+        var _ = advise(mapping, from, to, MADV_WILLNEED);
+    }
+
+    private boolean advise(MemorySegment mapping, long from, long to, int advice) {
+        // Without native access, linking a function would print a warning.
+        return OS.equals("Linux")
+                && getClass().getModule().isNativeAccessEnabled()
+                && Madvise.call(mapping, from, to, advice);
     }
 
     /**
@@ -118,8 +132,6 @@ final class SystemPageCache implements PageCache {
      */
     @SuppressWarnings("restricted")
     private static final class Madvise {
-        private static final int MADV_WILLNEED = 3;
-        private static final int MADV_POPULATE_READ = 22;
         private static final MethodHandle MADVISE =
                 link("madvise", FunctionDescriptor.of(JAVA_INT, ADDRESS, JAVA_LONG, JAVA_INT));
         private static final MethodHandle GETPAGESIZE = link("getpagesize", FunctionDescriptor.of(JAVA_INT));
@@ -129,14 +141,12 @@ final class SystemPageCache implements PageCache {
             return linker.downcallHandle(linker.defaultLookup().findOrThrow(name), signature);
         }
 
-        /** Returns false after an I/O error, and before Linux 5.14. */
-        static boolean populate(MemorySegment mapping, long from, long to) {
+        /** Returns false after an I/O error, and for {@code MADV_POPULATE_READ} before Linux 5.14. */
+        static boolean call(MemorySegment mapping, long from, long to, int advice) {
             try {
                 long start = from - from % (int) GETPAGESIZE.invokeExact();
                 MemorySegment pages = mapping.asSlice(start, to - start);
-                // The first call requests exactly these pages, so the second waits for them without starting readahead.
-                return (int) MADVISE.invokeExact(pages, pages.byteSize(), MADV_WILLNEED) == 0
-                        && (int) MADVISE.invokeExact(pages, pages.byteSize(), MADV_POPULATE_READ) == 0;
+                return (int) MADVISE.invokeExact(pages, pages.byteSize(), advice) == 0;
             } catch (RuntimeException | Error e) {
                 throw e;
             } catch (Throwable e) {

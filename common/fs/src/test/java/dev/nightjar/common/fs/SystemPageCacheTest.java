@@ -46,6 +46,9 @@ final class SystemPageCacheTest {
                 PageCache.refresh();
                 return !pages.contains(mapping, from, from + 200);
             });
+
+            pages.prefetch(mapping, from, from + 200);
+            await().until(() -> pages.contains(mapping, from, from + 200));
         }
     }
 }

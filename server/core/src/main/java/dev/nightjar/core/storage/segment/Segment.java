@@ -67,6 +67,9 @@ public final class Segment implements StoredRecord.Source {
     /** Sequential reads grow to this size, at which bandwidth rather than latency is the limit. */
     private static final int MAX_READAHEAD_BYTES = 1 << 20;
 
+    /** After this many bytes in sequence, as many again are prefetched, so that the disk and the reader work in parallel. */
+    private static final int PREFETCH_BYTES = 4 << 20;
+
     /** The header and path change only in {@link #finish}, before the segment is published. */
     private SegmentHeader header;
 
@@ -94,6 +97,8 @@ public final class Segment implements StoredRecord.Source {
     // The last read from disk. A race affects only the size of the next one.
     private volatile long loadedFrom;
     private volatile long loadedTo;
+    private volatile long sequentialFrom;
+    private volatile long prefetchedTo;
 
     /** Whether the mapping has been read since {@link #unloadIfIdle} last ran. */
     private volatile boolean recentlyRead;
@@ -474,12 +479,18 @@ public final class Segment implements StoredRecord.Source {
     private void readFromDisk(long from, long to, int minBytes) {
         DiskReads.beforeRead();
         long maxGap = Math.max(2 * PageCache.PAGE_BYTES, minBytes); // a scan skips the values of large records
-        boolean continues = from > loadedFrom && from <= loadedTo + maxGap && to > loadedTo;
+        boolean continues = from <= prefetchedTo + maxGap && to > loadedTo;
         long bytes = Math.clamp(continues ? 2 * (loadedTo - loadedFrom) : 0, minBytes, MAX_READAHEAD_BYTES);
         long stop = Math.clamp(from + bytes, to, end);
         loadedFrom = from;
         loadedTo = stop;
+        sequentialFrom = continues ? sequentialFrom : from;
+        long ahead = from - sequentialFrom < PREFETCH_BYTES ? stop : Math.min(stop + PREFETCH_BYTES, end);
+        prefetchedTo = ahead;
         pages.load(memory, from, stop);
+        if (ahead > stop) {
+            pages.prefetch(memory, stop, ahead);
+        }
     }
 
     @Override
