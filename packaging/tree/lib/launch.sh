@@ -84,7 +84,6 @@ exec_server() {
   set -- $memory_options "$@"
   if [ -e "$server_aot_cache" ]; then set -- "-XX:AOTCache=$server_aot_cache" "$@"; fi
   if is_java_25; then set -- -XX:-IgnoreUnrecognizedVMOptions "$@"; fi # reports a misspelled option
-  if [ -e /proc/self ]; then set -- "@$options/linux.options" "$@"; fi
   if find_temporary_directory; then set -- "-Djava.io.tmpdir=$temporary" "$@"; fi
   keep_etcd_name
   exec "$java" "@$options/common.options" "@$options/server.options" "$@"

@@ -41,9 +41,9 @@ size_memory() {
     exit 1
   fi
   if [ "$limit_mib" -lt 384 ]; then
-    # The optimizing compiler needs up to 50 MiB. G1 rounds large arrays up to whole regions, and huge pages round every
-    # memory area up to 2 MiB. Full collections of so small a heap are far shorter than an election timeout.
-    memory_options="-XX:TieredStopAtLevel=1 -XX:-UseG1GC -XX:+UseSerialGC -XX:-UseTransparentHugePages"
+    # The optimizing compiler needs up to 50 MiB. G1 rounds large arrays up to whole regions. Full collections of so
+    # small a heap are far shorter than an election timeout.
+    memory_options="-XX:TieredStopAtLevel=1 -XX:-UseG1GC -XX:+UseSerialGC"
   fi
   if is_heap_size_given; then return; fi
   # For the JVM's classes, compiled code, compilers and threads, and enough page cache to make progress.
