@@ -97,7 +97,7 @@ class ReportTest {
 
     @Test
     void published_reports_match_their_raw_results() throws IOException {
-        for (String run : List.of("default", "everyday", "growth")) {
+        for (String run : List.of("default", "large")) {
             Path published = Path.of("..", "docs", "performance", run);
 
             assertThat(Report.write(Results.read(published), directory))
