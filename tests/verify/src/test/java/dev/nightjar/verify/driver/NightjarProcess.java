@@ -105,12 +105,7 @@ public class NightjarProcess extends ServerUnderTest {
     /** Returns the JVM options of the start script, so that tests measure the shipped configuration. */
     private static List<String> shippedOptions() {
         Path files = ToolCache.module().resolve("../../packaging/tree/lib");
-        List<String> names = Files.exists(Path.of("/proc/self"))
-                ? List.of("common", "server", "linux")
-                : List.of("common", "server");
-        return names.stream()
-                .map(name -> "@" + files.resolve(name + ".options"))
-                .toList();
+        return List.of("@" + files.resolve("common.options"), "@" + files.resolve("server.options"));
     }
 
     /** Returns the command that runs the launcher, without arguments. */
