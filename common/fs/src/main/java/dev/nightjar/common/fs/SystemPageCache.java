@@ -35,6 +35,9 @@ final class SystemPageCache implements PageCache {
     private static final int MADV_WILLNEED = 3;
     private static final int MADV_POPULATE_READ = 22;
 
+    /** Linux's default readahead. It silently truncates {@code MADV_WILLNEED} to that or the device's request size. */
+    private static final int MAX_ADVICE_BYTES = 128 << 10;
+
     private static volatile int epoch;
 
     /** For each block, an epoch in the upper half, and a bit for each page found resident in it in the lower half. */
@@ -116,7 +119,9 @@ final class SystemPageCache implements PageCache {
 
     @Override
     public void prefetch(MemorySegment mapping, long from, long to) {
-        var _ = advise(mapping, from, to, MADV_WILLNEED);
+        for (long start = from - from % PAGE_BYTES; start < to; start += MAX_ADVICE_BYTES) {
+            var _ = advise(mapping, start, Math.min(to, start + MAX_ADVICE_BYTES), MADV_WILLNEED);
+        }
     }
 
     private boolean advise(MemorySegment mapping, long from, long to, int advice) {

@@ -47,8 +47,8 @@ final class SystemPageCacheTest {
                 return !pages.contains(mapping, from, from + 200);
             });
 
-            pages.prefetch(mapping, from, from + 200);
-            await().until(() -> pages.contains(mapping, from, from + 200));
+            pages.prefetch(mapping, from, FILE_BYTES);
+            await().until(() -> pages.contains(mapping, from, FILE_BYTES));
         }
     }
 }
