@@ -133,7 +133,8 @@ public final class Ctl {
             console.err()
                     .print("No connection to " + context.endpoints() + ": is a server running there"
                             + (tls
-                                    ? ", and does this client trust its certificate?\n"
+                                    ? ", and does this client trust its certificate?"
+                                            + " If it rejects the client's certificate, its log says why.\n"
                                     : "? If it uses TLS, prefix the endpoint with https://.\n"));
         }
         return code;

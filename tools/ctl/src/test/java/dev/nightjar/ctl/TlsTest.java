@@ -106,6 +106,23 @@ class TlsTest {
     }
 
     @Test
+    void rejection_by_the_server_points_to_its_log() throws IOException {
+        SslContext tls = GrpcSslContexts.forServer(certificate.toFile(), key.toFile())
+                .clientAuth(ClientAuth.REQUIRE)
+                .build();
+        try (ScriptedServer strict = new ScriptedServer(builder -> builder.sslContext(tls))) {
+            assertThat(get(
+                            "https://127.0.0.1:" + strict.port(),
+                            "--cacert=" + certificate,
+                            "--cert=" + certificate,
+                            "--key=" + key,
+                            "--command-timeout=500ms"))
+                    .isEqualTo(1);
+            assertThat(ctl.err.text()).contains("If it rejects the client's certificate, its log says why.");
+        }
+    }
+
+    @Test
     void skip_verify_accepts_any_certificate() {
         assertThat(get(authority(), "--insecure-skip-tls-verify")).isZero();
     }
