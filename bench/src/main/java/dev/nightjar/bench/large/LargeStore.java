@@ -77,11 +77,7 @@ final class LargeStore {
         ClusterSpec spec = ClusterSpec.of(2)
                 .withManualStart()
                 .withMemoryLimit(trial.scale().pick(0, MEMORY_MIB));
-        // etcd keeps its Raft log in memory, and is killed with the default number of entries of this size.
-        cluster = trial.open(
-                trial.isNightjar()
-                        ? spec.withFlags(quota)
-                        : spec.withFlags(quota, "--snapshot-count=50", "--snapshot-catchup-entries=50"));
+        cluster = trial.open(spec.withFlags(quota));
         member = cluster.members().getFirst();
         initialCluster = "--initial-cluster=m0=" + member.peerUrl();
         data = new Dataset(cluster.key("data/"), VALUE_BYTES);
@@ -90,7 +86,13 @@ final class LargeStore {
     void measure() throws IOException, InterruptedException {
         measureDisk();
         Path snapshot = member.clusterDirectory().resolve("snapshot.db");
-        start();
+        if (trial.isNightjar()) {
+            member.start(initialCluster);
+        } else {
+            // etcd keeps its Raft log in memory, and is killed with the default number of the load's large entries.
+            member.start(initialCluster, "--snapshot-count=50", "--snapshot-catchup-entries=50");
+        }
+        member.awaitReady();
         try (Load.Run diskUse = Load.paced(1, (_, _) -> sampleDiskUse()).start()) {
             withBystander("Load", this::load);
             member.kill();
