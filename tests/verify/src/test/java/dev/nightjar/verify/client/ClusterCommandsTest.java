@@ -14,7 +14,9 @@ import dev.nightjar.verify.driver.EtcdBinaries;
 import dev.nightjar.verify.driver.FreshServer;
 import dev.nightjar.verify.driver.OnEveryServer;
 import dev.nightjar.verify.driver.ProcessOutput;
+import dev.nightjar.verify.driver.ServerHttp;
 import dev.nightjar.verify.driver.ServerKind;
+import dev.nightjar.verify.driver.ServerUnderTest;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -99,10 +101,15 @@ class ClusterCommandsTest {
         assertThat(awaitSameOutput("defrag", "--cluster"))
                 .isEqualTo("Finished defragmenting etcd member[http://HOST]. took TIME\n".repeat(3));
         assertThat(awaitSameOutput("alarm", "list")).isEmpty();
-        String follower = cluster.server((cluster.leader() + 1) % 3).endpoint();
+        ServerUnderTest follower = cluster.server((cluster.leader() + 1) % 3);
+        // etcd sets it four seconds late if the first leader was elected before all members were up.
+        Await.until(
+                "the storage version is set",
+                TIMEOUT,
+                () -> ServerHttp.get(follower, "/version").body().contains("\"storage\":\"3.7.0\""));
         for (ClusterTool tool : ClusterTool.values()) {
             Path file = directory.resolve(tool + ".db");
-            assertThat(tool.tryRun(follower, "snapshot", "save", file.toString())
+            assertThat(tool.tryRun(follower.endpoint(), "snapshot", "save", file.toString())
                             .output())
                     .isEqualTo("Snapshot saved at " + file + "\nServer version 3.7.0\n");
             assertThat(file).isNotEmptyFile();
