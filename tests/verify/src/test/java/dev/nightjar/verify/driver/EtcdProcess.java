@@ -54,7 +54,10 @@ public class EtcdProcess extends ServerUnderTest {
             this.others = others;
         }
 
-        /** @param flags flags for all three members */
+        /**
+         * @param flags flags for all three members, except that only the follower gets a quota: the files of etcd's
+         *     members differ in size, so another one could raise an alarm first
+         */
         static EtcdFollower of(Path directory, List<String> flags) {
             List<String> names = List.of("verify", "second", "third");
             List<String> urls =
@@ -69,7 +72,10 @@ public class EtcdProcess extends ServerUnderTest {
                         "--listen-peer-urls=" + urls.get(i),
                         "--initial-advertise-peer-urls=" + urls.get(i),
                         "--initial-cluster=" + initialCluster);
-                memberFlags.add(Stream.concat(flags.stream(), peerFlags).toList());
+                boolean isFollower = i == 0;
+                memberFlags.add(Stream.concat(flags.stream(), peerFlags)
+                        .filter(flag -> isFollower || !flag.startsWith("--quota-backend-bytes="))
+                        .toList());
             }
             return new EtcdFollower(
                     directory,
