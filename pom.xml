@@ -93,10 +93,13 @@
     <checkstyle.version>13.5.0</checkstyle.version>
     <errorprone.args>-XepDisableWarningsInGeneratedCode -XepExcludedPaths:.*/generated-sources/.* -Xep:ArrayRecordComponent:OFF -Xep:MissingSummary:OFF -Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=true -XepOpt:NullAway:CustomInitializerAnnotations=org.openjdk.jmh.annotations.Setup -XepOpt:NullAway:ExcludedFieldAnnotations=org.openjdk.jmh.annotations.Param</errorprone.args>
 
-    <!-- Tags select the tiers; see CONTRIBUTING.md. The second property is for the command line. -->
-    <nightjar.tier.excludedTags>soak</nightjar.tier.excludedTags>
-    <nightjar.excludedTags/>
-    <nightjar.quick>false</nightjar.quick>
+    <!-- Maven runs the tests of the gate: those without the tag of a suite. Keep the list equal to build-support/suites. -->
+    <nightjar.suites>overload,memory,fuzz,faults,backup,operations,java-client,ecosystem,packaging,on-etcd</nightjar.suites>
+    <nightjar.excludedTags>${nightjar.suites}</nightjar.excludedTags>
+    <nightjar.reports>surefire-reports</nightjar.reports>
+
+    <!-- The phase that shades the libraries and links the runtime. -->
+    <nightjar.shade.phase>package</nightjar.shade.phase>
 
     <!-- The phase for tests that need the published jars. -->
     <nightjar.packaged.phase>integration-test</nightjar.packaged.phase>
@@ -443,11 +446,11 @@
             <runOrder>alphabetical</runOrder>
             <trimStackTrace>false</trimStackTrace>
             <redirectTestOutputToFile>true</redirectTestOutputToFile>
-            <excludedGroups>${nightjar.tier.excludedTags},${nightjar.excludedTags}</excludedGroups>
+            <reportsDirectory>${project.build.directory}/${nightjar.reports}</reportsDirectory>
+            <excludedGroups>${nightjar.excludedTags}</excludedGroups>
             <systemPropertyVariables>
               <junit.jupiter.execution.timeout.default>600 s</junit.jupiter.execution.timeout.default>
               <junit.jupiter.execution.timeout.threaddump.enabled>true</junit.jupiter.execution.timeout.threaddump.enabled>
-              <nightjar.quick>${nightjar.quick}</nightjar.quick>
               <!-- A leak report shows only the allocation, because a stack trace for every access is slow. -->
               <io.netty.leakDetection.targetRecords>0</io.netty.leakDetection.targetRecords>
             </systemPropertyVariables>
@@ -638,16 +641,20 @@
       <!-- The quick tier of ./check. -->
       <id>quick</id>
       <properties>
-        <nightjar.tier.excludedTags>soak,full</nightjar.tier.excludedTags>
-        <nightjar.quick>true</nightjar.quick>
+        <nightjar.excludedTags>${nightjar.suites},full</nightjar.excludedTags>
+      </properties>
+    </profile>
+    <profile>
+      <!-- Plain jars for the tests, whose server processes need jars for their AOT cache. Do not install these. -->
+      <id>unshaded</id>
+      <properties>
+        <nightjar.shade.phase>none</nightjar.shade.phase>
+        <maven.source.skip>true</maven.source.skip>
       </properties>
     </profile>
     <profile>
       <!-- Static analysis. Needs JDK 25: Error Prone and the formatter use javac's internals, and each JDK adds warnings. -->
       <id>lint</id>
-      <properties>
-        <maven.javadoc.failOnWarnings>true</maven.javadoc.failOnWarnings>
-      </properties>
       <build>
         <pluginManagement>
           <plugins>

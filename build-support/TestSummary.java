@@ -36,7 +36,9 @@ import org.w3c.dom.NodeList;
  * <ul>
  *   <li>{@code status}: Maven's exit status.
  *   <li>{@code options}: what to append to the command that repeats a failed test.
- *   <li>{@code complete}: whether the run should have included every test that is not tagged {@code soak}.
+ *   <li>{@code reports}: the directory of the reports, below each module's {@code target}.
+ *   <li>{@code suites}: the names of all suites, separated by spaces.
+ *   <li>{@code complete}: {@code gate} or a suite, all of whose tests must have run; empty for a partial run.
  *   <li>{@code notes}: lines to print before the last, which counts the tests.
  * </ul>
  */
@@ -46,6 +48,9 @@ final class TestSummary {
     private static final int MAX_LOG_LINES = 20;
     private static final int MAX_LINE_LENGTH = 400;
     private static final int SLOWEST_CLASSES = 10;
+
+    private static final List<String> SUITES = List.of(System.getProperty("suites").split(" "));
+    private static final String COMPLETE = System.getProperty("complete");
 
     private static final Pattern LIBRARY_FRAME =
             Pattern.compile("\\t+((at )?+(?!dev\\.nightjar\\.)\\S+\\(.*\\)|\\.\\.\\. \\d+ more)");
@@ -84,7 +89,7 @@ final class TestSummary {
     public static void main(String[] modules) throws Exception {
         TestSummary summary = new TestSummary();
         for (String module : modules) {
-            summary.readReports(Path.of(module, "target/surefire-reports"));
+            summary.readReports(Path.of(module, "target", System.getProperty("reports")));
         }
         summary.printSlowestClasses();
         List<TestCase> failures = summary.cases.stream().filter(TestCase::failed).toList();
@@ -97,10 +102,10 @@ final class TestSummary {
         } else if (summary.cases.isEmpty()) {
             IO.println("No test ran; counting that as one failure.");
             failed = 1;
-        } else if (failed == 0 && Boolean.getBoolean("complete")) {
+        } else if (failed == 0 && !COMPLETE.isEmpty()) {
             for (String module : modules) {
-                for (String test : summary.testsInNoTier(Path.of(module, "target/test-classes"))) {
-                    IO.println("FAILED " + test + " is in no tier: it did not run, and is not tagged \"soak\".");
+                for (String test : summary.missingTests(Path.of(module, "target/test-classes"))) {
+                    IO.println("FAILED " + test + " did not run, although its tags put it into this tier.");
                     failed++;
                 }
             }
@@ -167,7 +172,7 @@ final class TestSummary {
      * name of its class, or a lack of arguments. A test class that launches its nested classes itself is tagged
      * {@code fixtures}.
      */
-    private List<String> testsInNoTier(Path directory) throws IOException {
+    private List<String> missingTests(Path directory) throws IOException {
         Set<String> reported = cases.stream()
                 .map(test -> test.className().replaceFirst("\\(.*", "") + "#" + test.method())
                 .collect(Collectors.toSet());
@@ -180,15 +185,23 @@ final class TestSummary {
         classes.forEach((name, type) -> {
             ClassModel outermost = classes.getOrDefault(name.replaceFirst("\\$.*", ""), type);
             boolean fixture = outermost != type && hasTag(outermost, "fixtures");
-            if (!type.flags().has(AccessFlag.ABSTRACT) && !hasTag(outermost, "soak") && !fixture) {
+            if (!type.flags().has(AccessFlag.ABSTRACT) && !fixture) {
                 methods(type, classes).stream()
-                        .filter(method -> isTest(method) && !hasTag(method, "soak"))
+                        .filter(method -> isTest(method) && isExpected(outermost, type, method))
                         .map(method -> name.replace('/', '.') + "#" + method.methodName())
                         .filter(test -> !reported.contains(test))
                         .forEach(missing::add);
             }
         });
         return missing;
+    }
+
+    /** A test belongs to the suites that it or its classes are tagged with, or else to the gate. */
+    private static boolean isExpected(AttributedElement... scopes) {
+        List<String> suites = SUITES.stream()
+                .filter(suite -> Stream.of(scopes).anyMatch(scope -> hasTag(scope, suite)))
+                .toList();
+        return suites.isEmpty() ? COMPLETE.equals("gate") : suites.contains(COMPLETE);
     }
 
     /** Returns the methods that a class declares or inherits from the given classes. */

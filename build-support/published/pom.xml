@@ -41,6 +41,7 @@
           <executions>
             <execution>
               <id>relocate</id>
+              <phase>${nightjar.shade.phase}</phase>
               <goals>
                 <goal>shade</goal>
               </goals>

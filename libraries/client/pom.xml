@@ -51,6 +51,7 @@
             </goals>
             <configuration>
               <classifier>unshaded</classifier>
+              <forceCreation>false</forceCreation>
             </configuration>
           </execution>
         </executions>

@@ -58,6 +58,7 @@
             </goals>
             <configuration>
               <classifier>unshaded</classifier>
+              <forceCreation>false</forceCreation>
             </configuration>
           </execution>
         </executions>

@@ -84,7 +84,7 @@
             <artifactId>exec-maven-plugin</artifactId>
             <executions>
               <execution>
-                <phase>prepare-package</phase>
+                <phase>${nightjar.shade.phase}</phase>
                 <goals>
                   <goal>java</goal>
                 </goals>
@@ -103,6 +103,7 @@
             <artifactId>maven-jar-plugin</artifactId>
             <executions>
               <execution>
+                <phase>${nightjar.shade.phase}</phase>
                 <goals>
                   <goal>jar</goal>
                 </goals>

@@ -40,5 +40,15 @@
         <targetPath>META-INF</targetPath>
       </resource>
     </resources>
+    <plugins>
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-jar-plugin</artifactId>
+        <configuration>
+          <!-- This jar is not shaded, and a new one makes Maven compile all its users again. -->
+          <forceCreation>false</forceCreation>
+        </configuration>
+      </plugin>
+    </plugins>
   </build>
 </project>

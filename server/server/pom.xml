@@ -16,7 +16,7 @@
 
   <properties>
     <!-- The slow tests mostly wait for elections and timeouts. -->
-    <forkCount>2</forkCount>
+    <forkCount>3</forkCount>
   </properties>
 
   <dependencies>

@@ -14,6 +14,11 @@
   <name>Nightjar verify</name>
   <description>Cross-module tests: layering, client compatibility, fault injection and watch guarantees. Not published.</description>
 
+  <properties>
+    <!-- Most tests wait for timers and processes. -->
+    <nightjar.verify.forks>4</nightjar.verify.forks>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>com.google.code.gson</groupId>
@@ -147,32 +152,22 @@
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-surefire-plugin</artifactId>
         <configuration>
-          <argLine>${nightjar.test.args}</argLine>
+          <forkCount>${nightjar.verify.forks}</forkCount>
           <systemPropertyVariables>
+            <nightjar.verify.java.options>${nightjar.test.jit}</nightjar.verify.java.options>
             <nightjar.version>${project.version}</nightjar.version>
             <nightjar.maven.repository>${settings.localRepository}</nightjar.maven.repository>
             <nightjar.maven.settings>${session.request.userSettingsFile}</nightjar.maven.settings>
           </systemPropertyVariables>
         </configuration>
-        <executions>
-          <execution>
-            <id>default-test</id>
-            <configuration>
-              <excludedGroups>${nightjar.tier.excludedTags},${nightjar.excludedTags},packaged</excludedGroups>
-            </configuration>
-          </execution>
-        </executions>
       </plugin>
     </plugins>
   </build>
 
   <profiles>
     <profile>
-      <!-- Tests of the published jars, which do not exist yet in the phase "test". Off in the quick tier. -->
-      <id>packaged</id>
-      <activation>
-        <activeByDefault>true</activeByDefault>
-      </activation>
+      <!-- The suite of this name tests the published jars, so they must be built first. -->
+      <id>packaging</id>
       <dependencies>
         <dependency>
           <!-- Declared only to order the reactor build. -->
@@ -189,26 +184,6 @@
           </exclusions>
         </dependency>
       </dependencies>
-      <build>
-        <plugins>
-          <plugin>
-            <groupId>org.apache.maven.plugins</groupId>
-            <artifactId>maven-surefire-plugin</artifactId>
-            <executions>
-              <execution>
-                <id>packaged</id>
-                <phase>${nightjar.packaged.phase}</phase>
-                <goals>
-                  <goal>test</goal>
-                </goals>
-                <configuration>
-                  <groups>packaged</groups>
-                </configuration>
-              </execution>
-            </executions>
-          </plugin>
-        </plugins>
-      </build>
     </profile>
     <profile>
       <!-- Most tests here start servers or external clients, so the quick tier lists the few that it runs. -->
@@ -220,7 +195,6 @@
             <artifactId>maven-surefire-plugin</artifactId>
             <configuration>
               <forkCount>2</forkCount>
-              <argLine>${nightjar.test.args} ${nightjar.test.jit}</argLine>
               <includes>
                 <include>dev/nightjar/verify/SmokeTest.java</include>
                 <include>dev/nightjar/verify/check/*Test.java</include>
@@ -229,77 +203,6 @@
                 <include>dev/nightjar/verify/store/*Test.java</include>
               </includes>
             </configuration>
-          </plugin>
-        </plugins>
-      </build>
-    </profile>
-    <profile>
-      <!-- The full tier of ./check. Most tests wait for timers and processes, so they run in three JVMs. Then those
-           tagged "timing" run alone, with the shipped JVM options. Replaces the profile "packaged", and needs the
-           phase "package" or a later one. -->
-      <id>full</id>
-      <properties>
-        <nightjar.verify.forks>3</nightjar.verify.forks>
-      </properties>
-      <dependencies>
-        <!-- Declared so that all other modules of a parallel build finish before this one starts. -->
-        <dependency>
-          <groupId>dev.nightjar</groupId>
-          <artifactId>nightjar-spring-boot-starter</artifactId>
-          <version>${project.version}</version>
-          <type>pom</type>
-          <scope>test</scope>
-          <exclusions>
-            <exclusion>
-              <groupId>*</groupId>
-              <artifactId>*</artifactId>
-            </exclusion>
-          </exclusions>
-        </dependency>
-        <dependency>
-          <groupId>dev.nightjar</groupId>
-          <artifactId>nightjar-bench</artifactId>
-          <version>${project.version}</version>
-          <type>pom</type>
-          <scope>test</scope>
-          <exclusions>
-            <exclusion>
-              <groupId>*</groupId>
-              <artifactId>*</artifactId>
-            </exclusion>
-          </exclusions>
-        </dependency>
-      </dependencies>
-      <build>
-        <plugins>
-          <plugin>
-            <groupId>org.apache.maven.plugins</groupId>
-            <artifactId>maven-surefire-plugin</artifactId>
-            <executions>
-              <execution>
-                <id>default-test</id>
-                <configuration>
-                  <forkCount>${nightjar.verify.forks}</forkCount>
-                  <argLine>${nightjar.test.args} ${nightjar.test.jit}</argLine>
-                  <excludedGroups>${nightjar.tier.excludedTags},${nightjar.excludedTags},timing</excludedGroups>
-                  <systemPropertyVariables>
-                    <nightjar.verify.java.options>${nightjar.test.jit}</nightjar.verify.java.options>
-                  </systemPropertyVariables>
-                </configuration>
-              </execution>
-              <execution>
-                <id>timing</id>
-                <goals>
-                  <goal>test</goal>
-                </goals>
-                <configuration>
-                  <groups>timing</groups>
-                  <forkCount>1</forkCount>
-                  <!-- A class can have tests in both executions. -->
-                  <reportNameSuffix>timing</reportNameSuffix>
-                </configuration>
-              </execution>
-            </executions>
           </plugin>
         </plugins>
       </build>

@@ -49,7 +49,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs scenarios at the quick scale on processes of the server of this build. */
-@Tag("full")
+@Tag("packaging")
 class ScenariosTest {
     @TempDir
     Path directory;
@@ -139,7 +139,6 @@ class ScenariosTest {
     }
 
     @Test
-    @Tag("soak")
     void capacity_scenario_reports_every_dimension() throws IOException, InterruptedException {
         StringWriter output = new StringWriter();
 
@@ -154,7 +153,6 @@ class ScenariosTest {
     }
 
     @Test
-    @Tag("soak")
     void backup_scenario_reports_the_cost_and_the_restore() throws IOException, InterruptedException {
         StringWriter output = new StringWriter();
 
@@ -168,7 +166,6 @@ class ScenariosTest {
     }
 
     @Test
-    @Tag("soak")
     void large_scenario_reports_durations_bystanders_and_disk_use() throws IOException, InterruptedException {
         StringWriter output = new StringWriter();
 

@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The child process runs on {@code nightjar-runtime}, so these tests also show that it has the modules needed. */
-@Tag("full")
+@Tag("packaging")
 class ChildProcessControlsTest extends ControlsContract {
     @Override
     NightjarCluster.Builder builder() {

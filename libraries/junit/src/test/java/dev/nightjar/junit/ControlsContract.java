@@ -39,7 +39,6 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.io.TempDir;
@@ -128,7 +127,6 @@ abstract class ControlsContract {
     }
 
     @Test
-    @Tag("full")
     void members_can_be_started_one_by_one_after_all_were_down() {
         cluster.put("durable", "yes");
         cluster.members().forEach(ClusterMember::kill);
@@ -166,7 +164,6 @@ abstract class ControlsContract {
     }
 
     @Test
-    @Tag("full")
     void isolated_leader_is_stale_until_the_partition_heals() {
         ClusterMember old = cluster.leader();
         try (Jetcd client = Jetcd.of(old)) {
@@ -466,7 +463,6 @@ abstract class ControlsContract {
     }
 
     @Test
-    @Tag("full")
     void reset_undoes_membership_changes() {
         // The strict check would reject changes for five seconds after each start.
         try (NightjarCluster three = builder()
@@ -544,7 +540,6 @@ abstract class ControlsContract {
     }
 
     @Test
-    @Tag("full")
     void serves_own_certificates_and_requires_those_of_clients(@TempDir Path directory) throws Exception {
         Certificates files = Certificates.generate(directory);
         try (NightjarCluster secure = builder()
@@ -578,7 +573,6 @@ abstract class ControlsContract {
     }
 
     @Test
-    @Tag("full")
     void serves_tls_and_authentication_across_a_restart() throws Exception {
         try (NightjarCluster secure = builder()
                 .tls()

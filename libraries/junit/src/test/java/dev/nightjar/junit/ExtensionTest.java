@@ -45,6 +45,7 @@ import org.junit.platform.testkit.engine.EngineTestKit;
 
 /** Runs the static nested classes as user tests. Each of them records the clusters that it receives. */
 @Tag("fixtures")
+@Tag("packaging")
 class ExtensionTest {
     private static final Map<String, String> PARALLEL = Map.of(
             "junit.jupiter.execution.parallel.enabled", "true",

@@ -12,8 +12,10 @@ import dev.nightjar.Store;
 import dev.nightjar.Subscription;
 import java.nio.file.Path;
 import java.util.concurrent.FutureTask;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
+@Tag("packaging")
 class InJvmControlsTest extends ControlsContract {
     @Override
     NightjarCluster.Builder builder() {

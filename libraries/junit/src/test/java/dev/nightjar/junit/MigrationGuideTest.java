@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** The snippets of the guide for moving from jetcd-test and Testcontainers. */
-@Tag("full")
+@Tag("packaging")
 class MigrationGuideTest {
     @BeforeAll
     static void generateCertificatesOnTheClassPath() throws Exception {

@@ -30,12 +30,14 @@ import java.util.stream.Stream;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipFile;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Nothing in the published jars may collide with a host's libraries or depend on them. */
+@Tag("packaging")
 class JarContentsTest {
     private static final String INTERNAL = "dev/nightjar/internal/";
     private static final String CLIENT_INTERNAL = "dev/nightjar/client/internal/";

@@ -46,7 +46,7 @@ import org.springframework.context.ApplicationContext;
 import org.springframework.context.ApplicationListener;
 
 @NightjarTest(resetBeforeEach = true)
-@Tag("full")
+@Tag("packaging")
 class AutoConfigurationTest {
     private static void awaitHealth(ApplicationContext context, String status) {
         HealthIndicator indicator = context.getBean("nightjarHealthIndicator", HealthIndicator.class);

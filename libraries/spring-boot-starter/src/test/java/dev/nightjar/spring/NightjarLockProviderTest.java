@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Test;
 
 /** ShedLock's own tests for a provider, and outages. */
 @NightjarTest
-@Tag("full")
+@Tag("packaging")
 class NightjarLockProviderTest extends AbstractExtensibleLockProviderIntegrationTest {
     private final NightjarCluster cluster;
     private final NightjarClient client;

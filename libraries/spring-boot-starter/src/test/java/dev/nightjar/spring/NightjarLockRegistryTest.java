@@ -27,8 +27,8 @@ import org.springframework.integration.support.leader.LockRegistryLeaderInitiato
 import org.springframework.integration.support.locks.LockRegistry;
 
 @NightjarTest(resetBeforeEach = true)
-@Tag("full")
 @SuppressWarnings("LockNotBeforeTry") // the locks end with their sessions
+@Tag("packaging")
 class NightjarLockRegistryTest {
     private static final Duration TIMEOUT = Duration.ofMinutes(1);
 

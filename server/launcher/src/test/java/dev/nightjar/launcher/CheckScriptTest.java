@@ -31,11 +31,16 @@ class CheckScriptTest {
 
     @BeforeEach
     void copyScripts() throws IOException {
-        Files.createDirectory(home.resolve("build-support"));
-        for (String file :
-                List.of("check", "build-support/find-jdk", "build-support/jobs", "build-support/TestSummary.java")) {
+        for (String file : List.of("check", ".ci/run", "build-support/find-jdk", "build-support/jobs", "build-support/tools", "build-support/TestSummary.java")) {
+            Files.createDirectories(home.resolve(file).getParent());
             Files.copy(ROOT.resolve(file), home.resolve(file), StandardCopyOption.COPY_ATTRIBUTES);
         }
+        Files.writeString(home.resolve("build-support/suites"), """
+                # Name Tools Paths
+                one    sh    server/wire/ /peer/
+                two    sh    libraries/
+                three  sh    tools/
+                """);
     }
 
     @Test
@@ -99,12 +104,12 @@ class CheckScriptTest {
 
         @Test
         @Tag("other")
-        @Tag("soak")
-        void repetition() {}
+        @Tag("two")
+        void slow() {}
     }
 
     @Test
-    void test_that_did_not_run_fails_a_complete_run_unless_it_is_tagged_soak() throws Exception {
+    void test_that_did_not_run_fails_its_tier() throws Exception {
         Path classes = Files.createDirectories(home.resolve("server/core/target/test-classes"));
         for (Class<?> type : List.of(Contract.class, Sample.class)) {
             Path file = Path.of("target/test-classes", type.getName().replace('.', '/') + ".class");
@@ -113,10 +118,78 @@ class CheckScriptTest {
         writeMaven(0, "", "<testcase classname='%s' name='reported'/>".formatted(Sample.class.getName()));
         var _ = run(0, "./mvnw");
 
-        String java = JAVA_HOME + "/bin/java";
-        assertThat(run(1, java, "-Dstatus=0", "-Dcomplete=true", "build-support/TestSummary.java", "server/core"))
-                .contains("Sample#excluded is in no tier", "Sample#inherited is in no tier")
+        assertThat(summarize("gate"))
+                .contains("Sample#excluded did not run", "Sample#inherited did not run")
                 .endsWith("1 passed, 2 failed, 0 skipped\n");
+        assertThat(summarize("two")).contains("Sample#slow did not run").endsWith("1 passed, 1 failed, 0 skipped\n");
+    }
+
+    private String summarize(String tier) throws Exception {
+        return run(1, JAVA_HOME + "/bin/java", "-XX:TieredStopAtLevel=1", "-Dstatus=0", "-Dsuites=one two", "-Dreports=surefire-reports", "-Dcomplete=" + tier, "build-support/TestSummary.java", "server/core");
+    }
+
+    @Test
+    void all_suites_run_despite_a_failure_and_each_gets_a_line() throws Exception {
+        writeScript("mvnw", """
+                case "$*" in *-Dgroups=two*) ;; *) exit 1 ;; esac
+                mkdir -p %1$s/two
+                echo '<testsuite name="a" time="1"><testcase classname="a" name="b"/></testsuite>' >%1$s/two/TEST-a.xml
+                """.formatted(REPORTS));
+        Files.createDirectories(home.resolve("server/core"));
+
+        assertThat(run(1, "./check", "--suite", "all"))
+                .matches("(?s).*\none +FAILED +[\\d:]+\ntwo +passed +[\\d:]+\nthree +FAILED +[\\d:]+\n");
+    }
+
+    @Test
+    void unknown_suite_is_refused_before_any_runs() throws Exception {
+        assertThat(run(2, "./check", "--suite", "one", "four"))
+                .isEqualTo("There is no suite four. The suites are: one two three\n");
+    }
+
+    @Tag("packaging") // needs Git
+    @Test
+    void changed_paths_and_changed_tests_select_their_suites() throws Exception {
+        writeMaven(0, "", "");
+        Files.writeString(Files.createDirectories(home.resolve("server/wire")).resolve("Moved.java"), "class Moved {}");
+        commit();
+        Files.writeString(Files.createDirectories(home.resolve("libraries")).resolve("README.md"), "");
+        assertThat(run(0, "./check", "--changed", "HEAD")).isEqualTo("The changes affect no suite.\n");
+
+        Files.move(home.resolve("server/wire/Moved.java"), home.resolve("Moved.java"));
+        commit();
+        Files.writeString(home.resolve("NewTest.java"), "@Tag(\"three\")");
+        assertThat(run(1, "./check", "--changed", "HEAD~")).startsWith("Suites: one three\n");
+        assertThat(run(2, "./check", "--changed", "typo")).contains("no Git revision typo");
+    }
+
+    @Tag("packaging") // needs Git
+    @Test
+    void ci_runs_the_gate_and_then_the_next_suite_with_each_commit() throws Exception {
+        writeScript("check", "echo \"$@\"");
+        for (String suite : List.of("two", "three", "one")) {
+            commit();
+            assertThat(run(0, ".ci/run")).isEqualTo("--full\n--suite " + suite + "\n");
+        }
+        writeScript("check", "[ \"$1\" != --full ]");
+        var _ = run(1, ".ci/run");
+    }
+
+    @Test
+    void maven_keeps_exactly_the_suites_out_of_the_gate() throws IOException {
+        List<String> suites = Files.readAllLines(ROOT.resolve("build-support/suites")).stream()
+                .filter(line -> !line.startsWith("#"))
+                .map(line -> line.substring(0, line.indexOf(' ')))
+                .toList();
+        assertThat(ROOT.resolve("pom.xml")).content().contains("<nightjar.suites>" + String.join(",", suites) + "<");
+    }
+
+    private void commit() throws Exception {
+        var _ = run(0, "sh", "-ec", """
+                git init
+                git add .
+                git -c user.name=a -c user.email=a@example.com -c commit.gpgSign=false commit --allow-empty -m a
+                """);
     }
 
     private void writeMaven(int status, String output, String testCases) throws IOException {
@@ -124,10 +197,12 @@ class CheckScriptTest {
         Files.writeString(
                 home.resolve("report"), "<testsuite name='a.SomeTest' time='1'>" + testCases + "</testsuite>");
         Files.createDirectories(home.resolve("server/core"));
-        String script = "#!/bin/sh\ncat output\nmkdir -p %1$s\ncp report %1$s/TEST-a.xml\nexit %2$d\n"
-                .formatted(REPORTS, status);
+        writeScript("mvnw", "cat output\nmkdir -p %1$s\ncp report %1$s/TEST-a.xml\nexit %2$d".formatted(REPORTS, status));
+    }
+
+    private void writeScript(String name, String commands) throws IOException {
         Files.setPosixFilePermissions(
-                Files.writeString(home.resolve("mvnw"), script), PosixFilePermissions.fromString("rwxr-xr-x"));
+                Files.writeString(home.resolve(name), "#!/bin/sh\n" + commands), PosixFilePermissions.fromString("rwxr-xr-x"));
     }
 
     private String run(int expectedStatus, String... command) throws Exception {

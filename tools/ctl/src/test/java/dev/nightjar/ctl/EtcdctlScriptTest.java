@@ -35,9 +35,8 @@ import org.junit.jupiter.api.Timeout;
  * {@code -Dnightjar.etcdctl} names an etcdctl 3.7 binary. {@code -Dnightjar.etcdctl.record=true} rewrites the scripts
  * with the observed behavior.
  */
-@Tag("soak")
-@Tag("go")
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@Tag("on-etcd")
 class EtcdctlScriptTest {
 
     private static final long TIMEOUT_SECONDS = 60;

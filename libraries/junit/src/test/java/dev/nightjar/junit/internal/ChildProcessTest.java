@@ -27,12 +27,12 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
+@Tag("packaging")
 class ChildProcessTest {
     private static final Path JAVA = Path.of(System.getProperty("java.home"), "bin", "java");
     private static final ClusterSpec SPEC = new ClusterSpec(1, Map.of(), Map.of(), true, null, null, List.of(), true);
 
     @Test
-    @Tag("full")
     void killed_child_fails_its_calls_and_leaves_no_files() {
         ChildProcess child = ChildProcess.launch(JAVA);
         Backend backend = child.start(SPEC);
@@ -73,7 +73,6 @@ class ChildProcessTest {
     }
 
     @Test
-    @Tag("full")
     void child_exits_and_cleans_up_when_the_test_jvm_is_killed(@TempDir Path directory) throws Exception {
         Path temporary = Files.createDirectory(directory.resolve("with space"));
         Process parent = startUser(temporary, "-Dnightjar.child.process=true");
@@ -92,7 +91,6 @@ class ChildProcessTest {
     }
 
     @Test
-    @Tag("full")
     void unclosed_cluster_serves_shutdown_hooks_and_leaves_no_files(@TempDir Path temporary) throws Exception {
         Process parent = startUser(temporary, "-Dnightjar.child.process=false");
         try {

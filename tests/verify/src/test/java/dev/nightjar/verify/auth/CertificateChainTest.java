@@ -64,6 +64,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /**
  * Runs {@link ChainTable} against every component that verifies certificates, and against etcd to validate the table.
  */
+@Tag("fuzz")
 class CertificateChainTest {
     private static final int TIMEOUT_MILLIS = 60_000;
     private static final List<Row> CLIENT_CHAINS = ChainTable.clientChains();
@@ -147,7 +148,6 @@ class CertificateChainTest {
         assertDiscoveryVerdicts(HANDSHAKE_CHAINS);
     }
 
-    @Tag("soak")
     @ParameterizedTest
     @MethodSource("kinds")
     void discovery_and_command_line_clients_verify_the_whole_table(ServerKind kind) throws Exception {

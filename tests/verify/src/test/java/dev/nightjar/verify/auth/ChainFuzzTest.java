@@ -34,7 +34,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Compares our verdict on random certificate chains with that of Go's {@code crypto/x509}. The program in {@code
  * clients/x509} generates them. Set {@code -Dnightjar.rounds=20} for a longer run.
  */
-@Tag("go")
+@Tag("fuzz")
 class ChainFuzzTest {
     private static final int ROUNDS = Integer.getInteger("nightjar.rounds", 1);
     private static final int CHAINS_PER_ROUND = 2000;

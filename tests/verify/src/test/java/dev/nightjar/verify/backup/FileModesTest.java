@@ -20,10 +20,12 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Files and directories that Nightjar creates are owner-only. Needs a umask that would allow more, such as 022. */
+@Tag("backup")
 class FileModesTest {
     private static final Duration TIMEOUT = Duration.ofMinutes(2);
 

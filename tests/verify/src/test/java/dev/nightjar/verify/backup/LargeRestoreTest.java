@@ -27,6 +27,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A restore streams the snapshot, so the size of its values is not limited by the heap. */
+@Tag("backup")
 class LargeRestoreTest {
     private static final int KEYS = 80;
     private static final int VALUE_BYTES = 1 << 20;
@@ -60,7 +61,6 @@ class LargeRestoreTest {
     }
 
     @Test
-    @Tag("full")
     void full_member_is_restored_in_the_same_memory_and_refused_at_once_in_less(@TempDir Path directory) {
         Path file = directory.resolve("snapshot.db");
         try (ServerUnderTest full = ServerKind.NIGHTJAR.newServer(directory.resolve("full"), List.of(SMALL_HEAP));

@@ -16,7 +16,6 @@ import java.nio.file.NoSuchFileException;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Random;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -104,7 +103,6 @@ abstract class ObjectStoreContract {
     }
 
     @Test
-    @Tag("soak")
     void list_has_no_page_limit() throws IOException {
         try (ObjectStore store = open("many")) {
             for (int i = 0; i < 1_010; i++) {

@@ -31,23 +31,11 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Runs operators' procedures, which are shell functions in {@code src/test/resources/procedures}. */
-@Tag("full")
-@Tag("go")
+/** Procedures that rely on the layout of etcd's data directory. */
 @EnabledOnOs(OS.LINUX)
-@Timeout(value = 20, unit = TimeUnit.MINUTES) // the first use of an etcd version builds it
-class ProceduresTest {
-    private static final Duration SCRIPT_TIMEOUT = Duration.ofMinutes(5);
-
-    private final Path directory;
-
-    /** The space in its name tests the quoting of the commands in error messages. */
-    private final Path volume;
-
-    ProceduresTest() throws IOException {
-        directory = FreshServer.newDirectory();
-        volume = Files.createDirectory(directory.resolve("the volume"));
-    }
+@Tag("backup")
+class ProceduresTest extends Procedures {
+    ProceduresTest() throws IOException {}
 
     @ParameterizedTest
     @ValueSource(
@@ -64,7 +52,6 @@ class ProceduresTest {
         FreshServer.deleteTree(directory);
     }
 
-    @Tag("soak")
     @ParameterizedTest
     @ValueSource(
             strings = {
@@ -82,100 +69,5 @@ class ProceduresTest {
             })
     void procedure_works_on_etcd_and_in_other_combinations(String call) throws IOException {
         procedure_for_etcd_works_on_nightjar(call);
-    }
-
-    @ParameterizedTest
-    @CsvSource(textBlock = """
-        3.7, import_and_go_back wal
-        3.5, import_restored_directory
-        """)
-    void complete_etcd_directory_is_imported(String version, String call) throws IOException {
-        run("import.sh", version, call);
-        FreshServer.deleteTree(directory);
-    }
-
-    @ParameterizedTest
-    @CsvSource(textBlock = """
-        3.7, member_of_cluster
-        3.5, member_with_learner
-        3.7, restored_member_among_etcd_peers
-        3.7, running_or_crashed_etcd
-        3.7, damaged wal wal
-        3.7, damaged database
-        3.7, damaged no_wal
-        3.5, v2_keys
-        """)
-    void refusal_changes_nothing_and_its_advice_works(String version, String call) throws IOException {
-        run("import.sh", version, call);
-        FreshServer.deleteTree(directory);
-    }
-
-    @Tag("soak")
-    @ParameterizedTest
-    @CsvSource(textBlock = """
-        3.5, import_and_go_back
-        3.6, import_and_go_back wal
-        3.7, import_and_go_back
-        3.6, import_restored_directory
-        3.7, import_restored_directory
-        3.6, member_with_learner
-        3.5, running_or_crashed_etcd
-        3.6, running_or_crashed_etcd
-        """)
-    void imports_and_refusals_work_with_the_other_etcd_versions(String version, String call) throws IOException {
-        run("import.sh", version, call);
-        FreshServer.deleteTree(directory);
-    }
-
-    @ParameterizedTest
-    @CsvSource(textBlock = """
-        3.7, killed_import
-        3.7, too_little_space
-        """)
-    void import_with_a_second_file_system_loses_nothing(String version, String call) throws IOException {
-        assumeTrue(SmallDisk.isSupported(), "needs root on Linux");
-        try (SmallDisk _ = SmallDisk.mount(volume.resolve("disk"))) {
-            run("import.sh", version, call);
-        }
-        FreshServer.deleteTree(directory);
-    }
-
-    @Tag("soak")
-    @Test
-    void way_back_to_etcd_3_5_works_with_a_second_file_system() throws IOException {
-        import_with_a_second_file_system_loses_nothing("3.5", "import_and_go_back disk/wal");
-    }
-
-    private void run(String script, String etcdVersion, String call) throws IOException {
-        String ports =
-                Stream.generate(Ports::free).limit(6).map(String::valueOf).collect(Collectors.joining(" "));
-        var _ = Commands.run(
-                volume,
-                SCRIPT_TIMEOUT.plusMinutes(1),
-                List.of(
-                        "env",
-                        "PATH=" + installPrograms(etcdVersion) + ":" + System.getenv("PATH"),
-                        "PORTS=" + ports,
-                        "VERSION=" + etcdVersion,
-                        "DOCS=" + ToolCache.module().resolve("../../docs"),
-                        "SCRIPTS=" + ToolCache.module().resolve("src/test/resources/procedures"),
-                        "timeout", // unlike SIGKILL, lets the script stop its servers
-                        Long.toString(SCRIPT_TIMEOUT.toSeconds()),
-                        "bash",
-                        "-c",
-                        ". \"$SCRIPTS/lib.sh\"; . \"$SCRIPTS/%s\"; %s".formatted(script, call)));
-    }
-
-    private Path installPrograms(String etcdVersion) throws IOException {
-        Path bin = Files.createDirectory(directory.resolve("bin"));
-        Files.createSymbolicLink(bin.resolve("etcd"), EtcdBinaries.etcd(etcdVersion));
-        Files.createSymbolicLink(bin.resolve("etcdutl"), EtcdBinaries.etcdutl(etcdVersion));
-        Files.createSymbolicLink(bin.resolve("etcdctl"), EtcdBinaries.etcdctl());
-        String script = NightjarProcess.launcherCommand().stream()
-                .map(argument -> "'" + argument.replace("'", "'\\''") + "'")
-                .collect(Collectors.joining(" ", "#!/bin/sh\nexec ", " \"$@\"\n"));
-        Files.setPosixFilePermissions(
-                Files.writeString(bin.resolve("nightjar"), script), PosixFilePermissions.fromString("rwx------"));
-        return bin;
     }
 }

@@ -14,10 +14,12 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs the commands that have a progress bar on a pseudo-terminal, with standard output redirected. */
+@Tag("backup")
 class ProgressOnTerminalTest {
 
     @TempDir

@@ -41,8 +41,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Starts server processes from a backup in MinIO: a sole member that restores itself, and a restored cluster. */
-@Tag("conda")
-@Tag("soak")
+@Tag("backup")
 class RestoredMembersTest {
     private static final int ROUNDS = Integer.getInteger("nightjar.rounds", 9);
     private static final Duration TIMEOUT = ServerUnderTest.START_TIMEOUT;

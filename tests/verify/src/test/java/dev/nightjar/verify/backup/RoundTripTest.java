@@ -33,7 +33,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Migrates a store from etcd to Nightjar and back with etcd's own tools, and compares the data at each step. */
-@Tag("go")
+@Tag("backup")
 class RoundTripTest {
     /** Override with {@code -Dnightjar.keys} to test a larger store. */
     private static final int OTHER_KEYS = Integer.getInteger("nightjar.keys", 1000);

@@ -32,10 +32,8 @@ import org.slf4j.LoggerFactory;
  * Runs {@link BackupRound}s with all faults on server processes that back up to MinIO, each round on a new cluster. Set
  * {@code -Dnightjar.rounds=10} for a longer run.
  */
-@Tag("conda")
-@Tag("timing")
-@Tag("soak")
 @Timeout(value = 1, unit = TimeUnit.HOURS)
+@Tag("backup")
 class S3BackupRoundsTest {
     private static final Logger LOG = LoggerFactory.getLogger(S3BackupRoundsTest.class);
     private static final int ROUNDS = Integer.getInteger("nightjar.rounds", 2);

@@ -33,7 +33,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-@Tag("conda")
+@Tag("backup")
 class S3StoreTest extends ObjectStoreContract {
     /** More than the socket buffers hold. */
     private static final int LARGE = 32 << 20;
@@ -99,7 +99,6 @@ class S3StoreTest extends ObjectStoreContract {
     }
 
     @Test
-    @Tag("soak")
     void killed_server_fails_operations_until_it_is_back() throws IOException {
         try (ObjectStore store = open("killed")) {
             store.put(NAME, new byte[LARGE]);
@@ -117,7 +116,6 @@ class S3StoreTest extends ObjectStoreContract {
     }
 
     @Test
-    @Tag("soak")
     void hanging_server_fails_every_operation_in_time() throws Exception {
         try (ObjectStore store = open("hanging");
                 Relay relay = new Relay(server.address());
@@ -173,7 +171,6 @@ class S3StoreTest extends ObjectStoreContract {
     }
 
     @Test
-    @Tag("soak")
     void slow_upload_succeeds_and_closing_a_slow_download_does_not_finish_it() throws IOException {
         try (Relay relay = new Relay(server.address());
                 ObjectStore store = openThrough(relay, "slow")) {

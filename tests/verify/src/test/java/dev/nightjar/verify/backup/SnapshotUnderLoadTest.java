@@ -28,12 +28,14 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Snapshots taken during concurrent writes, lease revocations and compactions. */
 @Timeout(value = 10, unit = TimeUnit.MINUTES)
+@Tag("backup")
 class SnapshotUnderLoadTest {
     private static final int PAIRS = 3000;
     private static final int SNAPSHOTS = 3;

@@ -34,8 +34,8 @@ import org.junit.jupiter.api.Timeout;
 
 /** Runs operator commands against three members and checks that etcdctl and Nightjar's ctl print the same output. */
 @OnEveryServer(ClusterSize.ONE)
-@Tag("go")
 @Timeout(value = 15, unit = TimeUnit.MINUTES)
+@Tag("operations")
 class ClusterCommandsTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final Pattern MEMBER_ADDED = Pattern.compile("Member +([0-9a-f]+) added");

@@ -43,10 +43,10 @@ import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** The commands of ctl that run on the Java client, beside etcdctl's. */
-@Tag("go")
 @Timeout(120)
 @ParameterizedClass(name = "{0}")
 @MethodSource("dev.nightjar.verify.driver.ServerKind#selected()")
+@Tag("operations")
 class CtlRecipesTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
 

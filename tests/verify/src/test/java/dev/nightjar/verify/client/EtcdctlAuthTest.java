@@ -26,8 +26,8 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** etcdctl's user, role, lease, lock and election commands with authentication enabled. */
 @OnEverySecurityMode
-@Tag("go")
 @Timeout(value = 15, unit = TimeUnit.MINUTES)
+@Tag("ecosystem")
 class EtcdctlAuthTest {
     private static final String DENIED = "Error: etcdserver: permission denied";
 

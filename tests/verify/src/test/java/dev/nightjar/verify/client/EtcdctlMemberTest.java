@@ -21,8 +21,8 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** etcdctl's endpoint and member commands against a single member. {@link ClusterCommandsTest} covers three members. */
 @OnEveryServer(ClusterSize.ONE)
-@Tag("go")
 @Timeout(value = 15, unit = TimeUnit.MINUTES)
+@Tag("operations")
 class EtcdctlMemberTest {
     @RegisterExtension
     final FreshServer fresh;

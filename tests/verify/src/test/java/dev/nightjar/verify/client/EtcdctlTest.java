@@ -17,7 +17,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -25,7 +24,6 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Runs etcdctl 3.7.3 and checks its output. */
 @OnEveryServer
-@Tag("go")
 @Timeout(value = 15, unit = TimeUnit.MINUTES)
 class EtcdctlTest {
     @RegisterExtension

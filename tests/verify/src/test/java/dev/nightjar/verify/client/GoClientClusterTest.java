@@ -28,8 +28,8 @@ import org.junit.jupiter.api.Timeout;
 
 /** clientv3, configured with all endpoints, keeps working while members stop and start. */
 @OnEveryServer(ClusterSize.ONE)
-@Tag("go")
 @Timeout(value = 15, unit = TimeUnit.MINUTES)
+@Tag("ecosystem")
 class GoClientClusterTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(90);
 

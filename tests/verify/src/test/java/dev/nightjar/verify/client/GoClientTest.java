@@ -17,14 +17,12 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Runs clientv3, the official Go client that Kubernetes uses. */
 @OnEverySecurityMode
-@Tag("go")
 @Timeout(value = 15, unit = TimeUnit.MINUTES)
 class GoClientTest {
     @RegisterExtension

@@ -32,8 +32,8 @@ import org.junit.jupiter.params.provider.CsvSource;
  * of one of them, as soon as header revisions indicate that it has caught up with the other.
  */
 @OnEveryServer
-@Tag("go")
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
+@Tag("ecosystem")
 class GrpcProxyTest {
     @RegisterExtension
     final FreshServer fresh;

@@ -29,11 +29,13 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Users, leases, locks and elections with jetcd and authentication enabled. */
 @OnEverySecurityMode
+@Tag("ecosystem")
 class JetcdAuthTest {
     private static final long TIMEOUT_SECONDS = 60;
 

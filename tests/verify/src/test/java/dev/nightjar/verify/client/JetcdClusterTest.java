@@ -31,6 +31,7 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.ExecutionException;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -40,6 +41,7 @@ import org.junit.jupiter.api.Timeout;
  */
 @OnEveryServer(ClusterSize.ONE)
 @Timeout(300)
+@Tag("ecosystem")
 class JetcdClusterTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final int LEASES = 5;

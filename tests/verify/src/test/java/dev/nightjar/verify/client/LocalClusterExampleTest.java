@@ -15,11 +15,13 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Runs the example in docs/developing/cluster-in-a-test.md and checks that the document matches it. */
 @Timeout(120)
+@Tag("operations")
 class LocalClusterExampleTest {
     private static final Path DOCUMENT = Path.of("../../docs/developing/cluster-in-a-test.md");
     private static final Path SOURCE =

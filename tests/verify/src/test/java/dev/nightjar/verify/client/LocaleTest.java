@@ -15,6 +15,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -24,6 +25,7 @@ import org.junit.jupiter.params.provider.CsvSource;
  * Arguments, variables, paths and output are UTF-8 in every locale. Commands are run as shell scripts, because the
  * locale of the test JVM may be unable to encode them as arguments.
  */
+@Tag("operations")
 class LocaleTest {
 
     private static final Duration TIMEOUT = Duration.ofMinutes(2);

@@ -21,8 +21,8 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Runs etcd3, the Node.js client from npm. */
 @OnEveryServer
-@Tag("node")
 @Timeout(value = 15, unit = TimeUnit.MINUTES)
+@Tag("ecosystem")
 class NodeClientTest {
 
     @RegisterExtension

@@ -17,8 +17,8 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Patroni remembers the highest Raft term of a cluster ID, and ignores a server that reports a lower one. */
-@Tag("python")
 @Timeout(value = 15, unit = TimeUnit.MINUTES)
+@Tag("ecosystem")
 class PatroniImportTest {
     private static final List<String> FLAGS =
             List.of("--bcrypt-cost=4", "--heartbeat-interval=50", "--election-timeout=500");

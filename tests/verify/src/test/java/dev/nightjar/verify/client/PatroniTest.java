@@ -29,8 +29,8 @@ import org.junit.jupiter.api.io.TempDir;
  * Runs two nodes of Patroni, the PostgreSQL failover manager, through its etcd3 backend, which uses the JSON gateway.
  */
 @OnEveryServer
-@Tag("python")
 @Timeout(value = 15, unit = TimeUnit.MINUTES)
+@Tag("ecosystem")
 class PatroniTest {
     private static final Duration TIMEOUT = Duration.ofMinutes(3);
 

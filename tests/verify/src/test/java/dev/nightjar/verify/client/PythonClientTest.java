@@ -18,8 +18,8 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Runs the Python clients: aetcd over gRPC, and OpenStack's etcd3gw over the JSON gateway. */
 @OnEveryServer
-@Tag("python")
 @Timeout(value = 15, unit = TimeUnit.MINUTES)
+@Tag("ecosystem")
 class PythonClientTest {
     @RegisterExtension
     final FreshServer fresh;

@@ -21,22 +21,7 @@ record PythonProgram(Path directory, Map<String, String> environment) {
     /** Installs the packages of {@code tests/verify/clients/NAME}, unless they are cached. */
     static PythonProgram install(String name) {
         Path directory = ToolCache.clients().resolve(name);
-        Path lock = directory.resolve("requirements.txt");
-        Path packages = ToolCache.get(
-                name + "-client",
-                List.of(lock),
-                target -> Commands.run(
-                        directory,
-                        Duration.ofMinutes(10),
-                        List.of(
-                                "python3",
-                                "-m",
-                                "pip",
-                                "install",
-                                "--quiet",
-                                "--no-deps",
-                                "--target=" + target,
-                                "--requirement=" + lock)));
+        Path packages = ToolCache.pythonPackages(name);
         return new PythonProgram(directory, Map.of("PYTHONPATH", packages.toString(), "PYTHONDONTWRITEBYTECODE", "1"));
     }
 }

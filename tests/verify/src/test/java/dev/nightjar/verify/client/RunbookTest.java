@@ -51,10 +51,10 @@ import org.junit.jupiter.params.provider.MethodSource;
  * procedure leaves behind then return: they must stop, and the cluster must not. The seed decides whether the fourth
  * member is a replica or a learner, whether it is paused or down while it is away, and the old term.
  */
-@Tag("full")
 @Timeout(180)
 @ParameterizedClass
 @MethodSource("positions")
+@Tag("operations")
 final class RunbookTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(40);
     private static final long SEED = Seeds.seed();
@@ -73,9 +73,8 @@ final class RunbookTest {
     private List<LocalMember> others;
     private LocalMember nonVoter;
 
-    /** The gate takes the first position, at which ctl has to pass over the lost member. A soak run takes all three. */
     static IntStream positions() {
-        return IntStream.range(0, Integer.getInteger("nightjar.rounds", 1)).map(round -> round % 3);
+        return IntStream.range(0, 3);
     }
 
     RunbookTest(int position) {

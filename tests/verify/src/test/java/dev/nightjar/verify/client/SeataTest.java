@@ -24,6 +24,7 @@ import java.util.List;
 import java.util.Map;
 import org.apache.seata.config.Configuration;
 import org.apache.seata.config.etcd3.EtcdConfiguration;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
@@ -31,6 +32,7 @@ import org.slf4j.LoggerFactory;
 
 /** Runs Apache Seata's configuration client, whose listener reads only the first event of each watch response. */
 @OnEveryServer
+@Tag("ecosystem")
 class SeataTest {
     @RegisterExtension
     final FreshServer fresh;

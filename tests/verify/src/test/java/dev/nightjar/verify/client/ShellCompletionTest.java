@@ -15,11 +15,13 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Loads the output of {@code nightjar completion bash}, which comes from both jars, into bash. */
+@Tag("operations")
 class ShellCompletionTest {
     private static final Duration TIMEOUT = Duration.ofMinutes(2);
 

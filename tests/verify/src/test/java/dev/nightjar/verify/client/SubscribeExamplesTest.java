@@ -27,8 +27,8 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Builds the Go and Python programs in {@code examples/} with the commands in their READMEs, and runs them. */
-@Tag("python")
 @Timeout(value = 15, unit = TimeUnit.MINUTES)
+@Tag("ecosystem")
 class SubscribeExamplesTest {
     private static final Path ROOT = ToolCache.module().resolve("../..");
     private static final Duration TIMEOUT = Duration.ofMinutes(1);
@@ -44,7 +44,6 @@ class SubscribeExamplesTest {
     Path directory = Path.of("");
 
     @Test
-    @Tag("go")
     void go_example_keeps_its_copy_current() throws Exception {
         check("subscribe-go", "./subscribe");
     }

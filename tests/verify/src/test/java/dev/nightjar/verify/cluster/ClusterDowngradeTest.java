@@ -22,12 +22,14 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** A downgrade requested from one member takes effect on all members. */
 @OnEveryServer(ClusterSize.ONE)
 @Timeout(300)
+@Tag("operations")
 class ClusterDowngradeTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
 

@@ -35,12 +35,14 @@ import java.util.List;
 import java.util.concurrent.ExecutionException;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Assumptions;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Lease requests work on every member, although only the leader tracks expiry. */
 @OnEveryServer(ClusterSize.ONE)
 @Timeout(300)
+@Tag("faults")
 final class ClusterLeaseTest {
     private static final int MEMBERS = 3;
     private static final Duration TIMEOUT = Duration.ofSeconds(60);

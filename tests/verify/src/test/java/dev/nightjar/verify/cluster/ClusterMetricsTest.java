@@ -19,10 +19,12 @@ import java.time.Duration;
 import java.util.List;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Peer metrics, as used by dashboards and alert rules, before and after a member dies. */
 @OnEveryServer(ClusterSize.ONE)
+@Tag("operations")
 class ClusterMetricsTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
 

@@ -29,6 +29,7 @@ import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLSocket;
 import javax.net.ssl.StandardConstants;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -36,6 +37,7 @@ import org.junit.jupiter.api.io.TempDir;
  * A cluster with mutual TLS whose hosts have underscores in their names, as Docker Compose generates them. Names
  * resolve through a hosts file.
  */
+@Tag("operations")
 final class ComposeNamesTest {
     private static final int TIMEOUT_MILLIS = 60_000;
     private static final String ALTERNATIVE_NAMES = "2.5.29.17";

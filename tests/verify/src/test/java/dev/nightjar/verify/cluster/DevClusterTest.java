@@ -23,10 +23,12 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs {@code nightjar dev-cluster} through the shipped start script. */
+@Tag("operations")
 class DevClusterTest {
     private static final Duration TIMEOUT = Duration.ofMinutes(2);
     private static final int GREETING_LINES = 5;

@@ -31,12 +31,14 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Bootstrap of a new cluster through a v3 discovery service. */
 @OnEveryServer(ClusterSize.ONE)
 @Timeout(300)
+@Tag("operations")
 final class DiscoveryTest {
     private final ServerKind kind;
     private final Path directory;

@@ -18,12 +18,14 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** {@code --force-new-cluster} recovers a member whose only peer was added but never started. */
 @OnEveryServer(ClusterSize.ONE)
 @Timeout(300)
+@Tag("operations")
 final class ForceNewClusterTest {
     private final ServerKind kind;
     private final Path directory;

@@ -31,7 +31,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** A member with an invalid join configuration fails with the same error as etcd given the same flags. */
-@Tag("go")
+@Tag("operations")
 final class JoinErrorsTest {
     private static final String UNREACHABLE_URL = "http://127.0.0.1:1";
 

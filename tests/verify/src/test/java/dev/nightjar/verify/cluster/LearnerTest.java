@@ -31,12 +31,14 @@ import java.time.Duration;
 import java.util.List;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** A learner rejects most requests, because it may lag arbitrarily far behind the leader. */
 @OnEveryServer(ClusterSize.ONE)
 @Timeout(300)
+@Tag("operations")
 final class LearnerTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final String NOT_SUPPORTED = "etcdserver: rpc not supported for learner";

@@ -27,6 +27,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
@@ -36,6 +37,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Members addressed by DNS name, like Kubernetes pods. Names resolve through a hosts file to addresses in 127.0.0.0/8.
  */
 @EnabledOnOs(OS.LINUX)
+@Tag("operations")
 class PeerNamesTest {
     /** Well below the 30 seconds for which the JVM caches an address by default. */
     private static final Duration RECONNECT_LIMIT = Duration.ofSeconds(15);

@@ -15,11 +15,13 @@ import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.Replicas;
 import dev.nightjar.verify.driver.ServerHttp;
 import java.net.URI;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
  * Counts the work that a read replica's watchers cause on a voter. {@code bench/run replicas} measures its CPU time.
  */
+@Tag("operations")
 class ReplicaCostTest {
     private static final int PUTS = 20;
     private static final String VALUE = "v".repeat(256);

@@ -18,11 +18,13 @@ import java.nio.file.Path;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Runs a typical operator script, without retries, against a healthy cluster of processes. */
 @Timeout(300)
+@Tag("operations")
 final class RoutineOperationsTest {
 
     @Test

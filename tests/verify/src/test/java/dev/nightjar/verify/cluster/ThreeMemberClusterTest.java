@@ -23,10 +23,12 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Replication, failover and membership changes in a cluster of three processes. */
 @OnEveryServer(ClusterSize.ONE)
+@Tag("faults")
 class ThreeMemberClusterTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
 

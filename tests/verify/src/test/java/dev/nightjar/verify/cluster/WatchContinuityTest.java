@@ -16,12 +16,14 @@ import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.WatchCall;
 import java.util.List;
 import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.slf4j.LoggerFactory;
 
 /** A watch on one member delivers every event exactly once across snapshot installs and leader changes. */
 @Timeout(120)
+@Tag("faults")
 class WatchContinuityTest {
     /** Several times the number of entries that the Raft log retains. */
     private static final int WRITES = 300;

@@ -37,8 +37,7 @@ class GatewayCompatTest {
     }
 
     @TestFactory
-    @Tag("go")
-    @Tag("soak")
+    @Tag("on-etcd")
     Stream<DynamicTest> etcd_returns_the_recorded_json() {
         return Boolean.getBoolean(KvCompatTest.RECORD_PROPERTY)
                 ? HTTP_SCRIPTS.record()

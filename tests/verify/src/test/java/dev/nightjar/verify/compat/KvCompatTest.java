@@ -29,8 +29,7 @@ class KvCompatTest {
     }
 
     @TestFactory
-    @Tag("go")
-    @Tag("soak")
+    @Tag("on-etcd")
     Stream<DynamicTest> etcd_returns_the_recorded_responses() {
         return Boolean.getBoolean(RECORD_PROPERTY)
                 ? GRPC_SCRIPTS.record()

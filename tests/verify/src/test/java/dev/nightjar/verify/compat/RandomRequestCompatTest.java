@@ -19,8 +19,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Sends the same random requests to Nightjar and etcd and compares the responses field by field. */
-@Tag("go")
 @OnEveryServer
+@Tag("fuzz")
 class RandomRequestCompatTest {
     private static final int REQUESTS = 2000 * Integer.getInteger("nightjar.rounds", 1);
     /** Number of preceding transcript lines reported with a mismatch. */

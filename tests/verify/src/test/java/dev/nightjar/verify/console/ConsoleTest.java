@@ -28,9 +28,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Runs each file of browser tests in {@code tests/verify/clients/console} against a new server. */
-@Tag("node")
-@Tag("chromium")
 @Timeout(value = 15, unit = TimeUnit.MINUTES)
+@Tag("ecosystem")
 class ConsoleTest {
     @RegisterExtension
     final FreshServer fresh = new FreshServer(ServerKind.NIGHTJAR);

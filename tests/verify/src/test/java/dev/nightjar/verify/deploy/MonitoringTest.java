@@ -18,6 +18,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -25,6 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Checks the alert rules and the dashboard with promtool. {@link ComposeTest} compares them with the metrics of a
  * running cluster.
  */
+@Tag("operations")
 class MonitoringTest {
     @Test
     void alert_rules_are_valid() {

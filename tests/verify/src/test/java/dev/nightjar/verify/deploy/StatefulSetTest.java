@@ -30,6 +30,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.regex.Pattern;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
@@ -37,6 +38,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Runs the pods of {@code packaging/deploy/kubernetes/nightjar.yaml} as processes. */
 @EnabledOnOs(OS.LINUX)
+@Tag("operations")
 class StatefulSetTest {
     private static final String NAMESPACE = "storage";
     private static final Pattern VARIABLE = Pattern.compile("\\$\\((\\w+)\\)");

@@ -29,9 +29,9 @@ import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 
 /** What a service manager sees of a program named {@code etcd}. Nightjar runs without its native libraries. */
-@Tag("go")
 @OnEveryServer(ClusterSize.ONE)
 @EnabledOnOs(OS.LINUX)
+@Tag("operations")
 class SupervisedProcessTest {
     /** Runs a command and prints its notifications and its end. Java cannot tell a signal from an exit code. */
     private static final String SUPERVISOR = """

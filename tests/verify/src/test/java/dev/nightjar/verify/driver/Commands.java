@@ -87,7 +87,7 @@ public final class Commands {
         } catch (IOException e) {
             throw new AssertionError(
                     "cannot run " + builder.command().getFirst()
-                            + ": install it, or exclude the tests that need it (tests/verify/README.md)",
+                            + ": install it, and list it in build-support/suites",
                     e);
         }
     }

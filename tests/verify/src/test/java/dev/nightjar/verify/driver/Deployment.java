@@ -23,7 +23,7 @@ public enum Deployment {
     NGINX_NIGHTJAR(""),
     NGINX_ETCD(EtcdBinaries.LATEST);
 
-    /** System property: comma-separated deployments, instead of one of each kind. */
+    /** System property: comma-separated deployments, instead of all. */
     public static final String PROPERTY = "nightjar.verify.deployments";
 
     private final String etcdVersion;
@@ -34,9 +34,10 @@ public enum Deployment {
 
     /** Returns the older servers and the proxies that are selected for this build. */
     public static Stream<Deployment> selected() {
-        return Stream.of(System.getProperty(PROPERTY, "ETCD_3_4,GRPC_PROXY_ETCD,NGINX_NIGHTJAR")
-                        .split(",", -1))
-                .map(Deployment::valueOf);
+        String named = System.getProperty(PROPERTY, "");
+        return named.isEmpty()
+                ? Stream.of(values()).filter(deployment -> deployment != NIGHTJAR && deployment != ETCD)
+                : Stream.of(named.split(",", -1)).map(Deployment::valueOf);
     }
 
     public boolean isEtcd() {

@@ -9,6 +9,7 @@ import java.lang.annotation.Retention;
 import java.lang.annotation.RetentionPolicy;
 import java.lang.annotation.Target;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.extension.ExtensionContext;
 import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.provider.AnnotationBasedArgumentsProvider;
@@ -22,18 +23,19 @@ import org.junit.jupiter.params.support.ParameterDeclarations;
  */
 @Target(ElementType.TYPE)
 @Retention(RetentionPolicy.RUNTIME)
+@Tag("scenario")
 @ParameterizedClass(name = "{0} {1}", allowZeroInvocations = true)
 @ArgumentsSource(OnEverySecurityMode.Provider.class)
 public @interface OnEverySecurityMode {
     ClusterSize value() default ClusterSize.ANY;
 
-    /** Provides each selected server kind with each selected security mode. */
+    /** Provides each selected server kind with each security mode. */
     class Provider extends AnnotationBasedArgumentsProvider<OnEverySecurityMode> {
         @Override
         protected Stream<? extends Arguments> provideArguments(
                 ParameterDeclarations parameters, ExtensionContext context, OnEverySecurityMode annotation) {
             return ServerKind.selected(annotation.value())
-                    .flatMap(kind -> SecurityMode.selected().map(securityMode -> Arguments.of(kind, securityMode)));
+                    .flatMap(kind -> Stream.of(SecurityMode.values()).map(securityMode -> Arguments.of(kind, securityMode)));
         }
     }
 }

@@ -9,6 +9,7 @@ import java.lang.annotation.Retention;
 import java.lang.annotation.RetentionPolicy;
 import java.lang.annotation.Target;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.extension.ExtensionContext;
 import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.provider.AnnotationBasedArgumentsProvider;
@@ -16,9 +17,13 @@ import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.ArgumentsSource;
 import org.junit.jupiter.params.support.ParameterDeclarations;
 
-/** Runs a test class once per selected {@link ServerKind}, which is passed to its constructor. */
+/**
+ * Runs a test class once per selected {@link ServerKind}, which is passed to its constructor. The tag makes the suite
+ * {@code on-etcd} repeat the class on etcd.
+ */
 @Target(ElementType.TYPE)
 @Retention(RetentionPolicy.RUNTIME)
+@Tag("scenario")
 @ParameterizedClass(name = "{0}", allowZeroInvocations = true)
 @ArgumentsSource(OnEveryServer.Provider.class)
 public @interface OnEveryServer {

@@ -16,13 +16,6 @@ public enum SecurityMode {
     /** TLS with client certificates; the common name is the user name. */
     CERTIFICATE;
 
-    /** Returns the modes selected for this build. By default, passwords are tested only with TLS. */
-    static Stream<SecurityMode> selected() {
-        return Stream.of(System.getProperty("nightjar.verify.security", "TLS,CERTIFICATE")
-                        .split(",", -1))
-                .map(SecurityMode::valueOf);
-    }
-
     /** Returns the server flags for this mode. */
     public List<String> flags(CertificateFiles files) {
         if (this == PLAIN) {

@@ -21,8 +21,8 @@ import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 
 /**
- * Caches tools built from {@code tests/verify/clients} under {@code target/tools}, keyed by name and a hash of the inputs.
- * Thread-safe.
+ * Caches tools built from {@code tests/verify/clients} in {@code ~/.cache/nightjar/tools}, keyed by name and a hash of
+ * the inputs. All checkouts share it, so these must cover everything that the result depends on. Thread-safe.
  */
 public final class ToolCache {
     /** Serializes builds within this JVM. May be held for minutes. */
@@ -68,6 +68,16 @@ public final class ToolCache {
                 List.of("npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund", "--loglevel=error"));
     }
 
+    /** Installs the pinned Python packages of a directory in {@code tests/verify/clients}, and returns their {@code PYTHONPATH}. */
+    public static Path pythonPackages(String client) {
+        Path lock = clients().resolve(client).resolve("requirements.txt");
+        String version = Commands.run(module(), Duration.ofMinutes(1), List.of("python3", "--version"));
+        return get(
+                client + "-" + version.strip().replace(' ', '-'), // compiled packages work with only one version
+                List.of(lock),
+                target -> Commands.run(target, Duration.ofMinutes(10), List.of("python3", "-m", "pip", "install", "--quiet", "--no-deps", "--target=" + target, "--requirement=" + lock)));
+    }
+
     /** Installs the pinned conda packages of a directory in {@code tests/verify/clients}, and returns their {@code bin}. */
     public static Path condaPrograms(String client, String... options) {
         Path packages = clients().resolve(client).resolve("conda-packages.txt");
@@ -89,7 +99,7 @@ public final class ToolCache {
 
     /** Returns the directory that {@code build} produces from {@code inputs}, building it if it is not cached. */
     public static Path get(String name, List<Path> inputs, Consumer<Path> build) {
-        Path tools = module().resolve("target/tools");
+        Path tools = userCache().resolve("nightjar/tools");
         BUILD_LOCK.lock();
         try (FileChannel lock = FileChannel.open(
                 Files.createDirectories(tools).resolve(name + ".lock"),
@@ -98,8 +108,9 @@ public final class ToolCache {
             var _ = lock.lock(); // excludes other test JVMs; released with the channel
             Path cached = tools.resolve(name + "-" + digest(inputs));
             if (!Files.isDirectory(cached)) {
-                Path staging = Files.createTempDirectory(tools, name);
-                build.accept(staging);
+                Path staging = tools.resolve(name + ".staging"); // a failed build leaves it behind
+                var _ = Commands.run(tools, Duration.ofMinutes(1), List.of("rm", "-rf", staging.toString()));
+                build.accept(Files.createDirectory(staging));
                 Files.move(staging, cached, StandardCopyOption.ATOMIC_MOVE);
             }
             return cached;
@@ -108,6 +119,13 @@ public final class ToolCache {
         } finally {
             BUILD_LOCK.unlock();
         }
+    }
+
+    private static Path userCache() {
+        String configured = System.getenv().getOrDefault("XDG_CACHE_HOME", "");
+        return configured.isEmpty()
+                ? Path.of(System.getenv().getOrDefault("HOME", System.getProperty("user.home")), ".cache")
+                : Path.of(configured).toAbsolutePath();
     }
 
     private static String digest(List<Path> inputs) throws IOException {

@@ -27,6 +27,7 @@ import org.slf4j.LoggerFactory;
  */
 @EnabledOnOs(OS.LINUX)
 @Timeout(value = 1, unit = TimeUnit.DAYS) // the Jazzer process has its own timeout, based on the length of the run
+@Tag("fuzz")
 class DecoderFuzzTest {
     /** System property: a file with one input, to run instead of fuzzing. */
     static final String REPLAY_PROPERTY = "nightjar.fuzz.replay";
@@ -44,19 +45,16 @@ class DecoderFuzzTest {
         fuzz("grpc", "io.netty.handler.codec.http2.DefaultHttp2FrameReader");
     }
 
-    @Tag("soak")
     @Test
     void json() throws IOException {
         fuzz("json", "dev.nightjar.server.gateway.Gateway");
     }
 
-    @Tag("soak")
     @Test
     void websocket() throws IOException {
         fuzz("websocket", "io.netty.handler.codec.http.websocketx.WebSocket08FrameDecoder");
     }
 
-    @Tag("soak")
     @Test
     void peer() throws IOException {
         fuzz("peer", "dev.nightjar.consensus.jraft.rpc.PeerMessages");

@@ -23,6 +23,7 @@ import org.slf4j.LoggerFactory;
 
 /** Verifies that the fuzzer, configured as in {@link DecoderFuzzTest}, finds deliberately planted faults. */
 @EnabledOnOs(OS.LINUX)
+@Tag("fuzz")
 class PlantedFaultTest {
     private static final Logger LOG = LoggerFactory.getLogger(PlantedFaultTest.class);
 
@@ -32,16 +33,13 @@ class PlantedFaultTest {
         assertThat(find(fault)).containsPattern(report);
     }
 
-    @Tag("soak")
     @ParameterizedTest
     @CsvSource({"CPU, used \\d+ ms of CPU time", "EXCEPTION, logged: connection broke"})
     void other_planted_faults_are_found(PlantedTarget.Fault fault, String report) {
         planted_fault_is_found(fault, report);
     }
 
-    @Tag("soak")
     @Test
-    @Tag("timing")
     void planted_heap_allocation_is_found_and_can_be_replayed() {
         Matcher file =
                 Pattern.compile(DecoderFuzzTest.REPLAY_PROPERTY + "=(\\S+)").matcher(find(PlantedTarget.Fault.HEAP));

@@ -30,6 +30,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.AfterParameterizedClassInvocation;
@@ -43,6 +44,7 @@ import org.junit.jupiter.params.provider.EnumSource;
         value = ServerKind.class,
         names = {"ETCD", "NIGHTJAR"})
 @SuppressWarnings("NullAway.Init") // set before each invocation of the class
+@Tag("operations")
 class RevertTest {
     private static final ByteString PREFIX = copyFromUtf8("app/");
 

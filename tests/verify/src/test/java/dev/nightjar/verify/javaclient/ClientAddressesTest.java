@@ -30,7 +30,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** A name with several addresses. It needs a JVM of its own, which reads its hosts from a file. */
 @EnabledOnOs(OS.LINUX)
-@Tag("full")
+@Tag("java-client")
 class ClientAddressesTest {
     private static final List<String> ADDRESSES = List.of("127.0.0.2", "127.0.0.3", "127.0.0.4");
 

@@ -44,11 +44,13 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Scenarios for the choice of a member, and for the failures that users of jetcd have reported. */
+@Tag("java-client")
 class ClientFailoverTest extends OnBothClusters {
     private static final Logger LOG = LoggerFactory.getLogger(ClientFailoverTest.class);
     private static final AtomicInteger NEXT_NAMESPACE = new AtomicInteger();

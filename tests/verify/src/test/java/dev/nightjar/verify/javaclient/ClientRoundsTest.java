@@ -27,6 +27,7 @@ import java.util.random.RandomGenerator;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.slf4j.Logger;
@@ -37,6 +38,7 @@ import org.slf4j.LoggerFactory;
  * the faulty member, one on another member, and one knows only the faulty member. The first two must recover while the
  * fault lasts, and the third after it.
  */
+@Tag("java-client")
 class ClientRoundsTest extends OnBothClusters {
     private static final Logger LOG = LoggerFactory.getLogger(ClientRoundsTest.class);
     private static final Duration MAX_THINK_TIME = Duration.ofMillis(150);

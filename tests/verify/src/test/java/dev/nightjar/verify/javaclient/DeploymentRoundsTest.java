@@ -9,7 +9,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 
 /** The rounds on older versions of etcd and behind proxies. The gate runs only the first ones. */
-@Tag("conda")
+@Tag("java-client")
 class DeploymentRoundsTest extends ClientRoundsTest {
     static Stream<Deployment> deployments() {
         return Deployment.selected();

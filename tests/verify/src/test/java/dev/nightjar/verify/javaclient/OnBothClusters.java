@@ -19,9 +19,9 @@ import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** Runs the tests of a subclass on one shared cluster for each selected kind of server: Nightjar, etcd or both. */
+@Tag("scenario")
 @ParameterizedClass(name = "{0}", allowZeroInvocations = true)
 @MethodSource("deployments")
-@Tag("go")
 @SuppressWarnings("NullAway.Init") // JUnit sets the fields
 abstract class OnBothClusters {
     static FaultyCluster cluster;

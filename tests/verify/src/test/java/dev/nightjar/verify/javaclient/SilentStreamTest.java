@@ -21,8 +21,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A proxy can send each stream to another member, so a passed health check does not show that a stream works. */
-@Tag("full")
-@Tag("conda")
+@Tag("java-client")
 class SilentStreamTest {
     @Test
     void streams_that_fall_silent_behind_a_proxy_are_replaced(@TempDir Path directory) throws IOException {

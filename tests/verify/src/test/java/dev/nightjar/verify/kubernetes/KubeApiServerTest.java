@@ -51,8 +51,8 @@ import org.junit.jupiter.params.provider.ValueSource;
  */
 @ParameterizedClass(name = "{0}", allowZeroInvocations = true)
 @MethodSource("controlPlanes")
-@Tag("kubernetes")
 @Timeout(value = 10, unit = TimeUnit.MINUTES)
+@Tag("ecosystem")
 class KubeApiServerTest {
 
     /** Counts the consistent lists of ConfigMaps that did not fall back to reading the storage. */
@@ -317,8 +317,6 @@ class KubeApiServerTest {
 
     /** The browser has no client certificate, so it reads copies of the stored values from another server. */
     @Test
-    @Tag("node")
-    @Tag("chromium")
     void console_shows_stored_objects_with_the_fields_that_the_api_returns(@TempDir Path files) throws Exception {
         JsonObject responses = new JsonObject();
         for (String manifest : documents(ToolCache.clients().resolve("console/kube-apiserver.yaml"))) {

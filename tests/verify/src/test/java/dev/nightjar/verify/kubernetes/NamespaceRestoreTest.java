@@ -24,8 +24,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Restores the storage of a running kube-apiserver from its continuous backup. */
-@Tag("kubernetes")
-@Tag("soak")
+@Tag("ecosystem")
 class NamespaceRestoreTest {
     private static final String NAMESPACES = "/api/v1/namespaces";
     private static final String SHOP = NAMESPACES + "/shop";

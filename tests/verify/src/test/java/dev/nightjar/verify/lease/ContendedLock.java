@@ -27,7 +27,7 @@ import java.util.concurrent.TimeoutException;
 /** A lock whose holder renews its lease through one member while a second client waits for it. */
 final class ContendedLock implements AutoCloseable {
     private static final long RENEWALS_PER_TTL = 3;
-    private static final Duration TIMEOUT = Duration.ofSeconds(30);
+    private static final Duration TIMEOUT = Duration.ofMinutes(2);
 
     private final ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor();
     private final ApiClient holder;

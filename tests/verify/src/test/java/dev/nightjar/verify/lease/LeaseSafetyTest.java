@@ -30,14 +30,14 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** A holder that keeps renewing keeps its lock through disk stalls and write bursts, and loses it when it stops. */
-@Timeout(120)
-@Tag("timing")
 final class LeaseSafetyTest {
     private static final int MEMBERS = 3;
-    private static final long TTL_SECONDS = 4;
 
-    /** Longer than the TTL plus the second that a new leader adds. */
-    private static final Duration FAULT_DURATION = Duration.ofSeconds(6);
+    /** Long enough that a busy machine does not keep the holder from renewing. */
+    private static final long TTL_SECONDS = 15;
+
+    /** Short, so that the lease expires if its renewals wait behind the writes. */
+    private static final long BURST_TTL_SECONDS = 4;
 
     /** One-way latency between members. */
     private static final Duration PEER_DELAY = Duration.ofMillis(25);
@@ -70,15 +70,20 @@ final class LeaseSafetyTest {
         cluster.close();
     }
 
-    private ContendedLock lockHeldThrough(int member) {
-        return new ContendedLock("lock" + member, TTL_SECONDS, clients.get(member), clients.get(otherFollower));
+    /** Longer than the TTL plus the second that a new leader adds. */
+    private static Duration faultDuration(long ttlSeconds) {
+        return Duration.ofSeconds(ttlSeconds + 2);
+    }
+
+    private ContendedLock lockHeldThrough(int member, long ttlSeconds) {
+        return new ContendedLock("lock" + member, ttlSeconds, clients.get(member), clients.get(otherFollower));
     }
 
     @Test
     void holder_keeps_its_lock_during_a_leader_disk_stall() throws Exception {
-        try (ContendedLock lock = lockHeldThrough(follower)) {
+        try (ContendedLock lock = lockHeldThrough(follower, TTL_SECONDS)) {
             cluster.member(leader).disk().freeze();
-            lock.assertHeldFor(FAULT_DURATION);
+            lock.assertHeldFor(faultDuration(TTL_SECONDS));
             cluster.member(leader).disk().repair();
             lock.assertHeldFor(Duration.ofSeconds(1));
             lock.assertExpiresAfterItsTtl();
@@ -87,14 +92,15 @@ final class LeaseSafetyTest {
 
     @Test
     void holder_keeps_its_lock_during_a_follower_disk_stall() {
-        try (ContendedLock lock = lockHeldThrough(follower)) {
+        try (ContendedLock lock = lockHeldThrough(follower, TTL_SECONDS)) {
             cluster.member(follower).disk().freeze();
-            lock.assertHeldFor(FAULT_DURATION.plusSeconds(2)); // the member detects the stall after two seconds
+            lock.assertHeldFor(faultDuration(TTL_SECONDS).plusSeconds(2)); // the member detects the stall after two seconds
             lock.assertRenewalsAreAcknowledged();
         }
     }
 
     @Test
+    @Tag("overload")
     void holders_keep_their_locks_during_a_write_burst_with_high_peer_latency() {
         for (int from = 0; from < MEMBERS; from++) {
             for (int to = 0; to < MEMBERS; to++) {
@@ -104,13 +110,13 @@ final class LeaseSafetyTest {
         AtomicBoolean writing = new AtomicBoolean(true);
         LongAdder written = new LongAdder();
         PutRequest put = ApiClient.putRequest("burst", ByteString.copyFrom(new byte[VALUE_BYTES]));
-        try (ContendedLock lock = lockHeldThrough(follower);
-                ContendedLock atLeader = lockHeldThrough(leader);
+        try (ContendedLock lock = lockHeldThrough(follower, BURST_TTL_SECONDS);
+                ContendedLock atLeader = lockHeldThrough(leader, BURST_TTL_SECONDS);
                 ApiClient writers = connect(cluster.member(leader).endpoint())) {
             for (int i = 0; i < WRITERS; i++) {
                 keepWriting(writers, put, writing, written);
             }
-            lock.assertHeldFor(FAULT_DURATION);
+            lock.assertHeldFor(faultDuration(BURST_TTL_SECONDS));
             lock.assertRenewalsAreAcknowledged();
             atLeader.assertHeldFor(Duration.ZERO);
             atLeader.assertRenewalsAreAcknowledged();

@@ -22,8 +22,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Bitnami's entry point starts a member and reads its log until a line says whether the cluster still accepts it. */
-@Tag("full")
 @OnEveryServer(ClusterSize.ONE)
+@Tag("operations")
 class MembershipLogTest {
     private static final String ACCEPTED = "established TCP streaming connection with remote peer";
     private static final String REMOVED = "the member has been permanently removed from the cluster";

@@ -20,11 +20,13 @@ import dev.nightjar.verify.driver.OnEveryServer;
 import dev.nightjar.verify.driver.ServerHttp;
 import dev.nightjar.verify.driver.ServerKind;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Tests the logging of slow requests. The thresholds are 1 ns, so every request is slow. */
 @OnEveryServer(ClusterSize.ONE)
+@Tag("operations")
 class RequestLogTest {
     private static final String SECRET = "the-value";
     private static final ByteString KEY = ByteString.copyFromUtf8("the-key");

@@ -25,10 +25,12 @@ import java.util.Map;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests the spans that a server exports to an OTLP collector. */
 @OnEveryServer(ClusterSize.ONE)
+@Tag("operations")
 class TraceTest {
     private static final String TRACE_ID = "0af7651916cd43dd8448eb211c80319c";
     private static final String CALLER_SPAN_ID = "b7ad6b7169203331";

@@ -38,12 +38,14 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** {@code make-mirror} between one etcd and one Nightjar server. Each test has its own prefix and checkpoint. */
+@Tag("operations")
 class MirrorTest {
 
     private static final int ETCD_MAX_TXN_OPS = 128;

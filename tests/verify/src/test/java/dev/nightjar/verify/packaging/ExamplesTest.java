@@ -35,7 +35,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  * Builds copies of the projects in {@code examples/} against the jars and POMs of this build. These are installed into
  * a repository under {@code target}, which is chained before the user's, so that the user's stays unchanged.
  */
-@Tag(PublishedArtifacts.TAG)
+@Tag("packaging")
 class ExamplesTest {
     private static final Path ROOT = ToolCache.module().resolve("../..").normalize();
     private static final Path REPOSITORY = ToolCache.module().resolve("target/tools/maven-repository");

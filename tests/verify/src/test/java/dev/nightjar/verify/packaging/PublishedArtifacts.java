@@ -12,11 +12,10 @@ import java.util.List;
 import java.util.Objects;
 
 /**
- * Locates the artifacts that this build would publish. They exist only for tests tagged {@value #TAG}; see
+ * Locates the artifacts that this build would publish. They exist only in the suite {@code packaging}; see
  * tests/verify/pom.xml.
  */
 public final class PublishedArtifacts {
-    public static final String TAG = "packaged";
 
     /** The published modules with classes, by their directories in {@code libraries}. */
     static final List<String> MODULES = List.of("store", "client", "embedded", "junit", "spring-boot-starter");

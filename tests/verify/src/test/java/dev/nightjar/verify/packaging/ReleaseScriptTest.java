@@ -15,12 +15,14 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests the preconditions of {@code packaging/release} in a minimal repository. The script checks its own output. */
+@Tag("packaging")
 class ReleaseScriptTest {
     private static final Duration TIMEOUT = Duration.ofMinutes(1);
     private static final String CHANGELOG = "## 1.2.3 - 2026-01-31\n\nNews.\n";

@@ -26,7 +26,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** Runs applications with the published client jar. Each JVM must exit by itself and print no warning. */
-@Tag(PublishedArtifacts.TAG)
+@Tag("packaging")
 class ShadedClientTest {
     private static final Path SOURCES = ToolCache.module().resolve("src/test/resources/client-hosts");
     private static final String CURRENT_JDK = System.getProperty("java.home");

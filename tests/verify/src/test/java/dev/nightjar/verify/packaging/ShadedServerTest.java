@@ -40,7 +40,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Exercises each feature that needs its own library, because relocation and minimization can break any of them. */
-@Tag(PublishedArtifacts.TAG)
+@Tag("packaging")
 class ShadedServerTest {
     private static final Duration TIMEOUT = ServerUnderTest.START_TIMEOUT;
 

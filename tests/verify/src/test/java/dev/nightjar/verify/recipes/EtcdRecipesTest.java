@@ -8,8 +8,7 @@ import dev.nightjar.verify.driver.ServerKind;
 import org.junit.jupiter.api.Tag;
 
 /** The recipes on a real etcd. */
-@Tag("full")
-@Tag("go")
+@Tag("java-client")
 class EtcdRecipesTest extends RemoteRecipeContract {
     EtcdRecipesTest() {
         super(ServerKind.ETCD);

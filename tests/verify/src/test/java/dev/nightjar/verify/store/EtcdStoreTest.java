@@ -8,7 +8,7 @@ import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Tag;
 
 /** The contract through the client, on etcd. */
-@Tag("full")
+@Tag("java-client")
 class EtcdStoreTest {
     @Nested
     class Requests extends StoreContract {

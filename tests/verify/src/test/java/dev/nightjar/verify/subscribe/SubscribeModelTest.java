@@ -39,8 +39,8 @@ class SubscribeModelTest {
         simulate(Seeds.seed(), 1);
     }
 
-    @Tag("soak")
     @Test
+    @Tag("fuzz")
     void copy_equals_the_store_for_many_seeds() throws StartupException {
         simulate(Seeds.seed() + 1, ROUNDS);
     }

@@ -25,7 +25,6 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.slf4j.Logger;
@@ -129,7 +128,6 @@ class WatchListTest {
     }
 
     @Test
-    @Tag("timing")
     void history_replay_starts_promptly() {
         var _ = fresh.api().putConcurrently(2000, i -> ApiClient.putRequest("k", ByteString.copyFromUtf8("v" + i)));
         List<Long> replayLatencies = new ArrayList<>();

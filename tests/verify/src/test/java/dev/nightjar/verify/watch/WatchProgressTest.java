@@ -197,7 +197,7 @@ class WatchProgressTest {
     }
 
     @Test
-    @Tag("soak")
+    @Tag("fuzz")
     void progress_never_runs_ahead_of_events() throws InterruptedException {
         History history = new History();
         StreamLog log = new StreamLog();

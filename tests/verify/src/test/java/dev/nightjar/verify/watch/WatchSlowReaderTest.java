@@ -25,6 +25,7 @@ import dev.nightjar.verify.driver.ServerKind;
 import dev.nightjar.verify.driver.WatchCall;
 import java.time.Duration;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -34,6 +35,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * Tests clients that stop reading. Their watches may fall behind or be canceled by a compaction, but never skip events.
  */
 @OnEveryServer
+@Tag("overload")
 class WatchSlowReaderTest {
     private static final String END_KEY = "k/end";
 

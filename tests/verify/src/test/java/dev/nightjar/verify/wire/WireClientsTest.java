@@ -15,11 +15,13 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Runs the same interoperability cases with three independent gRPC implementations. */
 @Timeout(value = 15, unit = TimeUnit.MINUTES)
+@Tag("ecosystem")
 class WireClientsTest {
 
     private static final int MAX_MESSAGE_BYTES = 5 << 20;

@@ -13,8 +13,9 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /**
- * Runs a test class twice, except in the quick tier. The second time, {@link TestFileSystems} enforces {@link WindowsRules}, and a violation fails
- * the test. The tag selects these classes for the workflow's Windows and macOS jobs.
+ * Runs a test class again in the suite {@code faults}, which sets {@code -Dnightjar.windows.rules=true}.
+ * {@link TestFileSystems} then enforces {@link WindowsRules}, and a violation fails the test. The tag also selects these
+ * classes for the workflow's Windows and macOS jobs.
  */
 @Target(ElementType.TYPE)
 @Retention(RetentionPolicy.RUNTIME)

@@ -21,8 +21,8 @@ import org.junit.jupiter.api.extension.Extension;
 import org.junit.jupiter.api.extension.ExtensionContext;
 
 /**
- * The file systems for a test's store and Raft log. They are unchanged, except during the second run of a class that is
- * marked {@link AlsoWithWindowsRules}. That state is global, which is safe because a JVM runs one class at a time.
+ * The file systems for a test's store and Raft log. They are unchanged, except while a class runs
+ * {@linkplain AlsoWithWindowsRules with Windows' rules}. That state is global, which is safe because a JVM runs one class at a time.
  * Thread-safe.
  */
 public final class TestFileSystems implements ClassTemplateInvocationContextProvider {
@@ -64,8 +64,7 @@ public final class TestFileSystems implements ClassTemplateInvocationContextProv
 
     @Override
     public Stream<ClassTemplateInvocationContext> provideClassTemplateInvocationContexts(ExtensionContext context) {
-        ClassTemplateInvocationContext plain = new ClassTemplateInvocationContext() {};
-        return Boolean.getBoolean("nightjar.quick") ? Stream.of(plain) : Stream.of(plain, new WindowsRun());
+        return Stream.of(Boolean.getBoolean("nightjar.windows.rules") ? new WindowsRun() : new ClassTemplateInvocationContext() {});
     }
 
     private static final class WindowsRun

@@ -4,47 +4,54 @@
  */
 package dev.nightjar.verify.fault.injection;
 
+import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.api.Tag;
+import java.util.stream.Stream;
+import java.util.stream.LongStream;
+import java.util.stream.Collectors;
+import java.util.TreeMap;
+import java.util.List;
 import dev.nightjar.testkit.ClusterSettings;
 import dev.nightjar.testkit.LocalCluster;
 import dev.nightjar.verify.check.History;
 import dev.nightjar.verify.driver.Seeds;
 import java.util.function.LongFunction;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
  * Runs {@link ClusterRound}s on three voters in this JVM, without and with read replicas. Set
  * {@code -Dnightjar.rounds=200} for a longer run. A failed round prints the seed that replays it.
  */
-@Tag("timing")
 class ClusterRoundsTest {
     private static final int ROUNDS_PER_CLUSTER = 5;
 
-    /** By default, the rounds inject crashes and partitions. A run of 20 injects every {@link Fault}. */
-    private static final int ROUNDS = Integer.getInteger("nightjar.rounds", 8);
+    /** Consecutive seeds cycle through the faults, so by default each is injected at least once. */
+    private static final int ROUNDS = Integer.getInteger("nightjar.rounds", Fault.values().length);
 
-    /** Selects {@link Fault#KILL}. */
-    private static final long DEFAULT_SEED = 7;
+    private static final long FIRST_SEED = Seeds.seed(0);
 
-    private final long firstSeed = Seeds.seed(DEFAULT_SEED);
-
-    @Test
-    void client_histories_are_consistent_under_random_faults() throws Exception {
-        long end = firstSeed + ROUNDS;
-        for (long seed = firstSeed; seed < end; seed = nextClusterSeed(seed)) {
-            runRounds(seed, Math.min(end, nextClusterSeed(seed)), 0);
-        }
+    static Stream<List<Long>> seeds() {
+        return seedsByCluster(ROUNDS);
     }
 
-    @Test
-    void client_histories_on_read_replicas_are_consistent_under_random_faults() throws Exception {
-        long end = firstSeed + Math.ceilDiv(ROUNDS, 4);
-        for (long seed = firstSeed; seed < end; seed = nextClusterSeed(seed)) {
-            runRounds(seed, Math.min(end, nextClusterSeed(seed)), 2);
-        }
+    static Stream<List<Long>> replicaSeeds() {
+        return seedsByCluster(Math.ceilDiv(ROUNDS, 4));
     }
 
-    @Tag("soak")
+    @ParameterizedTest
+    @MethodSource("seeds")
+    void client_histories_are_consistent_under_random_faults(List<Long> seeds) throws Exception {
+        runRounds(seeds, 0);
+    }
+
+    @Tag("faults")
+    @ParameterizedTest
+    @MethodSource("replicaSeeds")
+    void client_histories_on_read_replicas_are_consistent_under_random_faults(List<Long> seeds) throws Exception {
+        runRounds(seeds, 2);
+    }
+
     @Test
     void client_histories_on_a_read_replica_are_consistent_when_it_or_the_leader_fails() throws Exception {
         History history = new History();
@@ -52,7 +59,7 @@ class ClusterRoundsTest {
                 InProcessCluster cluster = new InProcessCluster(members)) {
             int replica = cluster.addReplica();
             LongFunction<ClusterRound> round =
-                    i -> new ClusterRound(ClusterRoundsTest.class, cluster, history, firstSeed + i);
+                    i -> new ClusterRound(ClusterRoundsTest.class, cluster, history, FIRST_SEED + i);
             round.apply(0).runCatchUp(replica);
             round.apply(1).run(Fault.KILL, replica);
             round.apply(2).run(Fault.PAUSE, replica);
@@ -60,8 +67,12 @@ class ClusterRoundsTest {
         }
     }
 
-    private static long nextClusterSeed(long seed) {
-        return (seed / ROUNDS_PER_CLUSTER + 1) * ROUNDS_PER_CLUSTER;
+    private static Stream<List<Long>> seedsByCluster(int rounds) {
+        return LongStream.range(FIRST_SEED, FIRST_SEED + rounds)
+                .boxed()
+                .collect(Collectors.groupingBy(seed -> seed / ROUNDS_PER_CLUSTER, TreeMap::new, Collectors.toList()))
+                .values()
+                .stream();
     }
 
     /** Every second cluster truncates its log so early that a briefly absent member needs a Raft snapshot. */
@@ -78,14 +89,14 @@ class ClusterRoundsTest {
                 .with("strict-reconfig-check", "false"); // the check needs seconds of stable connections
     }
 
-    private static void runRounds(long firstSeed, long endSeed, int replicas) throws Exception {
+    private static void runRounds(List<Long> seeds, int replicas) throws Exception {
         History history = new History();
-        try (LocalCluster members = LocalCluster.start(settings(hasShortLog(firstSeed)));
+        try (LocalCluster members = LocalCluster.start(settings(hasShortLog(seeds.getFirst())));
                 InProcessCluster cluster = new InProcessCluster(members)) {
             for (int i = 0; i < replicas; i++) {
                 int _ = cluster.addReplica();
             }
-            for (long seed = firstSeed; seed < endSeed; seed++) {
+            for (long seed : seeds) {
                 new ClusterRound(ClusterRoundsTest.class, cluster, history, seed).run();
             }
         }

@@ -25,6 +25,7 @@ import io.grpc.StatusRuntimeException;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.random.RandomGenerator;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -35,6 +36,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  */
 @OnEveryServer
 @Timeout(value = 10, unit = TimeUnit.MINUTES)
+@Tag("faults")
 class CompactionKillTest {
     private static final int ROUNDS = 4;
     private static final int KEYS = 300;

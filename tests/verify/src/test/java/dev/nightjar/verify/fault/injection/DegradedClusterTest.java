@@ -28,8 +28,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** Three members with the default timeouts stay available when links or disks are slow, or a peer port is blocked or sends resets. */
-@Tag("full")
-@Tag("timing")
+@Tag("faults")
 class DegradedClusterTest {
     /** Each case needs a few seconds; the rest is slack for a busy machine. */
     private static final Duration BOUND = Duration.ofSeconds(20);

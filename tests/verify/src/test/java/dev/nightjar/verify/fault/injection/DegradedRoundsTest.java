@@ -13,7 +13,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** Runs {@link DegradedRound}s, each on a new cluster. Set {@code -Dnightjar.rounds=200} for a longer run. */
-@Tag("timing")
+@Tag("faults")
 class DegradedRoundsTest {
     static LongStream seeds() {
         long first = Seeds.seed();

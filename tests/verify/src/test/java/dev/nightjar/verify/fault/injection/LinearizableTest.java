@@ -25,6 +25,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.random.RandomGenerator;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -34,6 +35,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  * linearizable. This detects lost writes, duplicated writes and stale reads.
  */
 @OnEveryServer
+@Tag("faults")
 class LinearizableTest {
     private static final int ROUNDS = 6;
     private static final int CLIENTS = 8;

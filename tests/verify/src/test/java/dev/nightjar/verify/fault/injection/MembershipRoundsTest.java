@@ -24,7 +24,6 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.random.RandomGenerator;
 import java.util.stream.LongStream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -34,7 +33,6 @@ import org.junit.jupiter.params.provider.MethodSource;
  * clients and checks of {@link ClusterRound}. These two rounds share a cluster and have consecutive seeds. Set {@code
  * -Dnightjar.rounds=200} for a longer run.
  */
-@Tag("timing")
 class MembershipRoundsTest {
     private static final List<Integer> VOTERS = List.of(2, 4, 5);
     private static final Duration THINK_TIME = Duration.ofMillis(30);

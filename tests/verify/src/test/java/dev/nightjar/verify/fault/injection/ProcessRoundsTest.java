@@ -4,6 +4,8 @@
  */
 package dev.nightjar.verify.fault.injection;
 
+import dev.nightjar.verify.driver.SmallDisk;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import dev.nightjar.verify.check.History;
 import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.Cluster;
@@ -23,8 +25,7 @@ import org.junit.jupiter.api.Test;
  * Set {@code -Dnightjar.rounds=50} for a longer run. A failed round prints the seed that replays it.
  */
 @OnEveryServer(ClusterSize.ONE)
-@Tag("timing")
-@Tag("soak")
+@Tag("faults")
 class ProcessRoundsTest {
     private static final int ROUNDS = Integer.getInteger("nightjar.rounds", 4);
     /** Set it to 0 to replay a round that failed with the replica. */
@@ -68,6 +69,19 @@ class ProcessRoundsTest {
                     compact(cluster);
                 }
                 new ClusterRound(ProcessRoundsTest.class, cluster, history, seed).run();
+            }
+        }
+        FreshServer.deleteTree(directory);
+    }
+
+    @Test
+    void client_histories_are_consistent_when_the_real_disk_of_the_leader_freezes_or_fills_up() throws Exception {
+        assumeTrue(SmallDisk.isSupported(), "needs root on Linux");
+        try (Cluster processes = Cluster.startWithFaultInjection(kind, directory, MEMBERS, FLAGS)) {
+            MultiProcessCluster cluster = new MultiProcessCluster(kind, processes);
+            long seed = firstSeed;
+            for (Fault fault : List.of(Fault.FROZEN_DISK, Fault.FULL_DISK)) {
+                new ClusterRound(ProcessRoundsTest.class, cluster, history, seed++).run(fault, cluster.leader().orElse(0));
             }
         }
         FreshServer.deleteTree(directory);

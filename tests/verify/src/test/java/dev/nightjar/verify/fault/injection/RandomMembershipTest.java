@@ -33,7 +33,7 @@ import org.slf4j.LoggerFactory;
  * {@code -Dnightjar.rounds=50} for a longer run.
  */
 @OnEveryServer(ClusterSize.ONE)
-@Tag("soak")
+@Tag("faults")
 class RandomMembershipTest {
     private static final Logger LOG = LoggerFactory.getLogger(RandomMembershipTest.class);
     private static final int STEPS = Integer.getInteger("nightjar.rounds", 6);

@@ -29,6 +29,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.random.RandomGenerator;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.slf4j.Logger;
@@ -39,6 +40,7 @@ import org.slf4j.LoggerFactory;
  * that cancel and resume their watches.
  */
 @OnEveryServer
+@Tag("fuzz")
 class RandomWatchTest {
     private static final Logger LOG = LoggerFactory.getLogger(RandomWatchTest.class);
 

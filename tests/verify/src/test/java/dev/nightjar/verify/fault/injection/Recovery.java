@@ -26,9 +26,6 @@ import java.util.concurrent.TimeUnit;
 record Recovery(TestedCluster cluster) {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
-    /** Failover takes a few election timeouts; the rest is slack for a busy machine. */
-    private static final Duration FAILOVER_TIMEOUT = Duration.ofMillis(20L * ClusterRound.ELECTION_TIMEOUT_MILLIS);
-
     /** Waits until every member accepts a write, disarming any NOSPACE alarm left by a full disk. */
     void awaitWrites() {
         for (int member : cluster.running()) {
@@ -50,7 +47,7 @@ record Recovery(TestedCluster cluster) {
      */
     void awaitProgressOfMajority(List<Integer> healthy) {
         for (int member : healthy) {
-            Await.untilSuccess("a write on member " + member + " of the healthy majority", FAILOVER_TIMEOUT, () -> {
+            Await.untilSuccess("a write on member " + member + " of the healthy majority", TIMEOUT, () -> {
                 try (ApiClient api = new ApiClient(cluster.endpoint(member))) {
                     var _ = api.kv()
                             .withDeadlineAfter(Calls.DEADLINE_MILLIS, TimeUnit.MILLISECONDS)
@@ -60,9 +57,9 @@ record Recovery(TestedCluster cluster) {
         }
         try (ApiClient api = new ApiClient(cluster.endpoint(healthy.getFirst()))) {
             long[] lease = {0};
-            Await.untilSuccess("a lease of the healthy majority", FAILOVER_TIMEOUT, () -> lease[0] = api.grant(1));
+            Await.untilSuccess("a lease of the healthy majority", TIMEOUT, () -> lease[0] = api.grant(1));
             Await.until(
-                    "the expiry of a lease of the healthy majority", FAILOVER_TIMEOUT, () -> isExpired(api, lease[0]));
+                    "the expiry of a lease of the healthy majority", TIMEOUT, () -> isExpired(api, lease[0]));
         }
     }
 

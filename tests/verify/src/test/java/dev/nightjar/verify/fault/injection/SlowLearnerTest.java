@@ -29,7 +29,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Membership commands end although a new member responds, but receives the log more slowly than clients write. */
-@Tag("timing")
+@Tag("faults")
 class SlowLearnerTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(30);
 

@@ -28,12 +28,14 @@ import java.util.SplittableRandom;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
  * Corrupts Nightjar's files while the server is down. Except for a torn log tail, the server must exit and report the
  * affected file.
  */
+@Tag("faults")
 class CorruptFileTest {
     private static final int KEYS = 2_000;
     private static final int VALUE_BYTES = 1_000;

@@ -23,10 +23,12 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Compaction reclaims disk space even if no writes follow it. */
+@Tag("faults")
 class DiskSpaceTest {
     private static final long MEBIBYTE = 1 << 20;
     private static final int VALUES = 3000;

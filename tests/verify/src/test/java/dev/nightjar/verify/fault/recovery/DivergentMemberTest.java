@@ -26,6 +26,7 @@ import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -34,6 +35,7 @@ import org.junit.jupiter.api.Timeout;
  * the divergence, and the cluster must work again once the member is removed.
  */
 @Timeout(300)
+@Tag("faults")
 class DivergentMemberTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
 

@@ -23,11 +23,13 @@ import io.grpc.netty.NettyChannelBuilder;
 import java.net.URI;
 import java.time.Duration;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** A read replica has a different value than the voter at the same revision, with valid checksums. */
 @Timeout(120)
+@Tag("faults")
 class DivergentReplicaTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
 

@@ -24,7 +24,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Freezes the leader's real file system with {@code fsfreeze}, or fills it from outside the server. */
 @Timeout(value = 5, unit = TimeUnit.MINUTES)
-@Tag("timing")
+@Tag("faults")
 class FrozenLeaderTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(30);
 

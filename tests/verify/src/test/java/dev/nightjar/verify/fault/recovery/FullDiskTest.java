@@ -36,6 +36,7 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -44,6 +45,7 @@ import org.junit.jupiter.api.Timeout;
  * Mounts a tmpfs, so the test is skipped unless it runs as root on Linux.
  */
 @Timeout(value = 10, unit = TimeUnit.MINUTES)
+@Tag("faults")
 class FullDiskTest {
     private static final String MOUNT_OPTIONS = "size=64m";
     private static final int VALUE_BYTES = 100_000;

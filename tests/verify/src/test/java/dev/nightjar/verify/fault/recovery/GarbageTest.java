@@ -20,12 +20,14 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Random;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** A store that is compacted regularly stays writable at 85% of its quota, without defragmentation. */
 @Timeout(value = 10, unit = TimeUnit.MINUTES)
+@Tag("faults")
 class GarbageTest {
     private static final long QUOTA_BYTES = Long.getLong("nightjar.verify.quota", 8 << 20);
     private static final int ROUNDS = 15;

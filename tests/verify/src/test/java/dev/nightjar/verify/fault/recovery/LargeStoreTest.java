@@ -24,7 +24,7 @@ import org.slf4j.LoggerFactory;
 
 /** A store with many keys must recover completely and quickly after a kill. */
 @OnEveryServer(ClusterSize.ONE)
-@Tag("soak")
+@Tag("faults")
 class LargeStoreTest {
     private static final Logger LOG = LoggerFactory.getLogger(LargeStoreTest.class);
     private static final int KEYS = 200_000;

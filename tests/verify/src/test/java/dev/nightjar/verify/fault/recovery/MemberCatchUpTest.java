@@ -36,6 +36,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 /** A member that was down or paused catches up while writes continue. */
 @Timeout(value = 10, unit = TimeUnit.MINUTES)
+@Tag("faults")
 class MemberCatchUpTest {
     private static final Duration TIMEOUT = Duration.ofMinutes(3);
 
@@ -60,9 +61,7 @@ class MemberCatchUpTest {
     }
 
     /** The entries in flight to a paused member must fit in the leader's heap, and then in the member's. */
-    @Tag("soak")
     @Test
-    @Tag("timing")
     void member_catches_up_on_a_backlog_larger_than_the_heap(@TempDir Path directory) {
         try (Cluster cluster = Cluster.start(ServerKind.NIGHTJAR, directory, 3, "-Xmx128m", LONG_ELECTION_TIMEOUT)) {
             ApiClient leader = cluster.api(cluster.leader());

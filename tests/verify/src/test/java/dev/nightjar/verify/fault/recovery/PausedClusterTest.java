@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Pauses all members together, as the migration of their virtual machines does. */
-@Tag("timing")
+@Tag("faults")
 class PausedClusterTest {
     private static final Duration PAUSE = Duration.ofMillis(2500);
 

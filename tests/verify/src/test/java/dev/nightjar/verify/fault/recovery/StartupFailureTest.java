@@ -18,6 +18,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -25,6 +26,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 /** A misconfigured server must exit promptly, with the right exit code and a message that names the problem. */
 @OnEveryServer(ClusterSize.ONE)
+@Tag("faults")
 class StartupFailureTest {
     private final ServerKind kind;
     private final Path directory = FreshServer.newDirectory();

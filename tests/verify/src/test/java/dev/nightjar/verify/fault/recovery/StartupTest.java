@@ -18,12 +18,14 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Checks the time from process start to the first successful put, and the readiness message. */
 @OnEveryServer(ClusterSize.ONE)
+@Tag("faults")
 class StartupTest {
     private static final Logger LOG = LoggerFactory.getLogger(StartupTest.class);
     private static final int STARTS = 5;

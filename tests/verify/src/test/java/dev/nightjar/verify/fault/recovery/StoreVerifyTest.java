@@ -25,9 +25,11 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Runs {@code nightjar store} on a real data directory after a kill, after a graceful stop and after corruption. */
+@Tag("faults")
 class StoreVerifyTest {
     private static final Duration TIMEOUT = Duration.ofMinutes(2);
     private static final int KEYS = 200;
