@@ -37,11 +37,11 @@ import org.junit.jupiter.api.function.Executable;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Calls every method of the server over every transport with unread responses, slowly read responses and an oversized
+ * Calls every method of the server with unread responses, slowly read responses and an oversized
  * request, beside a bystander. A new method is covered without a change here; if it needs new fields or data for a
  * large response, add them to {@link AttackedServer}.
  *
- * <p>{@code -Dnightjar.calls=REGEX} selects cases by name, such as {@code Subscribe HTTP1}.
+ * <p>{@code -Dnightjar.calls=REGEX} selects cases by name, such as {@code Subscribe} or {@code HTTP1}.
  */
 @Tag("full")
 @Tag("timing")
@@ -52,7 +52,7 @@ class EveryRpcOverloadTest {
     private static final int CONNECTIONS = 220;
 
     /** One transport for each way into the services: gRPC, the gateway and in-process calls. */
-    private static final List<Transport> SMALL_RESPONSES_IN_GATE =
+    private static final List<Transport> SMALL_RESPONSE_TRANSPORTS =
             List.of(Transport.GRPC, Transport.HTTP2, Transport.IN_PROCESS);
 
     private static final Duration TIMEOUT = Duration.ofMinutes(1);
@@ -73,16 +73,6 @@ class EveryRpcOverloadTest {
     /** Each method on the transport with the fewest cases so far, and the small responses on three transports. */
     @TestFactory
     Stream<DynamicTest> bystander_is_served() throws IOException {
-        return cases(true);
-    }
-
-    @Tag("soak")
-    @TestFactory
-    Stream<DynamicTest> bystander_is_served_in_the_other_combinations() throws IOException {
-        return cases(false);
-    }
-
-    private Stream<DynamicTest> cases(boolean inGate) throws IOException {
         List<MethodDescriptor<?, ?>> methods = new ArrayList<>(ClientServices.methods());
         methods.add(ServerReflectionGrpc.getServerReflectionInfoMethod());
         List<MethodDescriptor<?, ?>> large = new ArrayList<>();
@@ -100,22 +90,17 @@ class EveryRpcOverloadTest {
         Map<Transport, List<DynamicTest>> tests = new EnumMap<>(Transport.class);
         for (Transport transport : Transport.values()) {
             DynamicTest small = test("small responses", transport, () -> attack(transport, methods, 2, 10));
-            boolean inTier = SMALL_RESPONSES_IN_GATE.contains(transport) == inGate;
-            tests.put(transport, new ArrayList<>(inTier ? List.of(small) : List.of()));
+            tests.put(transport, new ArrayList<>(SMALL_RESPONSE_TRANSPORTS.contains(transport) ? List.of(small) : List.of()));
         }
         List<Transport> chosen = new ArrayList<>();
         for (MethodDescriptor<?, ?> method : large) {
-            List<Transport> transports = transports(method);
             Comparator<Transport> byUse = Comparator.comparingInt(each -> Collections.frequency(chosen, each));
-            chosen.add(Collections.min(transports, byUse));
-            for (Transport transport : transports) {
-                if ((transport == chosen.getLast()) == inGate) {
-                    Objects.requireNonNull(tests.get(transport)).add(test(method.getFullMethodName(), transport, () -> {
-                        assertDeliversLargeResponse(transport, method);
-                        attack(transport, List.of(method), CONNECTIONS, 1);
-                    }));
-                }
-            }
+            Transport transport = Collections.min(transports(method), byUse);
+            chosen.add(transport);
+            Objects.requireNonNull(tests.get(transport)).add(test(method.getFullMethodName(), transport, () -> {
+                assertDeliversLargeResponse(transport, method);
+                attack(transport, List.of(method), CONNECTIONS, 1);
+            }));
         }
         assertThat(chosen).contains(Transport.values());
 

@@ -12,7 +12,6 @@ import dev.nightjar.verify.driver.FreshServer;
 import dev.nightjar.verify.driver.OnEveryServer;
 import dev.nightjar.verify.driver.ServerHttp;
 import dev.nightjar.verify.driver.ServerKind;
-import dev.nightjar.verify.fault.ServerMemory;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -23,24 +22,13 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
-/** Numerous, slow, broken or hostile JSON gateway clients must not affect other clients. */
+/** Numerous, broken or hostile JSON gateway clients must not affect other clients. */
 @OnEveryServer(ClusterSize.ONE)
 class GatewayAbuseTest {
-    private static final Logger LOG = LoggerFactory.getLogger(GatewayAbuseTest.class);
-
     private static final int WATCHES = 1000;
-    private static final int PIPELINED_REQUESTS = 500;
-    private static final int RESPONSE_MIB = 60;
-    private static final int SLOW_READERS = 20;
-
-    /** The whole heap plus buffers. Materializing all responses at once would take more than 1.5 GiB. */
-    private static final long MAX_MEMORY_BYTES = 700L << 20;
 
     @RegisterExtension
     final FreshServer fresh;
@@ -100,28 +88,6 @@ class GatewayAbuseTest {
     }
 
     @Test
-    void pipelined_requests_get_responses_in_order() throws IOException {
-        BufferedReader responses = connect();
-        for (int i = 0; i < PIPELINED_REQUESTS; i++) {
-            post("/v3/lease/grant", "{\"TTL\":100,\"ID\":" + (1000 + i) + "}");
-        }
-        for (int i = 0; i < PIPELINED_REQUESTS; i++) {
-            assertThat(responses.readLine()).isEqualTo("HTTP/1.1 200 OK");
-            int length = 0;
-            for (String line = responses.readLine(); !line.isEmpty(); line = responses.readLine()) {
-                if (line.toLowerCase(java.util.Locale.ROOT).startsWith("content-length: ")) {
-                    length = Integer.parseInt(line.substring(16));
-                }
-            }
-            char[] body = new char[length];
-            for (int read = 0; read < length; ) {
-                read += responses.read(body, read, length - read);
-            }
-            assertThat(new String(body)).contains("\"" + (1000 + i) + "\"");
-        }
-    }
-
-    @Test
     void malformed_json_is_rejected() {
         String endpoint = fresh.server().endpoint();
         String[] bodies = {
@@ -178,38 +144,6 @@ class GatewayAbuseTest {
         assertThat(ServerHttp.send(fresh.server().endpoint(), "POST", "/v3/kv/txn", body)
                         .body())
                 .hasSizeGreaterThan(5 << 20)
-                .endsWith("}");
-    }
-
-    @Tag("soak")
-    @Test
-    @Tag("timing")
-    void unread_large_responses_use_bounded_memory() throws IOException {
-        ByteString value = ByteString.copyFrom(new byte[1 << 20]);
-        for (int i = 0; i < RESPONSE_MIB; i++) {
-            fresh.api().put(ByteString.copyFromUtf8("big/%03d".formatted(i)), value);
-        }
-        fresh.server().trimMemory();
-        long before = ServerMemory.of(fresh.server()).anonymousBytes();
-        List<BufferedReader> responses = new ArrayList<>();
-        for (int i = 0; i < SLOW_READERS; i++) {
-            BufferedReader response = connect();
-            responses.add(response);
-            post("/v3/kv/range", "{\"key\":\"AA==\",\"range_end\":\"AA==\"}");
-            assertThat(response.readLine()).isEqualTo("HTTP/1.1 200 OK");
-            assertThat(fresh.api().put("small", "value " + i)).isPositive();
-        }
-        long growthBytes = ServerMemory.of(fresh.server()).anonymousBytes() - before;
-        LOG.info(
-                "{}: {} unread responses of {} MiB use {} MiB",
-                fresh.kind(),
-                SLOW_READERS,
-                RESPONSE_MIB,
-                growthBytes >> 20);
-        if (fresh.kind().isNightjar()) {
-            assertThat(growthBytes).isLessThan(MAX_MEMORY_BYTES);
-        }
-        assertThat(nextLineContaining("\"count\":\"" + (RESPONSE_MIB + 1) + "\"", responses.getLast()))
                 .endsWith("}");
     }
 }

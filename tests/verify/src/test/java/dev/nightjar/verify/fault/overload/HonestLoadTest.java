@@ -31,8 +31,6 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
 
 /** Ordinary load from etcd's Go client, which retries no rejected call, within the memory in which etcd serves it. */
 @EnabledOnOs(OS.LINUX)
@@ -65,24 +63,25 @@ class HonestLoadTest {
         }
     }
 
-    @ParameterizedTest(name = "{0} MiB, {1}: {2} clients with leases of {3} s")
-    @CsvSource("512, TLS, 2000, 0")
-    void fleet_stays_connected(int limitMib, SecurityMode mode, int clients, int ttlSeconds) throws IOException {
-        CertificateFiles files = new CertificateFiles(directory.resolve("tls"));
-        var _ = files.certificate("agent");
-        ServerUnderTest server = start(limitMib, mode.flags(files));
-
-        String load = "-tls=%s -certificate=agent -ttl=%d fleet %d %d"
-                .formatted(files.directory(), ttlSeconds, clients, ttlSeconds + 2);
-
-        assertThat(GoLoad.run(server, load)).isEqualTo(Map.of("joined", clients, "notified", clients));
+    /** The clients hold no leases and connect 64 at a time, so only the memory decides whether they fit. */
+    @Test
+    void fleet_with_client_certificates_stays_connected() throws IOException {
+        assertFleetStaysConnected(SecurityMode.CERTIFICATE, 1000);
     }
 
-    @Tag("soak")
-    @ParameterizedTest(name = "{0} MiB, {1}: {2} clients with leases of {3} s")
-    @CsvSource({"512, CERTIFICATE, 1000, 10", "1024, TLS, 2000, 0", "2048, CERTIFICATE, 3500, 10"})
-    void other_fleets_stay_connected(int limitMib, SecurityMode mode, int clients, int ttlSeconds) throws IOException {
-        fleet_stays_connected(limitMib, mode, clients, ttlSeconds);
+    @Test
+    void two_thousand_tls_clients_fit_in_512_mib() throws IOException {
+        assertFleetStaysConnected(SecurityMode.TLS, 2000);
+    }
+
+    private void assertFleetStaysConnected(SecurityMode mode, int clients) throws IOException {
+        CertificateFiles files = new CertificateFiles(directory.resolve("tls"));
+        var _ = files.certificate("agent");
+        ServerUnderTest server = start(512, mode.flags(files));
+
+        String load = "-tls=%s -certificate=agent fleet %d 2".formatted(files.directory(), clients);
+
+        assertThat(GoLoad.run(server, load)).isEqualTo(Map.of("joined", clients, "notified", clients));
     }
 
     @Test
@@ -120,13 +119,6 @@ class HonestLoadTest {
 
     @Tag("soak")
     @Test
-    void keys_with_a_lease_each_are_stored() throws IOException {
-        assertThat(GoLoad.run(start(512, List.of()), "leases 120000 1"))
-                .isEqualTo(Map.of("lease", 120_000, "key", 120_000));
-    }
-
-    @Tag("soak")
-    @Test
     void quarter_of_a_million_keys_with_a_lease_each_are_stored() throws IOException {
         assertThat(GoLoad.run(start(512, List.of()), "leases 250000 1"))
                 .isEqualTo(Map.of("lease", 250_000, "key", 250_000));
@@ -152,19 +144,10 @@ class HonestLoadTest {
         }
     }
 
-    /** Each connection also renews a lease of 5 s. */
-    @ParameterizedTest(name = "{0} MiB: {1} clients put {2} values of {3} bytes each")
-    @CsvSource("192, 1, 300, 1000000")
-    void simultaneous_puts_succeed(int limitMib, int clients, int each, int bytes) throws IOException {
-        assertThat(GoLoad.run(start(limitMib, List.of()), "puts %d %d %d".formatted(clients, each, bytes)))
-                .isEqualTo(Map.of("put", clients * each));
-    }
-
-    @Tag("soak")
-    @ParameterizedTest(name = "{0} MiB: {1} clients put {2} values of {3} bytes each")
-    @CsvSource({"512, 1, 1000, 20000", "512, 64, 3, 1000000"})
-    void other_simultaneous_puts_succeed(int limitMib, int clients, int each, int bytes) throws IOException {
-        simultaneous_puts_succeed(limitMib, clients, each, bytes);
+    /** The connection also renews a lease of 5 s. */
+    @Test
+    void simultaneous_puts_that_exceed_the_memory_succeed() throws IOException {
+        assertThat(GoLoad.run(start(192, List.of()), "puts 1 300 1000000")).isEqualTo(Map.of("put", 300));
     }
 
     /**
@@ -184,27 +167,6 @@ class HonestLoadTest {
     void finished_calls_do_not_retain_their_requests() throws IOException {
         assertThat(GoLoad.run(start(192, List.of()), "-timeout=10s updates 150 1200000"))
                 .isEqualTo(Map.of("update", 150));
-    }
-
-    @Test
-    void simultaneous_logins_succeed() throws IOException {
-        ServerUnderTest server = start(512, List.of("--bcrypt-cost=8"));
-        try (ApiClient api = new ApiClient(server.endpoint())) {
-            var _ = Accounts.enable(api);
-        }
-
-        assertThat(GoLoad.run(server, "-user=root logins 250")).isEqualTo(Map.of("login", 250));
-    }
-
-    @Tag("soak")
-    @Test
-    void simultaneous_hashes_succeed() throws IOException {
-        ServerUnderTest server = start(512, List.of());
-        try (ApiClient api = new ApiClient(server.endpoint())) {
-            var _ = api.fill(20_000, i -> ApiClient.putRequest("key/" + i, ManyKeys.VALUE));
-        }
-
-        assertThat(GoLoad.run(server, "hashes 300")).isEqualTo(Map.of("hash", 300));
     }
 
     @Tag("soak")

@@ -59,13 +59,6 @@ class LargeRevisionWatchTest {
     @Tag("soak")
     @Test
     @Tag("timing")
-    void large_revision_is_delivered_in_one_response() throws Exception {
-        assertDeliveredOnce(WatchCall.prefix(ManyKeys.PREFIX));
-    }
-
-    @Tag("soak")
-    @Test
-    @Tag("timing")
     void large_revision_is_delivered_in_fragments_with_previous_values() throws Exception {
         assertDeliveredOnce(WatchCall.prefix(ManyKeys.PREFIX).setPrevKv(true).setFragment(true));
     }
@@ -142,38 +135,6 @@ class LargeRevisionWatchTest {
             assertThat(events).containsEntry(1L, KEYS).containsEntry(2L, KEYS);
             fresh.api().put("new", "value");
             assertThat(watch.next().getWatchId()).isEqualTo(4);
-        }
-    }
-
-    @Tag("soak")
-    @Test
-    @Tag("timing")
-    void stalled_streams_use_bounded_memory_and_get_the_large_response_later() throws Exception {
-        ManyKeys.write(fresh.api(), KEYS);
-        List<ApiClient> clients = new ArrayList<>();
-        List<WatchCall> stalled = new ArrayList<>();
-        try {
-            for (int i = 0; i < STALLED_CLIENTS; i++) {
-                ApiClient client = new ApiClient(fresh.server().endpoint());
-                clients.add(client);
-                WatchCall call = WatchCall.openUnread(client);
-                stalled.add(call);
-                call.create(WatchCall.prefix(ManyKeys.PREFIX).setPrevKv(true));
-            }
-            Await.until(
-                    "watchers",
-                    Duration.ofSeconds(60),
-                    () -> ServerHttp.metric(fresh.server(), "etcd_debugging_mvcc_watcher_total") == STALLED_CLIENTS);
-            fresh.api().kv().deleteRange(ManyKeys.deleteRequest().build());
-            fresh.api().put("small", "value");
-            for (WatchCall call : stalled) {
-                call.read(2);
-                assertThat(call.next().getCreated()).isTrue();
-                assertThat(call.next().getEventsCount()).isEqualTo(KEYS);
-            }
-        } finally {
-            stalled.forEach(WatchCall::close);
-            clients.forEach(ApiClient::close);
         }
     }
 

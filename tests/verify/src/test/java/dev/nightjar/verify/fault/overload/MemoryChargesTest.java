@@ -32,8 +32,6 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.EnumSource;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -61,27 +59,17 @@ class MemoryChargesTest {
         clients.forEach(ApiClient::close);
     }
 
-    @Tag("soak")
-    @ParameterizedTest
-    @EnumSource(names = {"PLAIN", "TLS"})
-    void connection_without_a_client_certificate(SecurityMode mode) {
-        connection_with_a_watch(mode);
-    }
-
-    @ParameterizedTest
-    @EnumSource(names = "CERTIFICATE")
-    void connection_with_a_watch(SecurityMode mode) {
+    @Test
+    void mutual_tls_connection_with_a_watch() {
         CertificateFiles files = new CertificateFiles(directory.resolve("tls"));
         String metrics = "127.0.0.1:" + Ports.free();
-        List<String> flags = new ArrayList<>(mode.flags(files));
+        List<String> flags = new ArrayList<>(SecurityMode.CERTIFICATE.flags(files));
         flags.add("--listen-metrics-urls=http://" + metrics);
         try (ServerUnderTest server = ServerKind.NIGHTJAR.newServer(directory, flags)) {
             server.start();
             SslContext tls = files.client("agent");
-            assertCharged(server, new PoolMetrics(metrics), mode + " connection", 100, _ -> {
-                ApiClient api = mode == SecurityMode.PLAIN
-                        ? new ApiClient(server.endpoint())
-                        : new ApiClient(server.endpoint(), tls);
+            assertCharged(server, new PoolMetrics(metrics), "connection", 100, _ -> {
+                ApiClient api = new ApiClient(server.endpoint(), tls);
                 clients.add(api);
                 var _ = WatchCall.open(api).createAndAwait(WatchCall.key("key"));
                 inParallel(

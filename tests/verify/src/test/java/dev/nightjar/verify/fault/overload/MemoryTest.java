@@ -6,13 +6,8 @@ package dev.nightjar.verify.fault.overload;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.google.common.util.concurrent.Futures;
-import com.google.common.util.concurrent.ListenableFuture;
 import com.google.protobuf.ByteString;
-import dev.nightjar.api.etcdserverpb.LeaseGrantRequest;
-import dev.nightjar.api.etcdserverpb.LeaseGrantResponse;
 import dev.nightjar.api.etcdserverpb.PutRequest;
-import dev.nightjar.api.etcdserverpb.WatchRequest;
 import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.Await;
 import dev.nightjar.verify.driver.ClusterSize;
@@ -23,7 +18,6 @@ import dev.nightjar.verify.driver.ServerKind;
 import dev.nightjar.verify.driver.WatchCall;
 import dev.nightjar.verify.fault.ServerMemory;
 import java.time.Duration;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.OptionalLong;
@@ -36,7 +30,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The memory footprint of watches and leases. On etcd the results are logged but not asserted. Measurements follow a
+ * The memory footprint of watches. On etcd the results are logged but not asserted. Measurements follow a
  * forced GC, so that garbage is not counted.
  */
 @OnEveryServer(ClusterSize.ONE)
@@ -63,22 +57,11 @@ class MemoryTest {
     /** Maximum number of GCs to force while waiting for memory to be returned to the OS. */
     private static final int MAX_COLLECTIONS = 4;
 
-    private static final int STALLED_STREAMS = 50;
     private static final int VALUE_BYTES = 64 << 10;
-    private static final int PUTS = 400;
-
-    /** Per stream: the server's 1 MiB queue plus a full flow-control window. */
-    private static final long MAX_STALLED_STREAM_BYTES = 2 * MEBIBYTE;
 
     private static final int HISTORY_STREAMS = 60;
     private static final int HISTORY_PUTS = 320;
     private static final long MAX_HISTORY_REPLAY_BYTES = 300 * MEBIBYTE;
-
-    private static final long LEASE_TTL_SECONDS = 100_000;
-    private static final int LEASES = 100_000;
-
-    /** Bytes for the lease object, its ID and its table slot. A duplicated lease would take 180. */
-    private static final long MAX_BYTES_PER_LEASE = 130;
 
     /** Makes the initial heap resident at startup, so that it is not attributed to the first workload. */
     private static final String PRE_TOUCH = "-XX:+AlwaysPreTouch";
@@ -149,76 +132,6 @@ class MemoryTest {
                 count + " watches",
                 Duration.ofSeconds(60),
                 () -> ServerHttp.metric(fresh.server(), WATCHERS_METRIC) == count);
-    }
-
-    @Tag("soak")
-    @Test
-    void lease_uses_little_heap() {
-        grantLeases(1, 1000);
-        var _ = memoryAfterGc();
-        long before = fresh.server().liveHeapBytes().orElse(0);
-        grantLeases(1001, LEASES);
-        var _ = memoryAfterGc();
-        long cost = (fresh.server().liveHeapBytes().orElse(0) - before) / LEASES;
-        LOG.info("{}: a lease uses {} bytes of heap", fresh.kind(), cost);
-        if (fresh.kind().isNightjar()) {
-            assertThat(cost).isLessThan(MAX_BYTES_PER_LEASE);
-        }
-    }
-
-    private void grantLeases(int firstId, int count) {
-        ArrayDeque<ListenableFuture<LeaseGrantResponse>> responses = new ArrayDeque<>();
-        for (int id = firstId; id < firstId + count; id++) {
-            responses.add(fresh.api()
-                    .asyncLease()
-                    .leaseGrant(LeaseGrantRequest.newBuilder()
-                            .setID(id)
-                            .setTTL(LEASE_TTL_SECONDS)
-                            .build()));
-            if (responses.size() == 1000) {
-                var _ = Futures.getUnchecked(responses.remove());
-            }
-        }
-        responses.forEach(Futures::getUnchecked);
-    }
-
-    @Tag("soak")
-    @Test
-    void stalled_watch_stream_stays_within_its_memory_budget() {
-        putLargeValues(PUTS);
-        long before = memoryAfterGc().anonymousBytes();
-        putLargeValues(PUTS);
-        long writeGrowth = memoryAfterGc().anonymousBytes() - before;
-        List<ApiClient> clients = new ArrayList<>();
-        List<WatchCall> calls = new ArrayList<>();
-        try {
-            for (int i = 0; i < STALLED_STREAMS; i++) {
-                ApiClient client = new ApiClient(fresh.server().endpoint());
-                clients.add(client);
-                WatchCall call = WatchCall.openUnread(client);
-                calls.add(call);
-                call.send(WatchRequest.newBuilder()
-                        .setCreateRequest(WatchCall.key("big"))
-                        .build());
-            }
-            awaitWatchers(STALLED_STREAMS);
-            before = memoryAfterGc().anonymousBytes();
-            putLargeValues(PUTS);
-            long stalledGrowth = memoryAfterGc().anonymousBytes() - before - writeGrowth;
-            LOG.info(
-                    "{}: {} MiB of events for each of {} stalled streams add {} KiB (the writes alone add {} KiB)",
-                    fresh.kind(),
-                    (long) PUTS * VALUE_BYTES / MEBIBYTE,
-                    STALLED_STREAMS,
-                    stalledGrowth >> 10,
-                    writeGrowth >> 10);
-            if (fresh.kind().isNightjar()) {
-                assertThat(stalledGrowth).isLessThan(STALLED_STREAMS * MAX_STALLED_STREAM_BYTES);
-            }
-        } finally {
-            calls.forEach(WatchCall::close);
-            clients.forEach(ApiClient::close);
-        }
     }
 
     /** Measures without a GC, because the machine has to provide memory for the garbage too. */

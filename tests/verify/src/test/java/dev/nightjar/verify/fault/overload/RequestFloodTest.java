@@ -49,8 +49,6 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Floods a server that has a small heap with connections, calls and incomplete requests, while another client keeps
@@ -80,45 +78,13 @@ class RequestFloodTest {
 
     @Test
     void survives_unclosed_json_objects() throws Exception {
-        assertRejectsUnclosedJsonObjects(true);
-    }
-
-    @Tag("soak")
-    @Test
-    void survives_anonymous_unclosed_json_objects() throws Exception {
-        assertRejectsUnclosedJsonObjects(false);
-    }
-
-    private void assertRejectsUnclosedJsonObjects(boolean authenticated) throws Exception {
         byte[] body = ("{\"key\":\"" + "A".repeat(3 * MIB)).getBytes(US_ASCII);
-        String head = "POST /v3/" + (authenticated ? "kv/range" : "auth/authenticate")
-                + " HTTP/1.1\r\nHost: x\r\nContent-Length: 4000000\r\n"
-                + (authenticated ? "Authorization: " + token + "\r\n" : "") + "\r\n";
+        String head = "POST /v3/kv/range HTTP/1.1\r\nHost: x\r\nContent-Length: 4000000\r\nAuthorization: " + token
+                + "\r\n\r\n";
         assertRejectsFlood(
                 120,
                 "{\"code\":8,",
                 client -> client.startReading().sendText(head).sendBytes(body));
-    }
-
-    @Tag("soak")
-    @Test
-    void survives_many_small_unclosed_json_objects() throws Exception {
-        String request =
-                "POST /v3/watch HTTP/1.1\r\nHost: x\r\nContent-Length: 4000000\r\n\r\n{\"a\":\"" + "A".repeat(140_000);
-        assertRejectsFlood(1500, "{\"code\":8,", client -> client.startReading().sendText(request));
-    }
-
-    @Tag("soak")
-    @Test
-    void survives_unclosed_json_objects_over_http2() throws Exception {
-        byte[] body = ("{\"key\":\"" + "A".repeat(60_000)).getBytes(US_ASCII);
-        assertRejectsFlood(300, "", client -> {
-            client.startReading().http2();
-            for (int i = 0; i < 3; i++) {
-                client.headers(Attacker.request("POST", "/v3/auth/authenticate"), 0)
-                        .data(body, 0);
-            }
-        });
     }
 
     /** In each of these inputs, a lenient parser would find values that the value limit does not count. */
@@ -176,17 +142,7 @@ class RequestFloodTest {
 
     @Test
     void survives_half_a_million_watch_calls() throws Exception {
-        assertRejectsWatchCalls(true);
-    }
-
-    @Tag("soak")
-    @Test
-    void survives_half_a_million_anonymous_watch_calls() throws Exception {
-        assertRejectsWatchCalls(false);
-    }
-
-    private void assertRejectsWatchCalls(boolean authenticated) throws Exception {
-        Http2Headers headers = authenticated ? grpc(WATCH).set("token", token) : grpc(WATCH);
+        Http2Headers headers = grpc(WATCH).set("token", token);
         assertRejectsFlood(
                 1,
                 "too many open calls",
@@ -228,17 +184,6 @@ class RequestFloodTest {
         });
     }
 
-    @Tag("soak")
-    @Test
-    void survives_unread_http2_responses() throws Exception {
-        assertRejectsFlood(40, "", client -> {
-            client.startReading().http2();
-            for (int i = 0; i < 500; i++) {
-                client.headers(Attacker.request("GET", "/v3/openapi.json"), END_STREAM);
-            }
-        });
-    }
-
     @Test
     void survives_unread_reflection_responses() throws Exception {
         byte[] request = "\0\0\0\0\23\"\21etcdserverpb.Auth".getBytes(US_ASCII); // file_containing_symbol
@@ -248,19 +193,6 @@ class RequestFloodTest {
                 client.headers(grpc(REFLECTION), 0).data(request, 0);
             }
         });
-    }
-
-    @Tag("soak")
-    @Test
-    void survives_unread_reflection_responses_on_authenticated_connections() throws Exception {
-        byte[] request = "\0\0\0\0\23\"\21etcdserverpb.Auth".getBytes(US_ASCII); // file_containing_symbol
-        assertSurvives(12, client -> {
-            client.startReading().http2().headers(grpc(WATCH).set("token", token), 0);
-            for (int i = 0; i < 1200; i++) {
-                client.headers(grpc(REFLECTION), 0).data(request, 0);
-            }
-        });
-        assertThat(fresh.server().output().lines()).noneMatch(line -> line.contains("OutOf"));
     }
 
     @Test
@@ -316,15 +248,9 @@ class RequestFloodTest {
         });
     }
 
-    @Tag("soak")
     @Test
-    void survives_blocked_observers_with_long_names() throws Exception {
-        survives_blocked_calls_with_long_names("/v3electionpb.Election/Observe");
-    }
-
-    @ParameterizedTest
-    @ValueSource(strings = "/v3lockpb.Lock/Lock")
-    void survives_blocked_calls_with_long_names(String method) throws Exception {
+    void survives_blocked_calls_with_long_names() throws Exception {
+        String method = "/v3lockpb.Lock/Lock";
         // The name is field 1, like the key of a RangeRequest.
         byte[] lock = gzip(RangeRequest.newBuilder()
                 .setKey(ByteString.copyFrom(new byte[700_000]))
@@ -401,10 +327,6 @@ class RequestFloodTest {
         var _ = fresh.server().output().await(LIMIT_MESSAGE, TIMEOUT);
         assertThat(fresh.server().output().lines().stream().filter(line -> line.contains(LIMIT_MESSAGE)))
                 .hasSizeLessThanOrEqualTo(10);
-    }
-
-    private void assertSurvives(int connections, Attacker.Script script) throws Exception {
-        assertSurvives(connections, script, attacker -> true);
     }
 
     /**

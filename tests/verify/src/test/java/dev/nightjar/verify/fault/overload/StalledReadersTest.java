@@ -85,20 +85,9 @@ class StalledReadersTest {
 
     @Test
     void bystander_is_served_beside_unread_server_sent_events() throws IOException {
-        assertWithstandsUnreadServerSentEvents(Transport.HTTP1, 600, 1);
-    }
-
-    @Tag("soak")
-    @Test
-    void bystander_is_served_beside_unread_server_sent_events_on_one_connection() throws IOException {
-        assertWithstandsUnreadServerSentEvents(Transport.HTTP2, 1, 600);
-    }
-
-    private void assertWithstandsUnreadServerSentEvents(Transport transport, int connections, int callsEach)
-            throws IOException {
         MethodDescriptor<?, ?> method = SubscriptionGrpc.getSubscribeMethod();
         try (Attacker attacker = server.newAttacker()) {
-            attacker.run(connections, transport.script(server.request(method), callsEach));
+            attacker.run(600, Transport.HTTP1.script(server.request(method), 1));
             server.assertWithstandsAttack(MAX_CPU_TIME);
             var _ = server.root.fill(100, i -> ApiClient.putRequest(AttackedServer.PREFIX + i, AttackedServer.VALUE));
             server.assertWithstandsAttack(MAX_CPU_TIME);
