@@ -34,7 +34,7 @@ final class LeaseScenario implements Scenario {
 
     @Override
     public Duration estimate(Scale scale) {
-        return Duration.ofSeconds(scale.pick(1, 16));
+        return Duration.ofSeconds(scale.pick(1, 19));
     }
 
     @Override
@@ -52,6 +52,22 @@ final class LeaseScenario implements Scenario {
             round(cluster, leases, scale.window().dividedBy(6));
         }
         report(trial, Row.Phase.WARM, round(cluster, leases, scale.window()));
+        measureBesideWriters(trial, cluster);
+    }
+
+    private static void measureBesideWriters(Trial trial, Cluster cluster) throws IOException, InterruptedException {
+        Connections connections = Connections.open(cluster, CLIENTS);
+        Leases lease = new Leases(connections, 1, 1);
+        Load.closedLoop(1, lease::grant).run(1);
+        Puts puts = new Puts(connections, new Dataset(cluster.key("")), CLIENTS);
+        try (Load.Run writers = Load.closedLoop(CLIENTS, puts).start()) {
+            Load load = Load.closedLoop(1, lease::keepAlive);
+            Measurement renewals =
+                    Meter.measure(cluster, () -> load.runFor(trial.scale().window()));
+            writers.stop();
+            trial.report(Row.named("Lease keep-alive, beside writers").measured(renewals, "renewals"));
+        }
+        Load.closedLoop(1, lease::revoke).run(1);
     }
 
     private static Round round(Cluster cluster, Leases leases, Duration keepAlive)

@@ -20,13 +20,19 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.Locale;
 
-/** The latency of paced puts: alone, beside a watcher that catches up, and beside watchers that do not read. */
+/**
+ * The latency of paced puts: alone, beside a watcher that catches up, beside watchers that do not read, and beside the
+ * fan-out of a large revision. Also that of their events on a connection that large reads saturate.
+ */
 public final class SlowWatcherScenario implements Scenario {
     private static final int KEYS = 100;
     private static final int PUTS_PER_SECOND = 500;
     private static final int WARM_UP_CLIENTS = 10;
     private static final int HISTORY_KEYS_PER_TXN = 10;
     private static final int STALLED_CONNECTIONS = 10;
+    private static final int LARGE_READERS = 12;
+    private static final int LARGE_READ_KEYS = 256;
+    private static final int LARGE_READ_VALUE_BYTES = 8 << 10;
     private static final String NAME = "Put at " + PUTS_PER_SECOND + "/s";
 
     @Override
@@ -41,7 +47,7 @@ public final class SlowWatcherScenario implements Scenario {
 
     @Override
     public Duration estimate(Scale scale) {
-        return Duration.ofSeconds(scale.pick(2, 20, 60));
+        return Duration.ofSeconds(scale.pick(3, 27, 67));
     }
 
     @Override
@@ -71,6 +77,8 @@ public final class SlowWatcherScenario implements Scenario {
         }
 
         measureBesideStalledWatchers(trial, cluster, writer);
+        measureBesideLargeRevision(trial, cluster, load);
+        measureEventsBesideLargeReads(trial, cluster, writer);
     }
 
     /** Starts one watcher after the other, so that one is always catching up, and returns their mean time. */
@@ -108,6 +116,42 @@ public final class SlowWatcherScenario implements Scenario {
                 watchers.resume();
                 Measurement backlog = meter.stop(watchers.awaitEvents().getTotalCount());
                 trial.report(Row.named("Backlog of " + stalled).measured(backlog, "events"));
+            }
+        }
+    }
+
+    private static void measureBesideLargeRevision(Trial trial, Cluster cluster, Load puts)
+            throws IOException, InterruptedException {
+        int keys = trial.scale().pick(100, 10_000);
+        try (Client client = cluster.connect(0)) {
+            WatchedLease lease = new WatchedLease(client, new Dataset(cluster.key("leased/")), keys);
+            try (Meter meter = new Meter(cluster);
+                    Load.Run run = puts.start()) {
+                Duration delivery = lease.revoke();
+                trial.report(Row.named(NAME + ", beside the fan-out of a large revision")
+                        .measured(meter.stop(run.stop()), "puts"));
+                trial.report(Row.named(String.format(Locale.ROOT, "Time to revoke %,d watched keys", keys))
+                        .figure(delivery));
+            }
+        }
+    }
+
+    private static void measureEventsBesideLargeReads(Trial trial, Cluster cluster, Client writer)
+            throws IOException, InterruptedException {
+        Dataset large = new Dataset(cluster.key("large/"), LARGE_READ_VALUE_BYTES);
+        large.fill(writer, 0, LARGE_READ_KEYS);
+        WriteTracker writes = tracker(cluster, "small/");
+        try (Watchers watcher = new Watchers(cluster, 0, 1, writes)) {
+            watcher.add(1);
+            Operation read = (_, _) -> large.read(watcher.firstConnection(), 0, LARGE_READ_KEYS);
+            try (Load.Run reads = Load.closedLoop(LARGE_READERS, read).start()) {
+                Measurement events = Meter.measure(cluster, () -> {
+                    Load.paced(PUTS_PER_SECOND, puts(writer, writes))
+                            .runFor(trial.scale().window());
+                    return watcher.awaitEvents();
+                });
+                reads.stop();
+                trial.report(Row.named("Watch delivery, beside large reads").measured(events, "events"));
             }
         }
     }

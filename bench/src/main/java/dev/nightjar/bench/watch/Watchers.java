@@ -97,6 +97,10 @@ public final class Watchers implements AutoCloseable {
         await(created, first + count, "watchers created");
     }
 
+    Client firstConnection() {
+        return connections.getFirst();
+    }
+
     /** Stops reading from the streams, so that flow control stalls them. */
     void pause() {
         paused = true;

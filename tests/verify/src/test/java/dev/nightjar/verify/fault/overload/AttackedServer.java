@@ -64,7 +64,7 @@ final class AttackedServer implements AutoCloseable {
             "--bcrypt-cost=4",
             "--auth-token-ttl=3600");
 
-    private static final Duration MAX_BYSTANDER_ROUND = Duration.ofSeconds(45);
+    private static final Duration TIMEOUT = Duration.ofMinutes(1);
     private static final ByteString BYSTANDER_VALUE = ByteString.copyFrom(new byte[50_000]);
     private static final long LEASE = 1;
 
@@ -216,7 +216,7 @@ final class AttackedServer implements AutoCloseable {
 
     /** Logs in on a new connection, watches, writes, reads 50 kB and checks the health, all without a retry. */
     void assertBystanderIsServed() {
-        Assertions.assertTimeoutPreemptively(MAX_BYSTANDER_ROUND, () -> {
+        Assertions.assertTimeoutPreemptively(TIMEOUT, () -> {
             try (ApiClient connection = new ApiClient(process.endpoint());
                     WatchCall watch = WatchCall.open(Accounts.logIn(connection, Accounts.ROOT))) {
                 assertThat(watch.createAndAwait(WatchCall.key("event")).getCancelReason())

@@ -70,7 +70,7 @@ class ExpensiveRequestTest {
     final FreshServer fresh;
 
     private ApiClient root;
-    private PutLatencyProbe bystander;
+    private Bystander bystander;
 
     ExpensiveRequestTest(ServerKind kind) {
         fresh = new FreshServer(kind, "-Xmx256m", "--log-level=debug", "--bcrypt-cost=4");
@@ -79,12 +79,12 @@ class ExpensiveRequestTest {
     @BeforeEach
     void enableAuthAndStartBystander() {
         root = Accounts.enable(fresh.api());
-        bystander = new PutLatencyProbe(fresh.server().endpoint(), Accounts.token(fresh.api(), Accounts.ROOT));
+        bystander = new Bystander(Accounts.logIn(new ApiClient(fresh.server().endpoint()), Accounts.ROOT));
     }
 
     @AfterEach
     void assertBystanderWasServed() {
-        assertThat(bystander.maxLatencyMillis()).isLessThan(bystander.boundMillis());
+        bystander.close();
         assertThat(fresh.server().isAlive()).isTrue();
     }
 

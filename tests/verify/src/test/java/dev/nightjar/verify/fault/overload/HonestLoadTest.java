@@ -179,8 +179,8 @@ class HonestLoadTest {
 
         var fleet = GoLoad.start(server, "-user=root -ttl=10 fleet 1000 30");
         var leases = GoLoad.start(server, "-user=root leases 100000 1");
-        var largePuts = GoLoad.start(server, "-user=root puts 64 3 1000000");
-        // This client sends a renewal only after a frame of each put, which takes seconds if the CPU is this busy.
+        // These clients send a renewal only after a frame of each put, which takes seconds if the CPU is this busy.
+        var largePuts = GoLoad.start(server, "-user=root -ttl=60 puts 64 3 1000000");
         var smallPuts = GoLoad.start(server, "-user=root -ttl=60 puts 1 1000 20000");
         var logins = GoLoad.start(server, "-user=root logins 250");
         var hashes = GoLoad.start(server, "-user=root hashes 100");

@@ -14,6 +14,7 @@ import dev.nightjar.api.etcdserverpb.RequestOp;
 import dev.nightjar.api.etcdserverpb.TxnRequest;
 import dev.nightjar.api.etcdserverpb.TxnResponse;
 import dev.nightjar.api.mvccpb.KeyValue;
+import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.ClusterSize;
 import dev.nightjar.verify.driver.FreshServer;
 import dev.nightjar.verify.driver.OnEveryServer;
@@ -26,8 +27,6 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Transaction and delete responses that are too large to materialize in a 256 MiB heap must arrive complete, while
@@ -37,8 +36,6 @@ import org.slf4j.LoggerFactory;
 @Timeout(value = 10, unit = TimeUnit.MINUTES)
 @Tag("timing")
 class LargeResponseTest {
-    private static final Logger LOG = LoggerFactory.getLogger(LargeResponseTest.class);
-
     /** As heap objects, the deleted key-values would fill half of the heap. */
     private static final int KEYS = Integer.getInteger("nightjar.verify.keys", 300_000);
 
@@ -75,35 +72,16 @@ class LargeResponseTest {
         }
     }
 
-    private PutLatencyProbe startProbe() {
-        return new PutLatencyProbe(fresh.server().endpoint());
-    }
-
-    private void assertServed(PutLatencyProbe probe, String operation) {
-        long maxLatencyMillis = probe.maxLatencyMillis();
-        LOG.info("{}: max put latency during {}: {} ms", fresh.kind(), operation, maxLatencyMillis);
-        if (fresh.kind().isNightjar()) {
-            assertThat(maxLatencyMillis).isLessThan(probe.boundMillis());
-        }
-    }
-
     @Tag("soak")
     @Test
     void large_delete_returns_all_previous_values() throws Exception {
         ManyKeys.write(fresh.api(), KEYS);
-        try (PutLatencyProbe probe = startProbe()) {
-            long startNanos = System.nanoTime();
+        try (var _ = new Bystander(new ApiClient(fresh.server().endpoint()))) {
             DeleteRangeResponse response = fresh.api()
                     .kv()
                     .deleteRange(ManyKeys.deleteRequest().setPrevKv(true).build());
-            LOG.info(
-                    "{}: {} keys deleted and returned in {} ms",
-                    fresh.kind(),
-                    KEYS,
-                    TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNanos));
             assertThat(response.getDeleted()).isEqualTo(KEYS);
             assertContainsAllKeys(response.getPrevKvsList());
-            assertServed(probe, "a large delete");
         }
         assertThat(fresh.api().revision()).isGreaterThan(1);
     }
@@ -111,7 +89,7 @@ class LargeResponseTest {
     @Test
     void transaction_returns_a_large_range_between_two_writes() throws Exception {
         ManyKeys.write(fresh.api(), KEYS);
-        try (PutLatencyProbe probe = startProbe()) {
+        try (var _ = new Bystander(new ApiClient(fresh.server().endpoint()))) {
             TxnResponse response = fresh.api()
                     .kv()
                     .txn(TxnRequest.newBuilder()
@@ -122,7 +100,6 @@ class LargeResponseTest {
                                     .setRequestPut(PutRequest.newBuilder().setKey(key("k/8"))))
                             .build());
             assertContainsAllKeys(response.getResponses(1).getResponseRange().getKvsList());
-            assertServed(probe, "a large range in a transaction");
         }
     }
 

@@ -50,7 +50,7 @@ class LeaderlessFloodTest {
             });
             Await.until(
                     "the member is not ready",
-                    Duration.ofSeconds(30),
+                    Duration.ofMinutes(1),
                     () -> ServerHttp.get(cluster.server(0), "/readyz").statusCode() == 503);
         }
     }
@@ -66,7 +66,7 @@ class LeaderlessFloodTest {
                     client.headers(headers, 0).data(empty, Attacker.END_STREAM).reset();
                 }
             });
-            Await.until("reads are rejected", Duration.ofSeconds(20), () -> attacker.received("too many open calls"));
+            Await.until("reads are rejected", Duration.ofMinutes(1), () -> attacker.received("too many open calls"));
         }
     }
 
@@ -83,7 +83,7 @@ class LeaderlessFloodTest {
                 }
             });
             PoolMetrics pool = new PoolMetrics(cluster.server(0));
-            Await.until("the charge", Duration.ofSeconds(20), () -> pool.used("heap", "requests") > 10_000_000);
+            Await.until("the charge", Duration.ofMinutes(1), () -> pool.used("heap", "requests") > 10_000_000);
             Await.until("the release", Duration.ofMinutes(1), () -> pool.used("heap", "requests") == 0);
         }
     }

@@ -38,9 +38,6 @@ import java.time.Duration;
 import java.util.Base64;
 import java.util.Collections;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -335,27 +332,13 @@ class RequestFloodTest {
      */
     private void assertSurvives(int connections, Attacker.Script script, Predicate<Attacker> tookEffect)
             throws Exception {
-        ApiClient bystander = fresh.api().withToken(token);
-        var done = new AtomicBoolean();
-        var puts = CompletableFuture.runAsync(
-                () -> {
-                    while (!done.get()) {
-                        var _ = bystander
-                                .kv()
-                                .withDeadlineAfter(10, TimeUnit.SECONDS)
-                                .put(ApiClient.putRequest("bystander", ByteString.copyFrom(new byte[1000])));
-                    }
-                },
-                Thread::startVirtualThread);
-        try (Attacker attacker = new Attacker(fresh.server().clientPort())) {
+        try (var _ = new Bystander(new ApiClient(fresh.server().endpoint()).withToken(token));
+                Attacker attacker = new Attacker(fresh.server().clientPort())) {
             var sent = attacker.start(connections, script);
             Await.until("the attack is sent or held back", TIMEOUT, () -> sent.isDone() || attacker.isBlocked());
             Await.until("the attack takes effect", TIMEOUT, () -> tookEffect.test(attacker));
             assertNewClientsAreServed();
-        } finally {
-            done.set(true);
         }
-        puts.join();
         Await.until("the memory is free", TIMEOUT, () -> pool().requestBytes() < MIB);
     }
 

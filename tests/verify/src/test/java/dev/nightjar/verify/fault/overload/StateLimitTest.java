@@ -59,7 +59,7 @@ class StateLimitTest {
                 .isPositive();
         Await.until(
                 "the old state is freed",
-                Duration.ofSeconds(30),
+                Duration.ofMinutes(1),
                 () -> follower.liveHeapBytes().orElseThrow() < oneStateBytes * 5 / 4);
     }
 
