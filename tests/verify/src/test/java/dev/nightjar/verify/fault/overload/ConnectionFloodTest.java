@@ -28,7 +28,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Opens more connections to every port than the server has file descriptors. */
 @EnabledOnOs(OS.LINUX)
-@Tag("full")
+@Tag("overload")
 class ConnectionFloodTest {
     private static final int DESCRIPTORS = 512;
     private static final int CONNECTIONS = 600;

@@ -43,8 +43,7 @@ import org.junit.jupiter.api.io.TempDir;
  *
  * <p>{@code -Dnightjar.calls=REGEX} selects cases by name, such as {@code Subscribe} or {@code HTTP1}.
  */
-@Tag("full")
-@Tag("timing")
+@Tag("overload")
 class EveryRpcOverloadTest {
     private static final int LARGE_RESPONSE_BYTES = 900_000;
 

@@ -48,7 +48,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  * authentication and request logging. Another client's puts must succeed throughout.
  */
 @OnEveryServer(ClusterSize.ONE)
-@Tag("timing")
+@Tag("memory")
 class ExpensiveRequestTest {
     private static final int TWO_MB = 2_000_000;
 

@@ -22,11 +22,13 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Numerous, broken or hostile JSON gateway clients must not affect other clients. */
 @OnEveryServer(ClusterSize.ONE)
+@Tag("overload")
 class GatewayAbuseTest {
     private static final int WATCHES = 1000;
 

@@ -44,6 +44,7 @@ import org.slf4j.LoggerFactory;
  */
 @OnEveryServer(ClusterSize.ONE)
 @Timeout(value = 10, unit = TimeUnit.MINUTES)
+@Tag("memory")
 class LargeRangeTest {
     private static final Logger LOG = LoggerFactory.getLogger(LargeRangeTest.class);
 
@@ -157,7 +158,6 @@ class LargeRangeTest {
     }
 
     @Test
-    @Tag("timing")
     void concurrent_full_ranges_use_bounded_memory_and_do_not_block_a_writer() throws Exception {
         fill('a');
         fresh.server().trimMemory();
@@ -196,7 +196,6 @@ class LargeRangeTest {
     }
 
     @Test
-    @Tag("timing")
     void compaction_past_an_open_read_affects_neither_the_read_nor_watches() throws Exception {
         fill('a');
         ManagedChannel channel = channel();

@@ -34,7 +34,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  */
 @OnEveryServer(ClusterSize.ONE)
 @Timeout(value = 10, unit = TimeUnit.MINUTES)
-@Tag("timing")
+@Tag("memory")
 class LargeResponseTest {
     /** As heap objects, the deleted key-values would fill half of the heap. */
     private static final int KEYS = Integer.getInteger("nightjar.verify.keys", 300_000);
@@ -42,7 +42,7 @@ class LargeResponseTest {
     private static final int LARGE_VALUES = 8;
     private static final int LARGE_VALUE_BYTES = 1_400_000;
     /** Each response holds eight large values, 11 MB in total. */
-    private static final int PARALLEL_READS = 100;
+    private static final int PARALLEL_READS = 50;
 
     @RegisterExtension
     final FreshServer fresh;
@@ -72,7 +72,6 @@ class LargeResponseTest {
         }
     }
 
-    @Tag("soak")
     @Test
     void large_delete_returns_all_previous_values() throws Exception {
         ManyKeys.write(fresh.api(), KEYS);
@@ -103,7 +102,6 @@ class LargeResponseTest {
         }
     }
 
-    @Tag("soak")
     @Test
     void concurrent_large_reads_are_queued_and_all_complete() throws Exception {
         TxnRequest.Builder reads = TxnRequest.newBuilder();

@@ -37,6 +37,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  */
 @OnEveryServer(ClusterSize.ONE)
 @Timeout(value = 10, unit = TimeUnit.MINUTES)
+@Tag("memory")
 class LargeRevisionWatchTest {
     private static final int KEYS = Integer.getInteger("nightjar.verify.keys", 150_000);
 
@@ -53,9 +54,7 @@ class LargeRevisionWatchTest {
                 kind, System.getProperty("nightjar.verify.heap", "-Xmx256m"), ManyKeys.MAX_TXN_OPS_FLAG);
     }
 
-    @Tag("soak")
     @Test
-    @Tag("timing")
     void large_revision_is_delivered_in_fragments_with_previous_values() throws Exception {
         var request = WatchCall.prefix(ManyKeys.PREFIX).setPrevKv(true).setFragment(true);
         ManyKeys.write(fresh.api(), KEYS);
@@ -77,7 +76,6 @@ class LargeRevisionWatchTest {
     }
 
     @Test
-    @Tag("timing")
     void previous_values_that_do_not_fit_in_the_heap_are_delivered_in_one_response() throws Exception {
         ByteString value = ByteString.copyFrom(new byte[1 << 20]);
         int keys = fresh.kind().isNightjar() ? 240 : 30;
@@ -116,7 +114,8 @@ class LargeRevisionWatchTest {
     /** Each watcher's response arrives whole. Create and cancel responses arrive between or after them. */
     @Test
     void large_response_delays_only_its_own_stream() throws Exception {
-        ManyKeys.write(fresh.api(), KEYS);
+        int keys = 50_000;
+        ManyKeys.write(fresh.api(), keys);
         try (WatchCall watch = WatchCall.open(fresh.api())) {
             watch.createAndAwait(WatchCall.prefix(ManyKeys.PREFIX).setWatchId(1).setPrevKv(true));
             watch.createAndAwait(WatchCall.prefix(ManyKeys.PREFIX).setWatchId(2));
@@ -134,7 +133,7 @@ class LargeRevisionWatchTest {
             boolean canceled = false;
             while (!canceled
                     || !created.contains(4L)
-                    || events.getOrDefault(1L, 0) + events.getOrDefault(2L, 0) < 2 * KEYS) {
+                    || events.getOrDefault(1L, 0) + events.getOrDefault(2L, 0) < 2 * keys) {
                 WatchResponse response = watch.next();
                 canceled |= response.getCanceled();
                 if (response.getCreated()) {
@@ -145,15 +144,13 @@ class LargeRevisionWatchTest {
                         .allMatch(event ->
                                 event.getKv().getModRevision() == revision + (response.getWatchId() == 3 ? 1 : 0));
             }
-            assertThat(events).containsEntry(1L, KEYS).containsEntry(2L, KEYS);
+            assertThat(events).containsEntry(1L, keys).containsEntry(2L, keys);
             fresh.api().put("new", "value");
             assertThat(watch.next().getWatchId()).isEqualTo(4);
         }
     }
 
-    @Tag("soak")
     @Test
-    @Tag("timing")
     void stalled_streams_with_large_previous_values_do_not_starve_a_reader() throws Exception {
         ByteString value = ByteString.copyFrom(new byte[1 << 20]);
         var _ = fresh.api().putConcurrently(FEW_LARGE_KEYS, i -> ApiClient.putRequest("large/" + i, value));

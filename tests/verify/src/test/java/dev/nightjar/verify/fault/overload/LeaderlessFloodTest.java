@@ -20,7 +20,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Floods a member that has no quorum. A read stays pending until the request timeout, even after its call was
  * cancelled.
  */
-@Tag("timing")
+@Tag("overload")
 class LeaderlessFloodTest {
     private final Cluster cluster;
 
@@ -34,7 +34,6 @@ class LeaderlessFloodTest {
         cluster.close();
     }
 
-    @Tag("soak")
     @Test
     void survives_cancelled_readiness_checks_with_large_headers() throws Exception {
         Http2Headers headers = Attacker.request("GET", "/readyz");

@@ -39,8 +39,8 @@ import org.slf4j.LoggerFactory;
  * The pool must charge about what things take on the heap. Less would let the heap run out, and much more would reject load
  * that fits. The sizing guide quotes the logged figures.
  */
-@Tag("full")
 @Timeout(value = 10, unit = TimeUnit.MINUTES)
+@Tag("memory")
 class MemoryChargesTest {
     private static final Logger LOG = LoggerFactory.getLogger(MemoryChargesTest.class);
 

@@ -39,6 +39,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** The start script sizes the JVM from the memory limit, and the server stays within it. */
 @EnabledOnOs(OS.LINUX)
 @Timeout(value = 10, unit = TimeUnit.MINUTES)
+@Tag("memory")
 class MemoryLimitTest {
     private static final long MIB = 1 << 20;
 
@@ -92,7 +93,6 @@ class MemoryLimitTest {
     }
 
     @Test
-    @Tag("timing")
     void server_stays_within_192_mib_under_writes_reads_and_watches() throws IOException {
         try (LimitedServer limited = new LimitedServer(directory, 192, List.of());
                 ApiClient api = new ApiClient(limited.server.endpoint(), 64 << 20)) {
@@ -120,10 +120,7 @@ class MemoryLimitTest {
         }
     }
 
-    @Tag("soak")
     @Test
-    @Tag("full")
-    @Tag("timing")
     void delete_with_more_tombstones_than_memory_succeeds_within_192_mib() throws IOException {
         // The index stores the common prefix once per page, but every tombstone repeats it.
         String prefix = ManyKeys.PREFIX + "x".repeat(900);

@@ -35,7 +35,7 @@ import org.slf4j.LoggerFactory;
  */
 @OnEveryServer(ClusterSize.ONE)
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
-@Tag("timing")
+@Tag("memory")
 class MemoryTest {
     private static final Logger LOG = LoggerFactory.getLogger(MemoryTest.class);
     private static final String WATCHERS_METRIC = "etcd_debugging_mvcc_watcher_total";
@@ -73,7 +73,6 @@ class MemoryTest {
         fresh = new FreshServer(kind, PRE_TOUCH);
     }
 
-    @Tag("soak")
     @Test
     void idle_watches_use_little_memory_and_release_it_when_closed() {
         residentBytesWithWatches(1, 100);

@@ -22,6 +22,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.slf4j.Logger;
@@ -32,6 +33,7 @@ import org.slf4j.LoggerFactory;
  * without authentication. No response may indicate a server bug, and the state must survive a kill. Does not run
  * against etcd, which crashes on an alarm request with an unknown action.
  */
+@Tag("fuzz")
 class RandomCallsTest {
     private static final Logger LOG = LoggerFactory.getLogger(RandomCallsTest.class);
 
@@ -44,7 +46,7 @@ class RandomCallsTest {
     private static final int CLIENTS = 4;
     private static final int CALLS_PER_CLIENT = 800;
 
-    /** The gate shortens the rounds with a restart. The others need their size for a leak to exceed the tolerance. */
+    /** Rounds with a restart are short by default. The others need their size for a leak to exceed the tolerance. */
     private static final int CALLS_BEFORE_RESTART =
             Integer.getInteger(MINUTES_PROPERTY, 0) > 0 ? CALLS_PER_CLIENT : 300;
 

@@ -51,7 +51,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  * Floods a server that has a small heap with connections, calls and incomplete requests, while another client keeps
  * writing.
  */
-@Tag("timing")
+@Tag("overload")
 class RequestFloodTest {
     private static final String WATCH = "/etcdserverpb.Watch/Watch";
     private static final String AUTHENTICATE = "/etcdserverpb.Auth/Authenticate";
@@ -125,7 +125,6 @@ class RequestFloodTest {
         assertRejectsFlood(400, "", client -> client.sendText(requests));
     }
 
-    @Tag("soak")
     @Test
     void survives_incomplete_http2_headers() throws Exception {
         byte[] part = new byte[MAX_FRAME_BYTES];
@@ -146,13 +145,11 @@ class RequestFloodTest {
                 client -> openStreams(client.startReading().http2(), headers, 500_000));
     }
 
-    @Tag("soak")
     @Test
     void survives_watch_calls_with_unread_rejections() throws Exception {
         assertRejectsFlood(2, "", client -> openStreams(client.http2(), grpc(WATCH), 1_000_000));
     }
 
-    @Tag("soak")
     @Test
     void survives_watch_calls_with_many_headers_on_many_connections() throws Exception {
         Http2Headers headers = grpc(WATCH);
@@ -223,7 +220,6 @@ class RequestFloodTest {
         }
     }
 
-    @Tag("soak")
     @Test
     void survives_parsed_transactions_queued_behind_unread_responses() throws Exception {
         ByteString key = ByteString.copyFromUtf8("k");
@@ -277,7 +273,6 @@ class RequestFloodTest {
         return grpc(path).set("grpc-encoding", "gzip").set("token", token);
     }
 
-    @Tag("soak")
     @Test
     void survives_cancelled_compressed_logins_with_huge_credentials() throws Exception {
         byte[] message = gzip(AuthenticateRequest.newBuilder()

@@ -22,10 +22,12 @@ import java.time.Duration;
 import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** An operator can identify a stalled watcher on a running server through the Admin service, metrics and the CLI. */
+@Tag("overload")
 class SlowWatcherTest {
     /** More data than the client, the network and the server buffer for an unread stream. */
     private static final int PUTS = 200;

@@ -24,7 +24,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** A member with a small heap must be able to apply and replay everything that a member with a large heap admits. */
 @Timeout(value = 10, unit = TimeUnit.MINUTES)
-@Tag("timing")
+@Tag("memory")
 class SmallHeapMemberTest {
     private static final int LARGE = 0;
     private static final int SMALL = 1;
@@ -80,7 +80,6 @@ class SmallHeapMemberTest {
         assertThat(countKeys()).isZero();
     }
 
-    @Tag("soak")
     @Test
     void leased_and_long_keys_are_rejected_before_they_exhaust_the_heap() {
         ApiClient api = cluster.api(LARGE);

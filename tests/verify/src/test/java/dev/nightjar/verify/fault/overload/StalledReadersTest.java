@@ -53,9 +53,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** When unread responses fill the memory, those who hold it give way, and nobody else is harmed. */
-@Tag("full")
-@Tag("timing")
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@Tag("overload")
 class StalledReadersTest {
     private static final Duration MAX_CPU_TIME = Duration.ofSeconds(10);
     private static final Duration TIMEOUT = Duration.ofMinutes(1);
@@ -110,7 +109,6 @@ class StalledReadersTest {
         }
     }
 
-    @Tag("soak")
     @Test
     void bystander_is_served_while_all_limits_are_reached() throws IOException {
         try (Attacker attacker = server.newAttacker()) {

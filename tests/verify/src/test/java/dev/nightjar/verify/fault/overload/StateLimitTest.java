@@ -22,8 +22,8 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The members of a cluster whose leased keys have reached their memory limit. */
-@Tag("full")
 @Timeout(value = 10, unit = TimeUnit.MINUTES)
+@Tag("memory")
 class StateLimitTest {
     private static final int KEY_BYTES = 900;
 

@@ -16,10 +16,12 @@ import dev.nightjar.verify.driver.ServerKind;
 import dev.nightjar.verify.driver.WatchCall;
 import io.grpc.Status;
 import java.time.Duration;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** When watcher memory is full, its largest holder gives way. */
+@Tag("overload")
 class WatcherFloodTest {
     private static final Duration TIMEOUT = Duration.ofMinutes(1);
 
