@@ -14,13 +14,13 @@ concurrency:
   cancel-in-progress: true
 
 jobs:
-  check:
+  gate:
     strategy:
       fail-fast: false
       matrix:
         os: [ubuntu-24.04, ubuntu-24.04-arm]
     runs-on: ${{ matrix.os }}
-    timeout-minutes: 40
+    timeout-minutes: 60
     steps:
       - uses: actions/checkout@v5
         with:
@@ -33,9 +33,12 @@ jobs:
           java-version: 25
           cache: maven
 
-      - run: ./check --lint
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: tests/verify/clients/peers/go.mod
+          cache-dependency-path: tests/verify/clients/*/go.sum
 
-      - run: ./check
+      - run: ./check --full
 
       - name: Upload the test reports and server logs
         if: failure()
@@ -46,6 +49,64 @@ jobs:
             target/check.log
             **/target/surefire-reports
             tests/verify/target/servers/**/*.log
+          retention-days: 14
+
+  list-suites:
+    runs-on: ubuntu-24.04
+    outputs:
+      names: ${{ steps.list.outputs.names }}
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+
+      - id: list
+        run: echo "names=$(awk '/^[a-z]/ { print $1 }' build-support/suites | jq -cnR '[inputs]')" >>"$GITHUB_OUTPUT"
+
+  suite:
+    needs: list-suites
+    strategy:
+      fail-fast: false
+      matrix:
+        suite: ${{ fromJSON(needs.list-suites.outputs.names) }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    steps:
+      # The upgrade tests build an earlier commit.
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+
+      - uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: 25
+
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: tests/verify/clients/peers/go.mod
+          cache: false
+
+      - uses: mamba-org/setup-micromamba@v2
+
+      # As root, the suite installs its other tools, and can inject faults on real disks.
+      - run: sudo env "PATH=$PATH" "JAVA_HOME=$JAVA_HOME" ./check --suite ${{ matrix.suite }}
+
+      - name: Make the files of the tests readable
+        if: failure()
+        run: sudo chown -R "$USER" .
+
+      - name: Upload the test reports, server logs and fuzzer findings
+        if: failure()
+        uses: actions/upload-artifact@v5
+        with:
+          name: test-reports-${{ matrix.suite }}
+          path: |
+            target/check-*.log
+            **/target/surefire-reports
+            tests/verify/target/servers/**/*.log
+            tests/verify/target/fuzz
           retention-days: 14
 
   # Many other tests read procfs or run Linux tools.

@@ -27,6 +27,8 @@ jobs:
           go-version-file: tests/verify/clients/peers/go.mod
           cache: false
 
+      - uses: mamba-org/setup-micromamba@v2
+
       # Faults on real disks need root.
       - run: sudo env "PATH=$PATH" "JAVA_HOME=$JAVA_HOME" ./check --soak 310
 

@@ -8,7 +8,7 @@ import dev.nightjar.verify.driver.Deployment;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 
-/** The rounds on older versions of etcd and behind proxies. The gate runs only the first ones. */
+/** The rounds on older versions of etcd and behind proxies. By default, each gets one round. */
 @Tag("java-client")
 class DeploymentRoundsTest extends ClientRoundsTest {
     static Stream<Deployment> deployments() {
