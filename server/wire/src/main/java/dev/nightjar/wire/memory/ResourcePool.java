@@ -34,18 +34,12 @@ import org.slf4j.LoggerFactory;
 @SuppressWarnings("EnumOrdinal") // as indexes of arrays in memory
 public final class ResourcePool {
     /*
-     * No use has a share of its own. What a request may take depends only on what is free and on its Priority.
+     * 1. Admission. The AdmissionPolicy decides how much a caller may take.
      *
-     * 1. Headroom. Long-lived uses stop six units below the limit, which leaves memory for the calls of connected
-     * clients. The last two units are for connections with few calls, so that a login or a health check gets through.
-     *
-     * 2. Fair share. For a short-lived use, a client must leave free a multiple of what it holds. It first loses what is
-     * optional, and its small messages last.
-     *
-     * 3. Backpressure. Callers that can wait are queued, and woken when the resource is released. A woken caller retries
+     * 2. Backpressure. Callers that can wait are queued, and woken when the resource is released. A woken caller retries
      * its reservation, because the amount that it needs may have changed.
      *
-     * 4. Eviction. While there are waiters, or essential calls exceed their share, the Evictor looks for holders that
+     * 3. Eviction. While there are waiters, or essential calls exceed their share, the Evictor looks for holders that
      * stall or hog. If there are none, a waiter for a long-lived use is refused, and the others go on waiting.
      */
 
@@ -63,10 +57,6 @@ public final class ResourcePool {
 
     private static final int USES = Use.values().length;
     static final int COUNTERS = Resource.values().length * USES;
-    private static final int HEADROOM_UNITS = 6;
-
-    /** More from one client only lengthens the queue for the log, in which the writes of others wait too. */
-    private static final long MAX_LARGE_REQUEST_BYTES = 256L << 20;
 
     /** Clients are hashed to counters, which therefore need no life cycle. Those that collide have one fair share. */
     private static final int CLIENT_BITS = 10;
@@ -109,7 +99,7 @@ public final class ResourcePool {
     }
 
     private final LongSupplier nanoTime;
-    private final long maxResponseBytes;
+    private final AdmissionPolicy policy;
     private final AtomicLongArray limits = new AtomicLongArray(Resource.values().length);
     private final AtomicLongArray used = new AtomicLongArray(COUNTERS);
     private final long[] serverUsed = new long[COUNTERS];
@@ -137,7 +127,7 @@ public final class ResourcePool {
      * @param maxResponseBytes caps the part of the off-heap memory that responses take
      */
     public ResourcePool(long heapBytes, long offHeapBytes, long maxResponseBytes, LongSupplier nanoTime) {
-        this.maxResponseBytes = maxResponseBytes;
+        this.policy = new AdmissionPolicy(maxResponseBytes);
         this.nanoTime = nanoTime;
         setLimit(Resource.HEAP, heapBytes);
         setLimit(Resource.OFF_HEAP, offHeapBytes);
@@ -220,22 +210,17 @@ public final class ResourcePool {
 
     /** Returns the limit on the sum of the long-lived uses. */
     public long longLivedLimit(Resource resource) {
-        return limit(resource) - HEADROOM_UNITS * unit(resource);
+        return AdmissionPolicy.longLivedLimit(usage(resource));
     }
 
-    /**
-     * Returns the size to which {@link Use#STATE} may grow now. It leaves a sixteenth of the long-lived limit to clients,
-     * and may exceed that limit by one unit, so that those who are connected to a full server can still take leases.
-     */
+    /** Returns the size to which {@link Use#STATE} may grow now. */
     public long stateLimit(Resource resource) {
-        long limit = longLivedLimit(resource);
-        long others = longLivedUsed(resource) - used(resource, Use.STATE);
-        return Math.min(limit - limit / 16, limit + unit(resource) - others);
+        return AdmissionPolicy.stateLimit(usage(resource), used(resource, Use.STATE));
     }
 
     /** Returns the memory that all but the essential calls may still take; negative if they hold more. */
     public long free(Resource resource) {
-        return limit(resource) - Priority.UNRESERVED.reservedUnits * unit(resource) - used(resource);
+        return AdmissionPolicy.free(usage(resource), Priority.UNRESERVED);
     }
 
     // ---- Shares
@@ -253,17 +238,21 @@ public final class ResourcePool {
     }
 
     long unit(Resource resource) {
-        return Math.max(1, limit(resource) / resource.units);
+        return usage(resource).unit();
     }
 
-    private long longLivedUsed(Resource resource) {
-        return used(resource, Use.CONNECTIONS) + used(resource, Use.STREAMS) + used(resource, Use.STATE);
+    private AdmissionPolicy.Usage usage(Resource resource) {
+        return new AdmissionPolicy.Usage(
+                resource,
+                limit(resource),
+                used(resource),
+                used(resource, Use.CONNECTIONS) + used(resource, Use.STREAMS) + used(resource, Use.STATE),
+                used(resource, Use.RESPONSES),
+                used(Resource.DESCRIPTORS, Use.NEW_CONNECTIONS));
     }
 
-    /** Returns what responses may take: half of what is left, because the allocator rounds and fragments them. */
     long responseLimit(Resource resource) {
-        long leftBytes = limit(resource) - used(resource) + used(resource, Use.RESPONSES);
-        return Math.min(maxResponseBytes, Math.max(leftBytes / 2, unit(resource)));
+        return policy.responseLimit(usage(resource));
     }
 
     /** Returns what counts against a client's fair share. New connections have one share together. */
@@ -275,30 +264,7 @@ public final class ResourcePool {
 
     /** Returns how much a connection's client may add; negative if it holds too much. */
     long available(ConnectionAccount account, Resource resource, Use use, Priority priority) {
-        long held = held(account.slot, resource, use);
-        double factor = priority.freePerHeldByte;
-        if (use == Use.RESPONSES) {
-            return (long) ((responseLimit(resource) - used(resource, use) - factor * held) / (1 + factor));
-        }
-        long free = limit(resource) - priority.reservedUnits * unit(resource) - used(resource);
-        if (priority == Priority.LONG_LIVED) {
-            return Math.min(free, longLivedLimit(resource) - longLivedUsed(resource));
-        }
-        if (use == Use.NEW_CONNECTIONS) {
-            long share = resource == Resource.DESCRIPTORS ? free : (long) ((free - factor * held) / (1 + factor));
-            if (resource == Resource.HEAP && priority == Priority.HANDSHAKE) {
-                // Sockets that wait for their handlers cannot be evicted, and may fill the whole share.
-                long handlers = held - ConnectionAccount.CHANNEL_BYTES * used(Resource.DESCRIPTORS, use);
-                long spare = available(account, resource, Use.CALLS, Priority.ESSENTIAL_ANONYMOUS);
-                share = Math.max(share, Math.min(unit(resource) / 2 - handlers, spare));
-            }
-            return Math.max(share, unit(resource) - held);
-        }
-        if (use == Use.REQUESTS && priority == Priority.LARGE) {
-            free = Math.min(free, 2 * MAX_LARGE_REQUEST_BYTES - held);
-        }
-        factor = factor > 0 && account.client.isAnonymous() ? Math.max(1, factor) : factor;
-        return (long) ((free - factor * held) / (1 + factor));
+        return policy.available(usage(resource), account.client, use, priority, held(account.slot, resource, use));
     }
 
     /** Returns whether a waiter may exceed the available amount, because no other holder could release any. */
