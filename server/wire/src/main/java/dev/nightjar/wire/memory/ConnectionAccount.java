@@ -75,13 +75,15 @@ public final class ConnectionAccount {
     private volatile boolean admitted;
     private volatile long busyAtNanos = NEVER;
     private long recentRequestBytes;
+    private int nextHash;
     private int graces;
     private long refusedUntilNanos;
     private boolean closed;
 
-    ConnectionAccount(ResourcePool pool, SocketAddress address) {
+    ConnectionAccount(ResourcePool pool, SocketAddress address, int firstHash) {
         this.pool = pool;
         this.address = address;
+        nextHash = firstHash;
         stallStartNanos = pool.nanoTime();
         refusedUntilNanos = stallStartNanos;
         heap = new Part(Resource.HEAP, Use.NEW_CONNECTIONS);
@@ -123,6 +125,10 @@ public final class ConnectionAccount {
 
     private List<Part> parts() {
         return List.of(heap, offHeap, descriptor, calls, buffers);
+    }
+
+    int nextReservationHash() {
+        return nextHash++;
     }
 
     EventLoop loop() {

@@ -24,6 +24,7 @@ abstract class Reservation {
     /** Changed only under the pool's lock. */
     volatile ResourcePool.@Nullable Need waitingFor;
 
+    private final int hash;
     private int chargedSlot;
     private boolean evictable;
 
@@ -32,6 +33,7 @@ abstract class Reservation {
         this.pool = account.pool;
         this.resource = resource;
         this.use = use;
+        this.hash = account.nextReservationHash();
     }
 
     /** Returns for how long its client has made no progress that was due; not positive otherwise. Thread-safe. */
@@ -92,4 +94,15 @@ abstract class Reservation {
 
     /** Called under the pool's lock, on any thread, when it leaves a wait queue. */
     void onDequeued() {}
+
+    @Override
+    public final boolean equals(@Nullable Object other) {
+        return this == other;
+    }
+
+    /** Unlike the identity hash, this makes the choice among equal victims reproducible. */
+    @Override
+    public final int hashCode() {
+        return hash;
+    }
 }

@@ -20,10 +20,12 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicLongArray;
 import java.util.function.LongSupplier;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -76,7 +78,22 @@ public final class ResourcePool {
     private static final long EVICTION_LOG_NANOS = TimeUnit.SECONDS.toNanos(10);
 
     /** What the waiters of one queue wait for. */
-    record Need(Client client, Resource resource, Use use, Priority priority) {}
+    record Need(Client client, Resource resource, Use use, Priority priority) {
+        @Override
+        public boolean equals(@Nullable Object other) {
+            return other instanceof Need need
+                    && client.equals(need.client)
+                    && resource == need.resource
+                    && use == need.use
+                    && priority == need.priority;
+        }
+
+        /** Avoids the identity hashes of enums, so that the order of the queues is reproducible. */
+        @Override
+        public int hashCode() {
+            return (31 * client.hashCode() + counter(resource, use)) * 31 + priority.ordinal();
+        }
+    }
 
     /** Told on its event loop that it is worth asking again, or that it is refused. */
     interface Waiter {
@@ -108,6 +125,7 @@ public final class ResourcePool {
     private final AtomicLongArray evictions = new AtomicLongArray(USES);
     private final AtomicLongArray nextEvictionLogNanos = new AtomicLongArray(USES);
     private final AtomicLong nextRejectionLogNanos;
+    private final AtomicInteger accountHashes = new AtomicInteger();
     private final AtomicBoolean wakeScheduled = new AtomicBoolean();
     private final AtomicBoolean tickScheduled = new AtomicBoolean();
     private final Set<Reservation> evictable = ConcurrentHashMap.newKeySet();
@@ -150,7 +168,7 @@ public final class ResourcePool {
 
     /** Opens the account of a connection, which must be {@linkplain ConnectionAccount#start started}. */
     public ConnectionAccount open(SocketAddress address) {
-        return new ConnectionAccount(this, address);
+        return new ConnectionAccount(this, address, accountHashes.addAndGet(GOLDEN_RATIO));
     }
 
     // ---- Usage
@@ -427,7 +445,7 @@ public final class ResourcePool {
     private synchronized void refuse(Need need) {
         WaitQueue queue = queues.get(need);
         if (queue != null) {
-            Map.copyOf(queue.waits).forEach((reservation, wait) -> wake(reservation, wait, true));
+            new LinkedHashMap<>(queue.waits).forEach((reservation, wait) -> wake(reservation, wait, true));
         }
     }
 
