@@ -110,6 +110,6 @@ final class AdmissionPolicy {
      */
     private static long handshakeFloor(Usage usage, long held) {
         long handlers = held - ConnectionAccount.CHANNEL_BYTES * usage.newSockets;
-        return Math.min(usage.unit() / 2 - handlers, free(usage, Priority.ESSENTIAL_ANONYMOUS));
+        return Math.min(usage.unit() / 2 - handlers, free(usage, Priority.ADMISSION));
     }
 }

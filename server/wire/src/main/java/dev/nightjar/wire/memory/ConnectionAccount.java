@@ -252,7 +252,7 @@ public final class ConnectionAccount {
 
     /** Returns whether even the reserve for essential calls is nearly used up. */
     public boolean isExhausted() {
-        return pool.available(this, Resource.HEAP, Use.CALLS, Priority.ESSENTIAL_ANONYMOUS) < 0;
+        return pool.available(this, Resource.HEAP, Use.CALLS, Priority.ADMISSION) < 0;
     }
 
     /** Opens the account of a call that has been charged with this many bytes. */
@@ -275,7 +275,7 @@ public final class ConnectionAccount {
         Resource resource = reservation.resource;
         long growth = bytes - reservation.amount;
         if (growth > 0 && growth > pool.available(this, resource, reservation.use, Priority.UNRESERVED)) {
-            Priority essential = isAuthenticated() ? Priority.ESSENTIAL : Priority.ESSENTIAL_ANONYMOUS;
+            Priority essential = isAuthenticated() ? Priority.ESSENTIAL : Priority.ADMISSION;
             Use use = reservation.use == Use.BUFFERS ? Use.BUFFERS : Use.CALLS;
             long held = bytes(use) + (reservation.use == Use.REQUESTS ? bytes(Use.REQUESTS) : 0);
             boolean few = held < ESSENTIAL_BYTES && growth <= MAX_ESSENTIAL_GROWTH_BYTES;

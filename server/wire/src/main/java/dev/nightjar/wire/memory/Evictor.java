@@ -80,7 +80,7 @@ final class Evictor {
     boolean evictFor(Demand demand) {
         Priority priority = demand.need.priority();
         long missing = demand.missing;
-        if (priority == Priority.LONG_LIVED) {
+        if (demand.need.use().longLived) {
             missing = evictHogs(demand, missing);
         } else {
             missing = evictStalled(demand, missing);

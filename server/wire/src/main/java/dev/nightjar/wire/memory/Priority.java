@@ -10,10 +10,11 @@ import java.util.concurrent.TimeUnit;
 enum Priority {
     /** A call of an authenticated connection that has few. */
     ESSENTIAL(0, 0, 0),
-    /** The same before authentication: logins, health checks and metrics. */
-    ESSENTIAL_ANONYMOUS(1, 0, 0),
-    /** Connections, streams and watchers. They have a further limit, see {@link ResourcePool#longLivedLimit}. */
-    LONG_LIVED(1, 0, 0),
+    /**
+     * What a client needs to get in: the same calls before authentication (logins, health checks and metrics), and its
+     * connection, streams and watchers. The latter have a further limit, see {@link AdmissionPolicy#longLivedLimit}.
+     */
+    ADMISSION(1, 0, 0),
     /** Memory that is in use already, so that the alternative is an error. */
     UNRESERVED(2, 0.125, 1000),
     /** The socket of a new connection. */

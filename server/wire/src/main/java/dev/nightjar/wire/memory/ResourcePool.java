@@ -399,7 +399,7 @@ public final class ResourcePool {
         wakeWaiters(); // those woken before may have left the resource unused
         Evictor evictor = new Evictor(this, evictable, accounts, start);
         for (Evictor.Demand demand : takeDemands(start)) {
-            if (!evictor.evictFor(demand) && demand.need().priority == Priority.LONG_LIVED) {
+            if (!evictor.evictFor(demand) && demand.need().use.longLived) {
                 refuse(demand.need());
             }
         }

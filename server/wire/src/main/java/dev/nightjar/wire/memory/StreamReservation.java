@@ -47,7 +47,7 @@ public final class StreamReservation extends Reservation {
         for (Resource wanted : Resource.values()) {
             long needed = account.held(wanted, Use.NEW_CONNECTIONS)
                     + (wanted == resource ? bytes + (addsCall ? callBytes : 0) : 0);
-            if (needed > 0 && needed > pool.available(account, wanted, use, Priority.LONG_LIVED)) {
+            if (needed > 0 && needed > pool.available(account, wanted, use, Priority.ADMISSION)) {
                 return retry == null ? Admission.REFUSED : await(wanted, needed, retry);
             }
         }
@@ -73,7 +73,7 @@ public final class StreamReservation extends Reservation {
             pool.onRejected(account, scarce, account.isAdmitted() ? Use.STREAMS : Use.CONNECTIONS);
             return Admission.REFUSED;
         }
-        pool.enqueue(this, new Need(account.client, scarce, use, Priority.LONG_LIVED), needed, refused -> {
+        pool.enqueue(this, new Need(account.client, scarce, use, Priority.ADMISSION), needed, refused -> {
             if (refused) {
                 account.onRefused();
             }
