@@ -228,7 +228,6 @@ class ClusterTest {
             for (MemberId other : cluster.members()) {
                 cluster.network.delay(leader, other, Duration.ofMillis(30));
             }
-            long startNanos = System.nanoTime();
             List<CompletableFuture<Long>> barriers = new ArrayList<>();
             for (int i = 0; i < 500; i++) {
                 barriers.add(cluster.consensus(leader).readBarrier(Duration.ofMinutes(1)));
@@ -236,9 +235,7 @@ class ClusterTest {
             for (CompletableFuture<Long> barrier : barriers) {
                 barrier.get(60, TimeUnit.SECONDS);
             }
-            assertThat(Duration.ofNanos(System.nanoTime() - startNanos))
-                    .as("500 reads, which would take 30 ms each without batching")
-                    .isLessThan(Duration.ofSeconds(15));
+            assertThat(cluster.network.barrierRequests(leader)).isBetween(1L, barriers.size() - 1L);
         }
     }
 

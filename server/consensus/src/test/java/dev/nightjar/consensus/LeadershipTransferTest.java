@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 @Tag("full")
-@Timeout(60)
+@Timeout(180)
 class LeadershipTransferTest {
 
     @TempDir
@@ -25,12 +25,12 @@ class LeadershipTransferTest {
 
     @Test
     void transfer_waits_for_entries_that_take_several_election_timeouts() throws Exception {
-        try (TestCluster cluster = TestCluster.withFastElections(directory, 3)) {
+        try (TestCluster cluster = new TestCluster(directory, 3)) {
             MemberId leader = cluster.awaitLeader();
             MemberId target = cluster.otherThan(leader);
             cluster.propose(leader, "probed").get();
             cluster.awaitAgreement(1);
-            cluster.network.delayEntries(target, Duration.ofSeconds(3));
+            cluster.network.delayEntries(target, TestCluster.ELECTION_TIMEOUT.multipliedBy(3));
             cluster.propose(leader, "slow").get();
 
             cluster.consensus(leader).transferLeadership(target).get();
@@ -41,12 +41,12 @@ class LeadershipTransferTest {
 
     @Test
     void target_wins_although_proposals_keep_arriving() throws Exception {
-        try (TestCluster cluster = TestCluster.withFastElections(directory, 3)) {
+        try (TestCluster cluster = new TestCluster(directory, 3)) {
             MemberId leader = cluster.awaitLeader();
             MemberId target = cluster.otherThan(leader);
             cluster.propose(leader, "probed").get();
             cluster.awaitAgreement(1);
-            cluster.network.delayEntries(target, Duration.ofMillis(1200));
+            cluster.network.delayEntries(target, TestCluster.ELECTION_TIMEOUT.plusSeconds(1));
             cluster.propose(leader, "first").get();
 
             CompletableFuture<Void> transfer = cluster.consensus(leader).transferLeadership(target);
@@ -63,7 +63,7 @@ class LeadershipTransferTest {
 
     @Test
     void writes_resume_if_the_target_does_not_campaign() throws Exception {
-        try (TestCluster cluster = TestCluster.withFastElections(directory, 3)) {
+        try (TestCluster cluster = new TestCluster(directory, 3)) {
             MemberId leader = cluster.awaitLeader();
             MemberId target = cluster.otherThan(leader);
             cluster.consensus(target).setEligible(false);

@@ -15,6 +15,7 @@ import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -58,11 +59,12 @@ class NemesisTest {
         long seed = Long.getLong("nightjar.seed", 1);
         try (TestCluster cluster = TestCluster.withFastElections(directory, 3)) {
             cluster.awaitLeader();
+            Executor threads = task -> Thread.ofPlatform().daemon().start(task);
             List<CompletableFuture<Void>> clients = new ArrayList<>();
             for (int i = 0; i < 3; i++) {
                 int client = i;
-                clients.add(CompletableFuture.runAsync(() -> write(cluster, client)));
-                clients.add(CompletableFuture.runAsync(() -> read(cluster, client)));
+                clients.add(CompletableFuture.runAsync(() -> write(cluster, client), threads));
+                clients.add(CompletableFuture.runAsync(() -> read(cluster, client), threads));
             }
             Random random = new Random(seed);
             for (int i = 0; i < FAULTS; i++) {

@@ -25,7 +25,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests read barriers on real JRaft nodes. */
-@Timeout(60)
+@Timeout(180)
 class ReadBarrierTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(20);
 

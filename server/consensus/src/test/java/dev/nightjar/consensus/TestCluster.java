@@ -24,8 +24,10 @@ import org.slf4j.LoggerFactory;
 /** An in-process cluster whose members are numbered from 1. */
 final class TestCluster implements AutoCloseable {
     /** Keeps the leader stable through pauses of several seconds, which most tests rely on. */
+    static final Duration ELECTION_TIMEOUT = Duration.ofSeconds(4);
+
     private static final ConsensusConfig.Timing STABLE_TIMING =
-            new ConsensusConfig.Timing(Duration.ofSeconds(4), Duration.ofMillis(200));
+            new ConsensusConfig.Timing(ELECTION_TIMEOUT, Duration.ofMillis(200));
 
     private static final ConsensusConfig.Timing FAST_TIMING =
             new ConsensusConfig.Timing(Duration.ofMillis(800), Duration.ofMillis(80));

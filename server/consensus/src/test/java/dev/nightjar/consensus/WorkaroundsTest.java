@@ -26,7 +26,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Runs workarounds against real JRaft nodes, where an upgrade of JRaft could otherwise disable them silently. */
 @Tag("full")
-@Timeout(60)
+@Timeout(180)
 class WorkaroundsTest {
 
     private static final MemberId JOINER = new MemberId(9);
@@ -43,7 +43,7 @@ class WorkaroundsTest {
 
     @Test
     void error_texts_distinguish_rejected_proposals_from_appended_ones() throws Exception {
-        try (TestCluster cluster = TestCluster.withFastElections(directory, 2)) {
+        try (TestCluster cluster = new TestCluster(directory, 2)) {
             MemberId leader = cluster.awaitLeader();
             Consensus consensus = cluster.consensus(leader);
             cluster.propose(leader, "first").get();
@@ -161,7 +161,7 @@ class WorkaroundsTest {
 
     @Test
     void member_that_started_as_a_learner_campaigns_after_its_promotion() throws Exception {
-        try (TestCluster cluster = TestCluster.withFastElections(directory, 1)) {
+        try (TestCluster cluster = new TestCluster(directory, 1)) {
             MemberId leader = cluster.awaitLeader();
             cluster.startJoiner(JOINER);
             cluster.consensus(leader).membership().addLearner(JOINER).get();
@@ -215,11 +215,11 @@ class WorkaroundsTest {
 
     @Test
     void learner_is_promoted_although_a_round_trip_exceeds_the_election_timeout() throws Exception {
-        try (TestCluster cluster = TestCluster.withFastElections(directory, 2)) {
+        try (TestCluster cluster = new TestCluster(directory, 2)) {
             MemberId leader = cluster.awaitLeader();
             Membership membership = cluster.consensus(leader).membership();
             cluster.startJoiner(JOINER);
-            cluster.network.delay(JOINER, leader, Duration.ofSeconds(1));
+            cluster.network.delay(JOINER, leader, TestCluster.ELECTION_TIMEOUT.plusMillis(500));
 
             cluster.addVoter(leader, JOINER).get();
 

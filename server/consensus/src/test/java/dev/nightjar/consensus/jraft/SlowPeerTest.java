@@ -45,12 +45,13 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** One real member among two scripted peers that respond late. */
-@Timeout(60)
+@Timeout(180)
 class SlowPeerTest {
     private static final MemberId SELF = new MemberId(2);
     private static final MemberId PEER = new MemberId(1);
     private static final MemberId OTHER = new MemberId(0xabcdef0123456789L);
     private static final Duration ELECTION = Duration.ofMillis(400);
+    private static final Duration STABLE_ELECTION = Duration.ofSeconds(4);
     private static final Duration NEVER = Duration.ofMinutes(10);
 
     @TempDir
@@ -125,7 +126,7 @@ class SlowPeerTest {
     @Test
     void heartbeat_is_retransmitted_while_its_response_is_overdue() throws Exception {
         script = request -> after(request instanceof RequestVoteRequest ? Duration.ZERO : NEVER);
-        try (Consensus _ = start(Duration.ofSeconds(2), voteFiles)) {
+        try (Consensus _ = start(STABLE_ELECTION, voteFiles)) {
             List<Message> requests = new ArrayList<>();
             do {
                 requests.add(sent.take());
@@ -138,7 +139,7 @@ class SlowPeerTest {
     @Tag("full")
     void prevote_that_is_granted_after_a_leader_has_appeared_starts_no_election() throws Exception {
         CompletableFuture<Boolean> grant = new CompletableFuture<>();
-        try (Consensus _ = start(Duration.ofSeconds(2), voteFiles)) {
+        try (Consensus _ = start(STABLE_ELECTION, voteFiles)) {
             assertThat(heartbeat(PEER, 7)).isTrue();
             script = _ -> grant;
             var _ = awaitVoteRequest(PEER, 8);
@@ -168,7 +169,7 @@ class SlowPeerTest {
 
     /** Returns how many PreVotes the member sends to a rival whose own PreVote always arrives before its grant. */
     private int preVotesUntilElection(MemberId rival) throws Exception {
-        try (Consensus _ = start(Duration.ofSeconds(2), voteFiles)) {
+        try (Consensus _ = start(STABLE_ELECTION, voteFiles)) {
             assertThat(heartbeat(rival, 7)).isTrue();
             int preVotes = 0;
             while (true) {
