@@ -16,7 +16,7 @@ class BusyEventLoopTest {
     @Test
     @Tag("full")
     void leader_keeps_serving_its_followers_while_its_client_event_loops_are_blocked() throws Exception {
-        try (LocalCluster cluster = LocalCluster.start(ClusterSettings.of(3).with("election-timeout", "3000"))) {
+        try (LocalCluster cluster = LocalCluster.start(TestSettings.stableLeader(3))) {
             LocalMember leader = cluster.member(cluster.leader());
             long term = leader.leaderTerm();
             cluster.member((leader.index() + 1) % 3).stop(); // no quorum without the leader

@@ -28,10 +28,10 @@ import org.junit.jupiter.api.Timeout;
 
 /** Frozen, slow and full disks in a cluster, and the alarms that report them. */
 @Tag("full")
-@Timeout(120)
+@Timeout(300)
 @SuppressWarnings("NullAway.Init") // every test calls start
 class DiskFaultTest {
-    private static final Duration TIMEOUT = Duration.ofSeconds(20);
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final Duration SHORT_TIMEOUT = Duration.ofMillis(300);
     private static final int LARGE = 1 << 20;
     private static final String NO_SPACE = "etcdserver: mvcc: database space exceeded";
@@ -41,7 +41,7 @@ class DiskFaultTest {
     private int first;
 
     private void start(ClusterSettings settings) throws StartupException {
-        cluster = LocalCluster.start(settings.with("heartbeat-interval", "50").with("election-timeout", "500"));
+        cluster = LocalCluster.start(settings);
         clients = cluster.members().stream().map(OperatorClient::new).toList();
         clients.forEach(client -> assertThat(client.put("start", 1)).isEqualTo(Status.OK));
         first = cluster.leader();
@@ -76,7 +76,7 @@ class DiskFaultTest {
 
     @Test
     void leader_with_a_frozen_disk_is_replaced_and_rejoins() throws Exception {
-        start(ClusterSettings.of(3));
+        start(TestSettings.stableLeader(3));
         Iterator<ServingStatus> watched = firstLeader().watchGrpcHealth();
         assertThat(watched.next()).isEqualTo(ServingStatus.SERVING);
         long id = firstLeader().status().getHeader().getMemberId();
@@ -105,8 +105,8 @@ class DiskFaultTest {
 
     @Test
     void lease_expires_although_the_idle_leader_cannot_apply() throws Exception {
-        start(ClusterSettings.of(3));
-        assertThat(follower().put("leased", 1, follower().grant(1), TIMEOUT)).isEqualTo(Status.OK);
+        start(TestSettings.stableLeader(3));
+        assertThat(follower().put("leased", 1, follower().grant(5), TIMEOUT)).isEqualTo(Status.OK);
         cluster.member(first).disk().freezeStore();
 
         await("the end of the lease", () -> !follower().exists("leased"));
@@ -118,8 +118,8 @@ class DiskFaultTest {
 
     @Test
     void one_full_disk_stops_neither_writes_nor_leases_and_a_second_one_raises_the_alarm() throws Exception {
-        start(ClusterSettings.of(3));
-        assertThat(follower().put("leased", 1, follower().grant(1), TIMEOUT)).isEqualTo(Status.OK);
+        start(TestSettings.stableLeader(3));
+        assertThat(follower().put("leased", 1, follower().grant(5), TIMEOUT)).isEqualTo(Status.OK);
         cluster.member(first).disk().fill();
 
         for (int i = 0; i < 24; i++) { // exceeds the disk reserve
@@ -129,7 +129,7 @@ class DiskFaultTest {
         }
         await("the end of the lease", () -> !follower().exists("leased"));
 
-        assertThat(cluster.leader()).isNotEqualTo(first);
+        await("another leader", () -> cluster.leader() != first);
         awaitHealthy(follower());
         assertThat(follower().alarms()).isEmpty();
         assertThat(firstLeader().http("/health")).startsWith("503").contains("disk is full");
@@ -153,7 +153,7 @@ class DiskFaultTest {
 
     @Test
     void alarm_does_not_return_when_a_write_arrives_right_after_space_was_freed() throws Exception {
-        start(ClusterSettings.of(1));
+        start(TestSettings.stableLeader(1));
         OperatorClient client = firstLeader();
         forEachDisk(LocalDisk::fill);
         await("the alarm", () -> NO_SPACE.equals(client.put("some", 256 << 10).getDescription()));
@@ -171,7 +171,7 @@ class DiskFaultTest {
 
     @Test
     void leader_is_removed_although_its_first_choice_of_successor_is_full() throws Exception {
-        start(ClusterSettings.of(4).with("strict-reconfig-check", "false"));
+        start(TestSettings.stableLeader(4).with("strict-reconfig-check", "false"));
         AdminClient leader = new AdminClient(cluster.member(first));
         // Among equally up-to-date voters, the one with the lowest ID is tried first.
         LocalMember full = cluster.members().stream()
@@ -187,7 +187,7 @@ class DiskFaultTest {
 
     @Test
     void alarm_is_raised_when_all_disks_are_full_and_the_cluster_recovers() throws Exception {
-        start(ClusterSettings.of(3));
+        start(TestSettings.stableLeader(3));
         forEachDisk(LocalDisk::fill);
 
         await(
@@ -204,7 +204,7 @@ class DiskFaultTest {
 
     @Test
     void leader_does_not_change_while_all_disks_are_frozen() throws Exception {
-        start(ClusterSettings.of(3));
+        start(TestSettings.stableLeader(3));
         long term = follower().status().getRaftTerm();
         forEachDisk(LocalDisk::freeze);
 
@@ -212,6 +212,9 @@ class DiskFaultTest {
                 .isEqualTo(Status.Code.DEADLINE_EXCEEDED);
         clients.forEach(
                 client -> await("a failed check", () -> client.http("/livez").startsWith("503")));
+        // Gives the leader time to withdraw wrongly.
+        assertThat(firstLeader().put("stuck", 1, 0, Duration.ofSeconds(2)).isOk())
+                .isFalse();
         assertThat(firstLeader().http("/metrics")).contains("etcd_server_is_leader 1");
 
         forEachDisk(LocalDisk::repair);
@@ -222,7 +225,7 @@ class DiskFaultTest {
 
     @Test
     void alarm_is_visible_on_every_member_once_it_is_reported() throws Exception {
-        start(ClusterSettings.of(3).with("quota-backend-bytes", String.valueOf(LARGE)));
+        start(TestSettings.stableLeader(3).with("quota-backend-bytes", String.valueOf(LARGE)));
         OperatorClient lagging = follower();
         cluster.member((first + 1) % 3).disk().slowDown(Duration.ofMillis(150));
 

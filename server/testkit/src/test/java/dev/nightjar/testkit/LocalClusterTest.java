@@ -26,7 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 @Timeout(120)
 class LocalClusterTest {
-    /** Returns settings with a short election timeout, because these tests wait for elections. */
+    /** Returns settings with a short election timeout, for tests that wait for elections and tolerate extra ones. */
     private static ClusterSettings fastElections() {
         return ClusterSettings.of(3).with("heartbeat-interval", "50").with("election-timeout", "500");
     }
@@ -118,7 +118,7 @@ class LocalClusterTest {
     @Test
     @Tag("full")
     void acknowledged_writes_survive_a_power_loss_on_all_members() throws Exception {
-        try (LocalCluster cluster = LocalCluster.start(fastElections())) {
+        try (LocalCluster cluster = LocalCluster.start(TestSettings.stableLeader(3))) {
             try (TextClient client = new TextClient(cluster.member(0))) {
                 for (int i = 0; i < 100; i++) {
                     client.put("key" + i, "value" + i);
@@ -137,7 +137,7 @@ class LocalClusterTest {
     /** The store of the new member may revert to a Raft snapshot that predates its addition. */
     @Test
     void new_member_recovers_from_a_power_loss() throws Exception {
-        ClusterSettings settings = fastElections()
+        ClusterSettings settings = TestSettings.stableLeader(3)
                 .with("snapshot-count", "40")
                 .with("snapshot-catchup-entries", "1")
                 .with("strict-reconfig-check", "false"); // the check requires five seconds of connectivity
@@ -160,10 +160,7 @@ class LocalClusterTest {
     /** The removal commits only with the vote of the removed leader. */
     @Test
     void remaining_member_serves_after_the_leader_of_two_is_removed() throws Exception {
-        ClusterSettings settings = new ClusterSettings(
-                fastElections().ports().subList(0, 2),
-                null,
-                fastElections().with("strict-reconfig-check", "false").flags());
+        ClusterSettings settings = TestSettings.stableLeader(2).with("strict-reconfig-check", "false");
         try (LocalCluster cluster = LocalCluster.start(settings)) {
             int leader = cluster.leader();
             try (TextClient client = new TextClient(cluster.member(1 - leader))) {
@@ -181,7 +178,7 @@ class LocalClusterTest {
 
     @Test
     void new_member_that_cannot_bind_its_client_port_does_not_join() throws Exception {
-        try (LocalCluster cluster = LocalCluster.start(fastElections().with("strict-reconfig-check", "false"));
+        try (LocalCluster cluster = LocalCluster.start(TestSettings.stableLeader(3).with("strict-reconfig-check", "false"));
                 TextClient client = new TextClient(cluster.member(0))) {
             MemberPorts ports = MemberPorts.free();
             client.add(ports.peerUrl());
@@ -215,7 +212,7 @@ class LocalClusterTest {
 
     @Test
     void last_member_serves_after_two_of_three_are_removed_in_quick_succession() throws Exception {
-        try (LocalCluster cluster = LocalCluster.start(fastElections().with("strict-reconfig-check", "false"))) {
+        try (LocalCluster cluster = LocalCluster.start(TestSettings.stableLeader(3).with("strict-reconfig-check", "false"))) {
             int leader = cluster.leader();
             try (TextClient client = new TextClient(cluster.member(leader))) {
                 client.remove(cluster.member((leader + 1) % 3));
@@ -230,7 +227,7 @@ class LocalClusterTest {
 
     @Test
     void member_stops_after_a_failed_sync_and_can_be_restarted() throws Exception {
-        try (LocalCluster cluster = LocalCluster.start(fastElections())) {
+        try (LocalCluster cluster = LocalCluster.start(TestSettings.stableLeader(3))) {
             int leader = cluster.leader();
             LocalMember broken = cluster.member((leader + 1) % 3);
             broken.disk().failNextSync();

@@ -46,10 +46,7 @@ final class LostDataTest {
 
     @BeforeEach
     void start() throws StartupException {
-        cluster = LocalCluster.start(ClusterSettings.of(3)
-                .with("heartbeat-interval", "50")
-                .with("election-timeout", "500")
-                .with("strict-reconfig-check", "false"));
+        cluster = LocalCluster.start(TestSettings.stableLeader(3).with("strict-reconfig-check", "false"));
         a = cluster.member(0);
         b = cluster.member(1);
         c = cluster.member(2);

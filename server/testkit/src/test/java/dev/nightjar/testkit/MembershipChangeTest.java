@@ -39,7 +39,7 @@ final class MembershipChangeTest {
 
     /** Disables the strict reconfiguration check, which rejects changes during the first five seconds of a cluster. */
     private static ClusterSettings settings(int members) {
-        return ClusterSettings.of(members).with("strict-reconfig-check", "false");
+        return TestSettings.stableLeader(members).with("strict-reconfig-check", "false");
     }
 
     private static AdminClient admin(LocalCluster cluster, int member) {
@@ -297,7 +297,7 @@ final class MembershipChangeTest {
 
     @Test
     void promotion_and_leader_removal_succeed_with_slow_links_and_disks() throws StartupException {
-        try (LocalCluster cluster = LocalCluster.start(settings(2))) {
+        try (LocalCluster cluster = LocalCluster.start(settings(2).with("election-timeout", "1000"))) {
             int leader = cluster.leader();
             AdminClient follower = admin(cluster, 1 - leader);
             ClusterSettings.MemberPorts ports = ClusterSettings.MemberPorts.free();

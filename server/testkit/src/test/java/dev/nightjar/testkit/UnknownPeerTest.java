@@ -106,7 +106,8 @@ final class UnknownPeerTest {
 
     @Test
     void lagging_member_elects_and_follows_a_voter_that_was_added_while_it_was_away() throws Exception {
-        try (LocalCluster cluster = LocalCluster.start(ClusterSettings.of(3).with("strict-reconfig-check", "false"))) {
+        try (LocalCluster cluster =
+                LocalCluster.start(TestSettings.stableLeader(3).with("strict-reconfig-check", "false"))) {
             int leader = cluster.leader();
             AdminClient admin = new AdminClient(cluster.member(leader));
             LocalMember lagging = cluster.member((leader + 1) % 3);
