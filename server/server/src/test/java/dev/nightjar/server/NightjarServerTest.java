@@ -41,7 +41,6 @@ import java.util.Map;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
-import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -275,15 +274,14 @@ final class NightjarServerTest {
     }
 
     @Test
+    @Timeout(100) // shorter than the grace period
     void idle_watch_does_not_delay_shutdown_and_fails_with_unavailable() throws Exception {
         Map<String, String> flags = new HashMap<>(flags("127.0.0.1:0", "127.0.0.1:0"));
-        // Makes the grace period 45 seconds: two election timeouts plus five.
-        flags.put("election-timeout", "20000");
+        // Makes the grace period 105 seconds: two election timeouts plus five.
+        flags.put("election-timeout", "50000");
         NightjarServer server = NightjarServer.start(ServerConfig.of(flags));
         WatchRecorder recorder = watch(connect(server), "k");
-        long startNanos = System.nanoTime();
         server.close();
-        assertThat(System.nanoTime() - startNanos).isLessThan(TimeUnit.SECONDS.toNanos(30));
         assertThat(recorder.ended.get().getCode()).isEqualTo(Status.Code.UNAVAILABLE);
     }
 

@@ -89,7 +89,7 @@ class HashExchangeTest {
 
     @Test
     void hashes_match_under_concurrent_writes_and_compactions() throws Exception {
-        try (ThreeNodeCluster cluster = new ThreeNodeCluster(directory)) {
+        try (ThreeNodeCluster cluster = ThreeNodeCluster.withStableLeader(directory)) {
             List<HashExchange> exchanges = exchanges(cluster);
             for (MemberId member : ThreeNodeCluster.ALL) {
                 write(cluster.node(member), new Random(seed + member.value()));
@@ -109,7 +109,7 @@ class HashExchangeTest {
 
     @Test
     void member_that_lacks_an_applied_revision_is_detected() throws Exception {
-        try (ThreeNodeCluster cluster = new ThreeNodeCluster(directory)) {
+        try (ThreeNodeCluster cluster = ThreeNodeCluster.withStableLeader(directory)) {
             MemberId requester = ThreeNodeCluster.ALL.getFirst();
             List<HashExchange> exchanges = exchanges(cluster);
             HashExchange exchange = exchanges.getFirst();

@@ -59,7 +59,7 @@ class NewerEntryTest {
 
     @Test
     void unknown_entry_format_stops_only_the_member_that_receives_it() throws Exception {
-        try (ThreeNodeCluster cluster = new ThreeNodeCluster(directory)) {
+        try (ThreeNodeCluster cluster = ThreeNodeCluster.withStableLeader(directory)) {
             MemberId leader = cluster.awaitLeader(null);
             MemberId old = ThreeNodeCluster.ALL.stream()
                     .filter(member -> !member.equals(leader))

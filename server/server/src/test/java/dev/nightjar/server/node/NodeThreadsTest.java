@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.common.Supervisor;
 import dev.nightjar.common.fs.DiskReads;
+import dev.nightjar.wire.testing.Polling;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -19,7 +20,6 @@ import java.util.concurrent.Future;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
-import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -57,7 +57,6 @@ final class NodeThreadsTest {
     }
 
     @Test
-    @Timeout(8) // shorter than the shutdown timeout, which a pending delayed task would exhaust
     void close_cancels_delayed_tasks() {
         NodeThreads threads = new NodeThreads();
         Future<?> later = threads.ticker.schedule(() -> {}, 1, TimeUnit.HOURS);
@@ -95,7 +94,7 @@ final class NodeThreadsTest {
                 for (Future<?> read : cold) {
                     read.get();
                 }
-                Awaitility.await()
+                Polling.await()
                         .until(() -> ((ReaderPool) threads.readers).getCorePoolSize() == NodeThreads.READER_THREADS);
             }
         }

@@ -42,7 +42,7 @@ class SubmitAsLeaderTest {
     @Test
     void expiry_takes_effect_only_in_the_term_and_on_the_leader_that_decided_it(@TempDir Path directory)
             throws UnusableFilesException {
-        try (ThreeNodeCluster cluster = new ThreeNodeCluster(directory)) {
+        try (ThreeNodeCluster cluster = ThreeNodeCluster.withStableLeader(directory)) {
             MemberId first = cluster.awaitLeader(null);
             MemberId second = ThreeNodeCluster.ALL.get((ThreeNodeCluster.ALL.indexOf(first) + 1) % 3);
             Node deposed = cluster.node(first);

@@ -42,12 +42,10 @@ public final class ThreeNodeCluster implements AutoCloseable {
     public static final List<MemberId> ALL =
             LongStream.rangeClosed(1, 3).mapToObj(MemberId::new).toList();
 
-    private static final ConsensusConfig.Timing TIMING =
-            new ConsensusConfig.Timing(Duration.ofMillis(1000), Duration.ofMillis(100));
-
     final LoopbackNetwork network = new LoopbackNetwork();
     private final Path directory;
     private final MemberDisk disk;
+    private final ConsensusConfig.Timing timing;
     private final EventLoops loops = EventLoops.create(ALL.size());
     private final Map<MemberId, Node> running = new ConcurrentSkipListMap<>();
 
@@ -56,6 +54,16 @@ public final class ThreeNodeCluster implements AutoCloseable {
     }
 
     ThreeNodeCluster(Path directory, MemberDisk disk) throws UnusableFilesException {
+        this(directory, disk, Duration.ofSeconds(1));
+    }
+
+    /** Starts a cluster that keeps its leader through pauses of several seconds. */
+    public static ThreeNodeCluster withStableLeader(Path directory) throws UnusableFilesException {
+        return new ThreeNodeCluster(directory, disk(TestFileSystems::real), Duration.ofSeconds(5));
+    }
+
+    private ThreeNodeCluster(Path directory, MemberDisk disk, Duration electionTimeout) throws UnusableFilesException {
+        this.timing = new ConsensusConfig.Timing(electionTimeout, Duration.ofMillis(100));
         this.directory = directory;
         this.disk = disk;
         for (MemberId member : ALL) {
@@ -89,7 +97,7 @@ public final class ThreeNodeCluster implements AutoCloseable {
                         new Identity(3, member),
                         Member.newBuilder().setName("m" + member).build(),
                         ALL,
-                        TIMING,
+                        timing,
                         1 << 30,
                         false,
                         1_000_000,

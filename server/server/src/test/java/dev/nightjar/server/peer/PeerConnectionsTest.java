@@ -42,6 +42,7 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -352,7 +353,7 @@ class PeerConnectionsTest {
     @Test
     void traffic_is_counted_on_both_sides() throws Exception {
         var counts = new Counts();
-        try (var observed = new TestPeers(Duration.ofMillis(500), counts)) {
+        try (var observed = new TestPeers(Duration.ofSeconds(5), counts)) {
             Peer one = observed.start(1);
             Peer two = observed.start(2);
             two.network().serve(PeerChannel.LOG, PeerConnectionsTest::echo);
@@ -452,26 +453,28 @@ class PeerConnectionsTest {
         ByteBuffer chunk = ByteBuffer.allocate(1 << 20);
         two.network().serve(PeerChannel.FILES, (from, request) -> CompletableFuture.completedFuture(chunk));
         assertThat(send(one, TWO, number(0)).get(60, TimeUnit.SECONDS)).isEqualTo(number(0));
-        List<CompletableFuture<ByteBuffer>> files = new ArrayList<>();
-        for (int i = 0; i < 100; i++) {
-            files.add(one.network().send(TWO, PeerChannel.FILES, number(i), LONG));
+        // Runs on the only event loop, so that the transfer cannot advance while the sender of heartbeats is stalled.
+        CompletableFuture<Integer> heartbeats = CompletableFuture.completedFuture(one)
+                .thenComposeAsync(
+                        from -> countHeartbeats(from, requestChunks(from)),
+                        peers.loops.all().getFirst());
+        assertThat(heartbeats.get()).as("heartbeats during a 100 MiB transfer").isGreaterThan(5);
+    }
+
+    private static CompletableFuture<Void> requestChunks(Peer from) {
+        return CompletableFuture.allOf(IntStream.range(0, 100)
+                .mapToObj(i -> from.network().send(TWO, PeerChannel.FILES, number(i), LONG))
+                .toArray(CompletableFuture[]::new));
+    }
+
+    /** Sends one heartbeat after the other until the transfer ends. */
+    private static CompletableFuture<Integer> countHeartbeats(Peer from, CompletableFuture<Void> transfer) {
+        if (transfer.isDone()) {
+            return transfer.thenApply(_ -> 0);
         }
-        var all = CompletableFuture.allOf(files.toArray(CompletableFuture[]::new));
-        int heartbeats = 0;
-        long maxLatencyNanos = 0;
-        long startNanos = System.nanoTime();
-        while (!all.isDone()) {
-            long sent = System.nanoTime();
-            assertThat(send(one, TWO, number(1)).get(60, TimeUnit.SECONDS)).isEqualTo(number(1));
-            maxLatencyNanos = Math.max(maxLatencyNanos, System.nanoTime() - sent);
-            heartbeats++;
-        }
-        all.get(60, TimeUnit.SECONDS);
-        assertThat(heartbeats)
-                .as(
-                        "heartbeats during a 100 MiB transfer of %d ms; maximum latency %d µs",
-                        (System.nanoTime() - startNanos) / 1_000_000, maxLatencyNanos / 1000)
-                .isGreaterThan(5);
+        return send(from, TWO, number(1))
+                .thenCompose(_ -> countHeartbeats(from, transfer))
+                .thenApply(count -> count + 1);
     }
 
     @Test
@@ -485,12 +488,12 @@ class PeerConnectionsTest {
             assertThat(sendWithRetry(one, TWO, number(1))).isEqualTo(number(1));
             byte[] body = new byte[1_000_000];
             new Random(1).nextBytes(body);
-            var response = one.network().send(TWO, PeerChannel.LOG, ByteBuffer.wrap(body), Duration.ofSeconds(2));
+            var response = one.network().send(TWO, PeerChannel.LOG, ByteBuffer.wrap(body), Duration.ofSeconds(4));
             assertThat(response.get(60, TimeUnit.SECONDS)).isEqualTo(ByteBuffer.wrap(body));
         }
     }
 
-    /** Forwards connections to a port at 400 kB/s. */
+    /** Forwards connections to a port at 200 kB/s. */
     private static ServerSocket slowRelay(int port) throws IOException {
         ServerSocket relay = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
         Thread.startVirtualThread(() -> {
@@ -514,7 +517,7 @@ class PeerConnectionsTest {
                 to) {
             for (int count; (count = from.getInputStream().read(bytes)) > 0; ) {
                 to.getOutputStream().write(bytes, 0, count);
-                LockSupport.parkNanos(2500L * count);
+                LockSupport.parkNanos(5000L * count);
             }
         } catch (IOException e) {
             // One side has closed its connection.

@@ -27,7 +27,7 @@ final class MembershipReconcilerTest {
     /** The record of a removal can be delayed until a new leader has added the member back. */
     @Test
     void leader_recorded_as_removed_transfers_leadership_and_leaves_the_configuration() throws Exception {
-        try (ThreeNodeCluster cluster = new ThreeNodeCluster(directory)) {
+        try (ThreeNodeCluster cluster = ThreeNodeCluster.withStableLeader(directory)) {
             MemberId removed = cluster.awaitLeader(null);
             Member member = Member.newBuilder().setID(removed.value()).build();
             CompletableFuture<Result> result = new CompletableFuture<>();
