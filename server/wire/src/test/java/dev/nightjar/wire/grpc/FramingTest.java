@@ -10,6 +10,7 @@ import dev.nightjar.wire.WireLimits;
 import dev.nightjar.wire.server.TestServer;
 import dev.nightjar.wire.testing.Bytes;
 import dev.nightjar.wire.testing.H2Client;
+import io.grpc.Status;
 import io.netty.handler.codec.http2.DefaultHttp2Headers;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -201,6 +202,7 @@ class FramingTest {
     void server_enforces_the_deadline() throws Exception {
         client.headers(1, H2Client.grpc("/test.Echo/Hang").set("grpc-timeout", "50m"), true);
         assertStatus(client.readResponse(1), "4", "context deadline exceeded");
+        assertThat(port.echo.cancels.take().getCode()).isEqualTo(Status.Code.DEADLINE_EXCEEDED);
     }
 
     @Test

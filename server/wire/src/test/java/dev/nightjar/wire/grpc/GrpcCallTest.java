@@ -166,24 +166,6 @@ class GrpcCallTest {
     }
 
     @Test
-    void expired_deadline_cancels_the_handler() throws Exception {
-        // Connects first, so that connecting does not count against the deadline.
-        assertThat(unary(Bytes.UNARY, new byte[1])).hasSize(1);
-        var failure = catchThrowableOfType(
-                StatusRuntimeException.class,
-                () -> ClientCalls.blockingServerStreamingCall(
-                                channel,
-                                Bytes.method("Hang", MethodType.SERVER_STREAMING),
-                                CallOptions.DEFAULT.withDeadlineAfter(2, TimeUnit.SECONDS),
-                                Bytes.of("x"))
-                        .hasNext());
-        assertThat(failure.getStatus().getCode()).isEqualTo(Status.Code.DEADLINE_EXCEEDED);
-        Status seen = port.echo.cancels.poll(60, TimeUnit.SECONDS);
-        assertThat(seen).isNotNull();
-        assertThat(seen.getCode()).isIn(Status.Code.DEADLINE_EXCEEDED, Status.Code.CANCELLED);
-    }
-
-    @Test
     void client_cancellation_reaches_the_handler() throws Exception {
         var call = channel.newCall(Bytes.HANG, CallOptions.DEFAULT);
         ClientCalls.asyncBidiStreamingCall(call, new ResponseCollector()).onNext(Bytes.of("x"));

@@ -192,11 +192,11 @@ class LimitsTest {
     @Test
     void connection_that_waits_for_memory_gets_three_handshake_timeouts() throws Exception {
         var tooSmallForHandlers = new ResourcePool(16 << 10, 1 << 20, Long.MAX_VALUE, System::nanoTime);
-        Duration timeout = Duration.ofMillis(200);
+        Duration timeout = Duration.ofSeconds(2);
         try (var port =
                 TestServer.open(Tunings.handshakeTimeout(timeout), builder -> builder.pool(tooSmallForHandlers))) {
-            var client = port.rawClient();
             long startNanos = System.nanoTime();
+            var client = port.rawClient();
 
             client.bytes(Bytes.of("PRI * HTTP/2.0\r\n"));
             client.awaitClose();

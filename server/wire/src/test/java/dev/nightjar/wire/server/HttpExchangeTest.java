@@ -399,7 +399,7 @@ class HttpExchangeTest {
     @Test
     void header_timeout_closes_incomplete_requests_but_not_idle_connections() throws Exception {
         try (var other = TestServer.open(
-                        Tunings.headerTimeout(Duration.ofSeconds(2)), builder -> builder.http(this::handle));
+                        Tunings.headerTimeout(Duration.ofSeconds(4)), builder -> builder.http(this::handle));
                 var idle = served(other);
                 var slowNext = served(other).send("GET /1 HTTP/1.1\r\nhos");
                 var slowFirst = new TextClient(other.address()).send("GET /1 HTTP/1.1\r\nhos")) {

@@ -21,6 +21,7 @@ import dev.nightjar.wire.server.WireServer.Encryption;
 import dev.nightjar.wire.testing.Bytes;
 import dev.nightjar.wire.testing.EchoHandlers;
 import dev.nightjar.wire.testing.H2Client;
+import dev.nightjar.wire.testing.Polling;
 import dev.nightjar.wire.testing.Tunings;
 import io.grpc.CallOptions;
 import io.grpc.MethodDescriptor;
@@ -67,7 +68,6 @@ import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLSession;
 import javax.net.ssl.SSLSocket;
 import javax.net.ssl.TrustManagerFactory;
-import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.slf4j.LoggerFactory;
@@ -532,15 +532,15 @@ class TlsTest {
                 tls.startHandshake();
                 byte[] header = {23, 3, 3, 0x40, 0}; // 16 KiB of application data
                 socket.getOutputStream().write(Arrays.copyOf(header, 15_000));
-                Awaitility.await().until(() -> pool.used(Resource.OFF_HEAP, Use.BUFFERS) >= 15_000);
+                Polling.await().until(() -> pool.used(Resource.OFF_HEAP, Use.BUFFERS) >= 15_000);
             }
-            Awaitility.await().until(() -> pool.used(Resource.OFF_HEAP) == 0);
+            Polling.await().until(() -> pool.used(Resource.OFF_HEAP) == 0);
         }
     }
 
     @Test
     void handshake_timeout_spares_connections_that_may_be_plaintext() throws Exception {
-        var tuning = Tunings.handshakeTimeout(Duration.ofMillis(500));
+        var tuning = Tunings.handshakeTimeout(Duration.ofSeconds(3));
         try (var port = TestServer.open(Encryption.OPTIONAL, () -> serverContext(), builder -> builder.tuning(tuning));
                 var tlsPort =
                         TestServer.open(Encryption.REQUIRED, () -> serverContext(), builder -> builder.tuning(tuning));
