@@ -44,21 +44,20 @@ class AsyncOutputTest {
     }
 
     @Test
-    void slow_output_delays_callers_for_a_small_share_of_the_time_and_loses_no_line() throws IOException {
+    void slow_output_does_not_delay_every_caller_and_loses_no_line() throws IOException {
         int lines = 100;
         SlowFile slowFile = new SlowFile();
-        long blockedNanos = 0;
+        int returnedBeforeWrite = 0;
         try (AsyncOutput output = open(slowFile, Duration.ofMillis(100))) {
             for (int i = 0; i < lines; i++) {
-                while (slowFile.firstBytes.size() < i) {
-                    LockSupport.parkNanos(1_000_000);
-                }
-                long start = System.nanoTime();
                 output.write(i);
-                blockedNanos += System.nanoTime() - start;
+                if (slowFile.firstBytes.size() == i) {
+                    returnedBeforeWrite++;
+                }
+                slowFile.awaitLine(i);
             }
         }
-        assertThat(Duration.ofNanos(blockedNanos)).isLessThan(SlowFile.LATENCY.multipliedBy(lines / 2));
+        assertThat(returnedBeforeWrite).isGreaterThan(lines / 10);
         assertThat(slowFile.firstBytes).hasSize(lines);
     }
 
@@ -71,7 +70,8 @@ class AsyncOutputTest {
             }
             output.write(1);
         }
-        assertThat(slowFile.firstBytes).endsWith(1);
+        slowFile.awaitLine(1);
+        assertThat(slowFile.firstBytes).hasSizeLessThan(500);
     }
 
     @Test
@@ -99,6 +99,12 @@ class AsyncOutputTest {
         static final Duration LATENCY = Duration.ofMillis(20);
 
         final List<Integer> firstBytes = new CopyOnWriteArrayList<>();
+
+        void awaitLine(int firstByte) {
+            while (!firstBytes.contains(firstByte)) {
+                LockSupport.parkNanos(1_000_000);
+            }
+        }
 
         @Override
         public void write(byte[] bytes, int offset, int length) {

@@ -204,11 +204,7 @@ class LoggingTest {
         context.stop(); // writes the lines that are still queued
 
         long counted = lines().stream().filter(line -> line.contains("flood")).count();
-        if (seconds.get(0).equals(seconds.get(1))) {
-            assertThat(counted).isEqualTo(109);
-        } else {
-            assertThat(counted).isBetween(109L, 300L);
-        }
+        assertThat(counted).isBetween(109L, 109 + 100 * (seconds.get(1) - seconds.get(0)));
         assertThat(lines().getLast()).contains("other");
     }
 
