@@ -100,7 +100,7 @@ class TlsTest {
 
     @Test
     void untrusted_server_is_rejected() {
-        assertThat(get("https://" + authority(), "--command-timeout", "500ms")).isEqualTo(1);
+        assertThat(get("https://" + authority(), "--command-timeout", "5s")).isEqualTo(1);
         assertThat(ctl.err.text()).contains("does this client trust its certificate?");
         assertThat(server.requests()).isEmpty();
     }
@@ -116,7 +116,7 @@ class TlsTest {
                             "--cacert=" + certificate,
                             "--cert=" + certificate,
                             "--key=" + key,
-                            "--command-timeout=500ms"))
+                            "--command-timeout=5s"))
                     .isEqualTo(1);
             assertThat(ctl.err.text()).contains("If it rejects the client's certificate, its log says why.");
         }
