@@ -241,9 +241,10 @@ class NightjarTest {
         try (Nightjar a = starts.get(0).get()) {
             try (Nightjar b = starts.get(1).get();
                     Nightjar c = starts.get(2).get()) {
-                b.store().put("a", "1");
-                assertThat(c.store().get("a")).isPresent();
-                assertThat(a.store().get("a")).isPresent();
+                Duration timeout = Duration.ofMinutes(1);
+                b.store().withTimeout(timeout).put("a", "1");
+                assertThat(c.store().withTimeout(timeout).get("a")).isPresent();
+                assertThat(a.store().withTimeout(timeout).get("a")).isPresent();
             }
             assertThatThrownBy(() -> a.store().put("a", "2")).isInstanceOf(UnavailableException.class);
             assertThat(a.store().range(Op.get("a").withSerializable()).count()).isOne();
