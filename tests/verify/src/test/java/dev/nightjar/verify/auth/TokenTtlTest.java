@@ -20,7 +20,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 /** Expiry of idle simple tokens. */
 @OnEveryServer
 class TokenTtlTest {
-    private static final long TTL_SECONDS = 3;
+    private static final long TTL_SECONDS = 5;
 
     @RegisterExtension
     final FreshServer fresh;
@@ -37,7 +37,7 @@ class TokenTtlTest {
         try (WatchCall call = WatchCall.open(idle)) {
             assertThat(call.createAndAwait(WatchCall.key("a")).getCanceled()).isFalse();
             // A lease measures time on the server's clock. Polling it keeps root's token alive.
-            long lease = root.grant(2 * TTL_SECONDS);
+            long lease = root.grant(TTL_SECONDS + 3);
             Await.until("the lease has expired", Duration.ofMinutes(1), () -> root.timeToLive(lease) == -1);
             AuthAssertions.assertCannotWatch(call, WatchCall.key("a"), "Unauthenticated", AuthAssertions.INVALID_TOKEN);
             AuthAssertions.assertCannotRead(idle, "a", "UNAUTHENTICATED: " + AuthAssertions.INVALID_TOKEN);

@@ -72,7 +72,7 @@ class AuthorsTest {
         long start = System.currentTimeMillis();
         api.put("certificate", "");
         api.withToken("chosen").put("token without authentication", "");
-        long expiring = api.grant(3);
+        long expiring = api.grant(6);
         var _ = api.kv()
                 .put(PutRequest.newBuilder().setKey(KEY).setLease(expiring).build());
         Await.until("the expiry", Duration.ofMinutes(1), () -> api.log(0).size() == 4);

@@ -129,7 +129,7 @@ class RevertFromCopyTest {
         long revision = live.put("d/key", "live");
         String nobody = "127.0.0.1:" + Ports.free();
 
-        assertThat(ctl("revert d/ -y --command-timeout=2s --from-endpoints=" + nobody)
+        assertThat(ctl("revert d/ -y --command-timeout=5s --from-endpoints=" + nobody)
                         .err())
                 .startsWith("Error: cannot read the copy at " + nobody + ": no connection")
                 .hasLineCount(1);

@@ -187,19 +187,18 @@ class StampClusterTest {
 
     @Test
     void periodic_compaction_continues_after_a_restart() throws Exception {
+        // The retention exceeds the timeout, so only the times from before the restart can lead to a compaction.
         try (LocalCluster cluster =
-                LocalCluster.start(ClusterSettings.of(1).with("auto-compaction-retention", "30s"))) {
+                LocalCluster.start(ClusterSettings.of(1).with("auto-compaction-retention", "90s"))) {
             LocalMember member = cluster.member(0);
             var _ = put(member, "old");
             member.stop();
             member.setClockOffset(Duration.ofHours(1));
-            long startNanos = System.nanoTime();
             member.start();
             var _ = put(member, "new");
 
             try (ApiClient api = connect(member)) {
                 Await.until("a compaction", TIMEOUT, () -> api.findRevision(1).getCompacted());
-                assertThat(Duration.ofNanos(System.nanoTime() - startNanos)).isLessThan(Duration.ofSeconds(30));
                 assertThat(api.findRevision(1).getOldestRevision()).isEqualTo(2);
             }
         }

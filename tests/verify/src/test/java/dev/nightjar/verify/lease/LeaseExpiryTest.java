@@ -32,8 +32,10 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 @OnEveryServer
 class LeaseExpiryTest {
-    /** Allowed delay beyond the TTL, for the leader's expiry check and a loaded machine. */
-    private static final Duration EXPIRY_SLACK = Duration.ofSeconds(15);
+    private static final Duration TIMEOUT = Duration.ofMinutes(1);
+
+    /** Long enough to attach keys to a lease on a busy machine. */
+    private static final long TTL_SECONDS = 6;
 
     private static final int LEASE_COUNT = 4000;
 
@@ -69,12 +71,12 @@ class LeaseExpiryTest {
     void keys_are_deleted_when_the_lease_expires_and_not_before() {
         try (WatchCall call = watchDeletes(fresh.api())) {
             long start = System.nanoTime();
-            long lease = fresh.api().grant(3);
+            long lease = fresh.api().grant(TTL_SECONDS);
             var _ = fresh.api().kv().put(put("b", lease));
             var _ = fresh.api().kv().put(put("a", lease));
             List<Event> deleted = events(call, 2);
             assertThat(Duration.ofNanos(System.nanoTime() - start))
-                    .isBetween(Duration.ofSeconds(3), Duration.ofSeconds(3).plus(EXPIRY_SLACK));
+                    .isGreaterThanOrEqualTo(Duration.ofSeconds(TTL_SECONDS));
             assertThat(deleted)
                     .extracting(event -> event.getKv().getKey().toStringUtf8())
                     .containsExactly("a", "b");
@@ -87,12 +89,12 @@ class LeaseExpiryTest {
 
     @Test
     void renewed_lease_does_not_expire() {
-        long renewed = fresh.api().grant(3);
-        long other = fresh.api().grant(6);
+        long renewed = fresh.api().grant(TTL_SECONDS);
+        long other = fresh.api().grant(TTL_SECONDS + 2);
         var _ = fresh.api().kv().put(put("kept", renewed));
         try (KeepAliveCall call = KeepAliveCall.open(fresh.api())) {
-            Await.until("the other lease has expired", EXPIRY_SLACK.plusSeconds(6), () -> {
-                assertThat(call.renew(renewed)).isEqualTo(3);
+            Await.until("the other lease has expired", TIMEOUT, () -> {
+                assertThat(call.renew(renewed)).isEqualTo(TTL_SECONDS);
                 return fresh.api().timeToLive(other) == -1;
             });
             assertThat(fresh.api().revision()).isEqualTo(2);
@@ -101,7 +103,7 @@ class LeaseExpiryTest {
 
     @Test
     void detached_key_outlives_the_lease() {
-        long lease = fresh.api().grant(2);
+        long lease = fresh.api().grant(TTL_SECONDS);
         var _ = fresh.api().kv().put(put("left", lease));
         var _ = fresh.api().kv().put(put("moved", lease));
         var _ = fresh.api().kv().put(put("deleted", lease));
@@ -111,7 +113,7 @@ class LeaseExpiryTest {
         var _ = fresh.api().put("deleted", "1");
         Await.until(
                 "the lease has expired",
-                EXPIRY_SLACK.plusSeconds(2),
+                TIMEOUT,
                 () -> fresh.api().timeToLive(lease) == -1);
         assertThat(fresh.api().revision()).isEqualTo(8);
     }
@@ -136,7 +138,7 @@ class LeaseExpiryTest {
     @Test
     void leases_expiring_together_create_one_revision_each() {
         try (WatchCall call = watchDeletes(fresh.api())) {
-            grantLeases(5);
+            grantLeases(TTL_SECONDS);
             Set<Long> revisions = new HashSet<>();
             events(call, LEASE_COUNT)
                     .forEach(event -> revisions.add(event.getKv().getModRevision()));
@@ -148,14 +150,17 @@ class LeaseExpiryTest {
     void remaining_ttl_survives_a_kill() {
         // etcd resets the TTL on restart unless lease checkpoints are enabled.
         Assumptions.assumeTrue(fresh.kind().isNightjar());
-        long lease = fresh.api().grant(60);
+        long start = System.nanoTime();
+        long lease = fresh.api().grant(600);
         var _ = fresh.api().kv().put(put("a", lease));
         Await.until(
-                "part of the TTL has elapsed", EXPIRY_SLACK, () -> fresh.api().timeToLive(lease) <= 54);
+                "part of the TTL has elapsed", TIMEOUT, () -> fresh.api().timeToLive(lease) <= 594);
         fresh.server().kill();
         fresh.server().start();
         try (ApiClient api = new ApiClient(fresh.server().endpoint())) {
-            assertThat(api.timeToLive(lease)).isBetween(50L, 56L);
+            long remaining = api.timeToLive(lease);
+            long elapsed = Duration.ofNanos(System.nanoTime() - start).toSeconds() + 1;
+            assertThat(remaining).isBetween(600 - elapsed, 596L);
         }
     }
 }

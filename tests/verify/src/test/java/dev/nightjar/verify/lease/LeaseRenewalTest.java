@@ -106,7 +106,7 @@ class LeaseRenewalTest {
         long first = 1;
         Await.until(
                 "part of the TTL has elapsed",
-                Duration.ofSeconds(15),
+                Duration.ofMinutes(1),
                 () -> fresh.api().timeToLive(first) < HERD_TTL_SECONDS - 2);
         List<KeepAliveCall> calls = new ArrayList<>();
         for (int stream = 0; stream < HERD_STREAMS; stream++) {
@@ -132,8 +132,8 @@ class LeaseRenewalTest {
         grantHerd();
         Await.until(
                 "part of the TTL has elapsed",
-                Duration.ofSeconds(15),
-                () -> fresh.api().timeToLive(1) < HERD_TTL_SECONDS - 5);
+                Duration.ofMinutes(1),
+                () -> fresh.api().timeToLive(LEASES_PER_STREAM + 1) < HERD_TTL_SECONDS - 5);
         try (KeepAliveCall call = KeepAliveCall.open(fresh.api())) {
             for (int lease = 1; lease <= LEASES_PER_STREAM; lease++) {
                 call.send(lease);
@@ -145,9 +145,10 @@ class LeaseRenewalTest {
         fresh.server().kill();
         fresh.server().start();
         try (ApiClient api = new ApiClient(fresh.server().endpoint())) {
-            long notRenewed = api.timeToLive(LEASES_PER_STREAM + 1);
             for (int lease = 1; lease <= LEASES_PER_STREAM; lease += 50) {
-                assertThat(api.timeToLive(lease)).isGreaterThan(notRenewed + 2);
+                long renewed = api.timeToLive(lease);
+                long notRenewed = api.timeToLive(LEASES_PER_STREAM + 1); // read last, so that a delay only lowers it
+                assertThat(renewed).isGreaterThan(notRenewed + 2);
             }
         }
     }

@@ -63,7 +63,7 @@ abstract class ClientContract {
     /** jetcd#1118: requests fail once the token has expired. */
     @Test
     void expired_token_is_replaced_for_every_kind_of_call() throws Exception {
-        try (Backend server = new Backend(kind, "auth-token-ttl=2");
+        try (Backend server = new Backend(kind, "auth-token-ttl=4");
                 ApiClient api = new ApiClient(URI.create(server.url()).getAuthority())) {
             var _ = Accounts.enable(api);
             // One client for each kind of call, none of which sends a health check that would extend its token.
@@ -71,8 +71,8 @@ abstract class ClientContract {
                     Stream.generate(() -> server.store("root", "root")).limit(4).toList();
             long lease = stores.get(0).grantLease(Duration.ofMinutes(5)).id();
             stores.forEach(store -> store.put(Op.put("a", "1").withLease(lease)));
-            long clock = stores.get(0).grantLease(Duration.ofSeconds(4)).id();
             ApiClient witness = Accounts.logIn(api, Accounts.ROOT);
+            long clock = stores.get(0).grantLease(Duration.ofSeconds(7)).id();
             Store observer = server.store("root", "root");
             Await.until(
                     "the tokens expire", TIMEOUT, () -> observer.lease(clock).isEmpty());

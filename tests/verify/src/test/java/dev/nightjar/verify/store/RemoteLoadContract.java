@@ -241,8 +241,8 @@ abstract class RemoteLoadContract {
 
     @Test
     void session_outlasts_its_time_to_live() {
-        try (Session session = Session.open(store, Duration.ofSeconds(4))) {
-            long clock = store.grantLease(Duration.ofSeconds(5)).id();
+        try (Session session = Session.open(store, Duration.ofSeconds(9))) {
+            long clock = store.grantLease(Duration.ofSeconds(10)).id();
             Await.until(
                     "the other lease expires", TIMEOUT, () -> store.lease(clock).isEmpty());
 

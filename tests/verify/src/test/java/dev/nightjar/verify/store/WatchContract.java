@@ -238,7 +238,7 @@ abstract class WatchContract {
                 closed.countDown();
             });
         }
-        Lease lease = store.grantLease(Duration.ofSeconds(1)); // the expiry fires while the test has no call open
+        Lease lease = store.grantLease(Duration.ofSeconds(5)); // the expiry fires while the test has no call open
         store.put(Op.put("a", "1").withLease(lease.id()));
         closed.await();
         assertThatThrownBy(() -> store.get("a")).isInstanceOf(UnavailableException.class);

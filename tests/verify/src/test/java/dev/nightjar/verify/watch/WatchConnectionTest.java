@@ -27,14 +27,14 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 class WatchConnectionTest {
     private static final String WATCHERS = "etcd_debugging_mvcc_watcher_total";
 
-    /** Twice the sum of the server's keepalive interval and timeout. */
-    private static final Duration TWO_KEEPALIVE_PERIODS = Duration.ofSeconds(4);
+    /** Exceeds the sum of the server's keepalive interval and timeout. */
+    private static final Duration READ_PAUSE = Duration.ofSeconds(8);
 
     @RegisterExtension
     final FreshServer fresh;
 
     WatchConnectionTest(ServerKind kind) {
-        fresh = new FreshServer(kind, "--grpc-keepalive-interval=1s", "--grpc-keepalive-timeout=1s");
+        fresh = new FreshServer(kind, "--grpc-keepalive-interval=1s", "--grpc-keepalive-timeout=5s");
     }
 
     /** One unreachable client has no pending events, and the other has more than the server can flush. */
@@ -72,7 +72,7 @@ class WatchConnectionTest {
             var _ = call.createAndAwait(WatchCall.prefix("k/"));
             ByteString large = ByteString.copyFrom(new byte[100_000]);
             long last = fresh.api().putConcurrently(200, i -> ApiClient.putRequest("k/" + i, large));
-            assertThat(call.nextWithin(TWO_KEEPALIVE_PERIODS)).isEmpty();
+            assertThat(call.nextWithin(READ_PAUSE)).isEmpty();
             call.read(Integer.MAX_VALUE);
             assertThat(call.events(200).stream().flatMap(response -> response.getEventsList().stream()))
                     .extracting(event -> event.getKv().getModRevision())

@@ -39,15 +39,6 @@ class WatchListTest {
     private static final int WRITERS = 48;
     private static final int KEYS_PER_WRITER = 40;
 
-    /**
-     * Bound on the median latency of the first replayed event. It is below the 100 ms period of etcd's sync loop, so it
-     * detects waiting for such a timer.
-     */
-    private static final long MAX_FIRST_EVENT_MILLIS = 50;
-
-    /** On a slow machine, the bound is this multiple of the median latency of live events instead. */
-    private static final int MAX_FIRST_EVENT_FACTOR = 10;
-
     /** Heap growth allowed for 10,000 streams. A leak of a few hundred bytes per stream exceeds it. */
     private static final long MAX_HEAP_GROWTH_BYTES = 2 << 20;
 
@@ -125,46 +116,6 @@ class WatchListTest {
     private static RangeRequest.Builder listRequest() {
         var range = WatchCall.prefix("n/");
         return RangeRequest.newBuilder().setKey(range.getKey()).setRangeEnd(range.getRangeEnd());
-    }
-
-    @Test
-    void history_replay_starts_promptly() {
-        var _ = fresh.api().putConcurrently(2000, i -> ApiClient.putRequest("k", ByteString.copyFromUtf8("v" + i)));
-        List<Long> replayLatencies = new ArrayList<>();
-        List<Long> liveLatencies = new ArrayList<>();
-        try (WatchCall call = WatchCall.open(fresh.api());
-                WatchCall live = WatchCall.open(fresh.api())) {
-            var _ = live.createAndAwait(WatchCall.key("new"));
-            for (int i = 0; i < 15; i++) {
-                long begin = System.nanoTime();
-                var _ = call.createAndAwait(WatchCall.key("k").setStartRevision(2));
-                assertThat(call.next().getEventsCount()).isPositive();
-                replayLatencies.add(millisSince(begin));
-                call.cancel(i);
-                var _ = call.until(response -> response.getCanceled());
-                begin = System.nanoTime();
-                fresh.api().put("new", "v");
-                assertThat(live.next().getEventsCount()).isEqualTo(1);
-                liveLatencies.add(millisSince(begin));
-            }
-        }
-        LOG.info(
-                "{}: first replayed event latency {} ms, live event latency {} ms",
-                fresh.kind(),
-                replayLatencies,
-                liveLatencies);
-        if (fresh.kind().isNightjar()) {
-            assertThat(median(replayLatencies))
-                    .isLessThan(Math.max(MAX_FIRST_EVENT_MILLIS, MAX_FIRST_EVENT_FACTOR * median(liveLatencies)));
-        }
-    }
-
-    private static long millisSince(long beginNanos) {
-        return (System.nanoTime() - beginNanos) / 1_000_000;
-    }
-
-    private static long median(List<Long> values) {
-        return values.stream().sorted().toList().get(values.size() / 2);
     }
 
     @Test

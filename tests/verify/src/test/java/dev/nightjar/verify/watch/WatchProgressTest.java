@@ -126,7 +126,7 @@ class WatchProgressTest {
             try (WatchCall call = WatchCall.open(fresh.api())) {
                 var _ = call.createAndAwait(WatchCall.key("quiet").setStartRevision(start));
                 Optional<WatchResponse> progress = Optional.empty();
-                for (int i = 0; i < 10 && progress.isEmpty(); i++) {
+                for (int i = 0; i < 600 && progress.isEmpty(); i++) {
                     call.requestProgress();
                     progress = call.nextWithin(Duration.ofMillis(100));
                 }

@@ -81,7 +81,7 @@ class WatchShapeTest {
             var grants = IntStream.range(0, 20)
                     .mapToObj(_ -> fresh.api()
                             .asyncLease()
-                            .leaseGrant(LeaseGrantRequest.newBuilder().setTTL(3).build()))
+                            .leaseGrant(LeaseGrantRequest.newBuilder().setTTL(6).build()))
                     .toList();
             List<PutRequest> puts = new ArrayList<>();
             for (var grant : grants) {

@@ -77,7 +77,7 @@ class WatchStreamTest {
     void deadline_closes_the_stream_and_removes_its_watches() throws Exception {
         try (ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor();
                 Context.CancellableContext withDeadline =
-                        Context.current().withDeadlineAfter(2, TimeUnit.SECONDS, timer)) {
+                        Context.current().withDeadlineAfter(6, TimeUnit.SECONDS, timer)) {
             WatchCall call = withDeadline.call(() -> WatchCall.open(fresh.api()));
             var _ = call.createAndAwait(WatchCall.key("foo"));
             assertThat(call.awaitEnd().getCode()).isEqualTo(Status.Code.DEADLINE_EXCEEDED);

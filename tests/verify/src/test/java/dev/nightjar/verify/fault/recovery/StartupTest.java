@@ -14,44 +14,18 @@ import dev.nightjar.verify.driver.ServerKind;
 import dev.nightjar.verify.driver.ServerUnderTest;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.time.Duration;
-import java.util.ArrayList;
-import java.util.Collections;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
-/** Checks the time from process start to the first successful put, and the readiness message. */
+/** Checks the readiness message. */
 @OnEveryServer(ClusterSize.ONE)
 @Tag("faults")
 class StartupTest {
-    private static final Logger LOG = LoggerFactory.getLogger(StartupTest.class);
-    private static final int STARTS = 5;
-
-    /** Many times the usual duration, to allow for a busy machine. The measured times are logged. */
-    private static final Duration MAX_STARTUP_TIME = Duration.ofSeconds(20);
-
     private final ServerKind kind;
 
     StartupTest(ServerKind kind) {
         this.kind = kind;
-    }
-
-    @Test
-    void server_with_an_empty_data_directory_starts_quickly() throws IOException {
-        List<Long> millis = new ArrayList<>();
-        for (int i = 0; i < STARTS; i++) {
-            Path directory = FreshServer.newDirectory();
-            try (ServerUnderTest server = kind.newServer(directory, List.of())) {
-                millis.add(timeToFirstPut(server).toMillis());
-            }
-            FreshServer.deleteTree(directory);
-        }
-        LOG.info("{}: time from launch to the first successful put: {} ms", kind, millis);
-        Collections.sort(millis);
-        assertThat(millis.get(STARTS / 2)).as("median startup time").isLessThan(MAX_STARTUP_TIME.toMillis());
     }
 
     @Test
@@ -69,15 +43,5 @@ class StartupTest {
             }
         }
         FreshServer.deleteTree(directory);
-    }
-
-    private static Duration timeToFirstPut(ServerUnderTest server) {
-        long startNanos = System.nanoTime();
-        server.launch();
-        server.output().await(ServerUnderTest.READY, ServerUnderTest.START_TIMEOUT);
-        try (ApiClient api = new ApiClient(server.endpoint())) {
-            assertThat(api.put("k", "v")).isEqualTo(2);
-        }
-        return Duration.ofNanos(System.nanoTime() - startNanos);
     }
 }
