@@ -73,7 +73,7 @@ export function segmented(label, names, selected, onSelect) {
 /** The `time_ms` field of an event or a log entry. */
 export function revisionTime(millis) {
   if (!millis) {
-    return html`<span title="Written by etcd or Nightjar 0.2.0, or during an upgrade from it">No time recorded</span>`;
+    return html`<span title="Written by etcd">No time recorded</span>`;
   }
   return html`<time title=${new Date(Number(millis)).toISOString()}>${formatTime(millis)}</time>`;
 }

@@ -110,7 +110,7 @@ public interface Store {
      * @throws CompactedException if the time is before the compacted revision; the message names the oldest available
      *     time
      * @throws InvalidRequestException if the time is before the first recorded one, or the cluster records no times:
-     *     it is etcd, or has a member of Nightjar 0.2.0
+     *     it is etcd
      */
     long revisionAt(Instant time);
 

@@ -29,11 +29,11 @@ export async function findRevision(at, signal) {
     return { revision: BigInt(found.revision), oldest: BigInt(found.oldest_revision) };
   }
   if (!found.oldest_revision) {
-    return { problem: 'This cluster has recorded no times yet. Data from etcd or Nightjar 0.2.0 has none.' };
+    return { problem: 'This cluster has recorded no times yet. Data from etcd has none.' };
   }
   const reason = found.compacted
     ? 'The history of that time has been compacted.'
-    : 'No revision has a time that early. Data from etcd or Nightjar 0.2.0 has no times.';
+    : 'No revision has a time that early. Data from etcd has no times.';
   // Rounded up, so that it can be entered.
   const oldest = formatTime(Math.ceil(Number(found.oldest_time_ms ?? 0) / 1000) * 1000);
   return { problem: `${reason} The oldest available time is ${oldest}.` };

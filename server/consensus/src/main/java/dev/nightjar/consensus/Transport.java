@@ -58,11 +58,6 @@ public interface Transport extends AutoCloseable {
         var _ = send(target, Channel.LOG, request, STALL_TIMEOUT);
     }
 
-    /** Returns false if a member is known to run version 0.2.0, which lacks the requests of the read barrier. */
-    default boolean supportsReadBarrier(MemberId member) {
-        return true;
-    }
-
     /** Returns an executor that runs short tasks one at a time, preferably on the thread that receives messages. */
     default Executor eventLoop() {
         return new SerialExecutor(Runnable::run);

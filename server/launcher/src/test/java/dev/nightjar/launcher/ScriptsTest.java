@@ -209,7 +209,7 @@ class ScriptsTest {
     void install_builds_every_library_and_shows_each_module_on_stderr() throws Exception {
         String script = scriptWithMaven("""
                 echo "$@"
-                echo '[INFO] Building Nightjar 0.1.0                  [1/12]'
+                echo '[INFO] Building Nightjar 1.2.3                  [1/12]'
                 echo '[INFO] Building jar: target/nightjar.jar'
                 echo '[INFO] Building Nightjar store API 1.0-SNAPSHOT [12/12]'
                 """);

@@ -126,7 +126,7 @@ final class EventStreamTest {
             assertThat(events.expect("snapshot", null)).contains("\"value\":\"three\"");
             events.expect("synced", third);
         }
-        try (Events events = new Events(send(request(version, query).header("Last-Event-ID", "" + third)))) {
+        try (Events events = new Events(send(request(version, query).header("Last-Event-ID", "0")))) {
             events.expect("reset", 0L);
         }
         try (Events events = new Events(send(request(version, query).header("Last-Event-ID", secondId + "x")))) {

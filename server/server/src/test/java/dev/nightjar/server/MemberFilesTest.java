@@ -317,13 +317,12 @@ final class MemberFilesTest {
     }
 
     @Test
-    void layout_of_version_0_1_0_is_rejected_unchanged() throws Exception {
+    void member_directory_as_the_data_directory_is_rejected_unchanged() throws Exception {
         assertThat(put(copy, null)).isEqualTo(1);
-        delete(copy.resolve("member/snap/db"));
         Files.move(copy.resolve("member"), data);
         Map<Path, Integer> before = fingerprint(data);
 
-        assertRejected(data, null, "holds data of Nightjar 0.1.0", "Start version 0.2.0");
+        assertRejected(data, null, "is not a data directory", "set --data-dir to its parent");
 
         assertThat(fingerprint(data)).isEqualTo(before);
     }

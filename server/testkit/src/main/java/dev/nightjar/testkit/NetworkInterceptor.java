@@ -92,11 +92,6 @@ final class NetworkInterceptor {
         }
 
         @Override
-        public int minorVersion(MemberId member) {
-            return real.minorVersion(member);
-        }
-
-        @Override
         public OptionalLong clockMillis(MemberId member) {
             return real.clockMillis(member);
         }

@@ -139,7 +139,7 @@ record Commands(Messages messages, boolean requireLeader) {
                         request,
                         FindRevisionResponse.parser(),
                         response -> foundRevision(time, response))
-                .ifUnimplemented("cannot find a revision by time: etcd keeps no times, and neither does Nightjar 0.2.0;"
+                .ifUnimplemented("cannot find a revision by time: etcd keeps no times, and"
                         + " grpc-proxy does not forward the request");
     }
 
@@ -148,8 +148,7 @@ record Commands(Messages messages, boolean requireLeader) {
             return response.getRevision();
         }
         if (response.getOldestRevision() == 0) {
-            throw new InvalidRequestException(
-                    "the cluster records no times yet; it starts when all members have been upgraded");
+            throw new InvalidRequestException("the cluster has recorded no times yet");
         }
         String oldest = "; the oldest available time is " + Instant.ofEpochMilli(response.getOldestTimeMs())
                 + " (revision " + response.getOldestRevision() + ")";

@@ -212,7 +212,7 @@ public final class JraftConsensus implements Consensus {
                 this::nodeAppliedIndex,
                 this::isStopped,
                 this::notifyFollowers,
-                new BarrierRpc(config.self(), transport, eligibility::canSend),
+                new BarrierRpc(transport),
                 executor);
         transfer = new LeadershipTransfer(node, membership, sender.latency(), executor, config);
         earlyElection = new EarlyElection(node, stateMachine, membership, receiver, log, executor, config);
@@ -336,7 +336,7 @@ public final class JraftConsensus implements Consensus {
         JraftNode.Voters voters = node.voters();
         long commitIndex = node.commitIndex();
         long term = vote.getTerm();
-        // The role may be outdated, and a leader of version 0.2.0 would take a request for a confirmation of its term.
+        // The role may be outdated.
         MemberId followed = role.term() == term && !role.isLeader() ? role.leader() : null;
         return new ReadIndex.State(
                 term,

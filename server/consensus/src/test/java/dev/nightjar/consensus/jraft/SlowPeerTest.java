@@ -20,6 +20,7 @@ import dev.nightjar.consensus.LogObserver;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.RecordingStateMachine;
 import dev.nightjar.consensus.Transport;
+import dev.nightjar.consensus.jraft.rpc.BarrierRpc;
 import dev.nightjar.consensus.jraft.rpc.PeerIds;
 import dev.nightjar.consensus.jraft.rpc.PeerMessages;
 import dev.nightjar.consensus.log.FaultyLogFileSystem;
@@ -251,6 +252,12 @@ class SlowPeerTest {
         @Override
         public CompletableFuture<ByteBuffer> send(
                 MemberId target, Channel channel, ByteBuffer bytes, Duration timeout) {
+            if (BarrierRpc.isMessage(bytes)) {
+                // Delayed like a heartbeat. A voter with the same term responds with the bytes of the request.
+                return script.apply(AppendEntriesRequest.getDefaultInstance())
+                        .thenApply(_ -> bytes)
+                        .orTimeout(timeout.toNanos(), TimeUnit.NANOSECONDS);
+            }
             try {
                 Message request = PeerMessages.decode(bytes);
                 CompletableFuture<?> agreed = script.apply(request);
@@ -260,12 +267,6 @@ class SlowPeerTest {
             } catch (IOException e) {
                 throw new UncheckedIOException(e);
             }
-        }
-
-        /** The script has only JRaft's messages, so reads are confirmed with heartbeats. */
-        @Override
-        public boolean supportsReadBarrier(MemberId member) {
-            return false;
         }
 
         private static Message agreement(Message request) {

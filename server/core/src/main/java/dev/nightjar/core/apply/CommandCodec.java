@@ -39,8 +39,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Numbers are big-endian. Member and number are the {@link EntryOrigin}. {@link CommandType} describes the bodies.
  *
- * <p>The leader sets the time, in milliseconds since the Unix epoch. Format 2 has neither time nor authors, and is used
- * as long as a member may run version 0.2.0.
+ * <p>The leader sets the time, in milliseconds since the Unix epoch. Format 2 has neither time nor authors. It is
+ * used for the entry of {@code --force-new-cluster}, and by release 0.3.0 until it has applied an entry with a time.
  */
 public final class CommandCodec {
     private static final byte FORMAT_WITHOUT_TIME = 2;

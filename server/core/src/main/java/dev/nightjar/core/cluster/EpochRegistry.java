@@ -25,9 +25,7 @@ import java.util.List;
  *   copy taken at 5     a: 1 .. 5 | c: 5 ............ 14      contains (a, 4), but neither (a, 7) nor (b, 10)
  * </pre>
  *
- * <p>Release 0.1.0 applied the same log, and kept these rows without updating them. Rows that have missed a term are
- * discarded. The start of a member also starts an epoch, so that an upgraded member shares one with the others before
- * it serves.
+ * <p>The start of a member also starts an epoch. Backup archives name these epochs, so a replay must find them again.
  */
 public final class EpochRegistry {
     /** Bounds the rows to some tens of kilobytes. Positions in older epochs are no longer recognized. */
@@ -56,8 +54,7 @@ public final class EpochRegistry {
             ByteBuffer body = ByteBuffer.wrap(row.body());
             epochs.add(new Epoch(ByteBuffer.wrap(row.id()).getLong(), body.getLong(), body.getLong(), body.getLong()));
         }
-        boolean missedTerm = hasOpenEpoch(epochs) && epochs.getLast().term() != store.currentAppliedTerm();
-        return new Timeline(missedTerm ? List.of() : epochs);
+        return new Timeline(epochs);
     }
 
     private static boolean hasOpenEpoch(List<Epoch> epochs) {
@@ -92,9 +89,7 @@ public final class EpochRegistry {
                 == (epochs.isEmpty() ? Timeline.UNKNOWN : epochs.getLast().id())) {
             return;
         }
-        if (epochs.isEmpty()) {
-            removeRows();
-        } else if (epochs.size() >= MAX_EPOCHS) {
+        if (epochs.size() >= MAX_EPOCHS) {
             store.removeRow(RowTypes.EPOCH, rowId(epochs.removeFirst()));
         }
         putRow(candidate);

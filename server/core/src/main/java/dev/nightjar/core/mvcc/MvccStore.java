@@ -390,11 +390,6 @@ public final class MvccStore implements AutoCloseable {
         return writeState.batch.current().revision();
     }
 
-    /** Returns the Raft term of the last committed batch or installed snapshot, whether or not it is published. */
-    public long currentAppliedTerm() {
-        return writeState.batch.current().appliedTerm();
-    }
-
     /** Begins a write transaction that has no time or author of its own. */
     public WriteTxn begin() {
         return begin(Stamp.NONE);

@@ -184,7 +184,6 @@ public final class RevisionTimes {
     }
 
     private void addJump(WriteBatch batch, Jump jump) {
-        batch.frame().markStamps(); // version 0.2.0 would keep the row, and add revisions without times
         batch.putRow(
                 RowTypes.TIME_JUMP,
                 ByteBuffer.allocate(Long.BYTES).putLong(jump.revision).array(),

@@ -56,7 +56,6 @@ public final class Frame {
     private long rowBytes;
     private long rewriteStartAddress;
     private boolean endsRewrite;
-    private boolean hasStamps;
 
     /** Allocates the buffers that exceed the retained size. */
     @FunctionalInterface
@@ -90,7 +89,6 @@ public final class Frame {
         rowBytes = 0;
         rewriteStartAddress = 0;
         endsRewrite = false;
-        hasStamps = false;
     }
 
     /** Frees an oversized buffer, which discards its records. */
@@ -116,16 +114,6 @@ public final class Frame {
     /** Returns whether this frame has a {@link RecordType#ROWS_REWRITE_END} record. */
     public boolean endsRewrite() {
         return endsRewrite;
-    }
-
-    /** Makes {@link #hasStamps} true, for a row that belongs to the stamps. */
-    public void markStamps() {
-        hasStamps = true;
-    }
-
-    /** Returns whether a record with a {@link Stamp} was added. */
-    public boolean hasStamps() {
-        return hasStamps;
     }
 
     /** Returns the address of the frame. */
@@ -331,7 +319,6 @@ public final class Frame {
     private int writeStamp(int pos, byte[] stamp) {
         buffer.put(length + StoredRecord.STAMP_LENGTH, (byte) stamp.length);
         buffer.put(pos, stamp);
-        hasStamps |= stamp.length > 0;
         return pos + stamp.length;
     }
 

@@ -90,7 +90,7 @@ class CommandCodecTest {
     }
 
     @Test
-    void author_must_be_well_formed_and_in_an_entry_that_the_previous_release_does_not_get() {
+    void author_must_be_well_formed_and_in_an_entry_with_a_time() {
         ByteBuffer entry = entryWithAuthor(true);
         CommandCodec.check(entry);
 

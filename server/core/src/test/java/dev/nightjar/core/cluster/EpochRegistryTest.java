@@ -65,18 +65,16 @@ final class EpochRegistryTest {
         }
     }
 
-    @ParameterizedTest
-    @ValueSource(longs = {2, 3})
-    void epochs_survive_a_restart_unless_an_older_release_has_applied_a_later_term(long term) throws IOException {
+    @Test
+    void epochs_survive_a_restart() throws IOException {
         Position position;
         try (Member member = new Member("a")) {
             position = member.write(2, 10);
-            member.writeWithoutEpoch(term);
         }
         for (int restarts = 0; restarts < 2; restarts++) {
             try (Member member = new Member("a")) {
                 member.write(4, 20 + restarts);
-                assertThat(member.contains(position)).isEqualTo(term == 2);
+                assertThat(member.contains(position)).isTrue();
             }
         }
     }

@@ -7,15 +7,12 @@ package dev.nightjar.core.mvcc;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.api.v1.LogEntry;
-import dev.nightjar.common.fs.FileHandle;
-import dev.nightjar.common.fs.FileSystem.OpenMode;
 import dev.nightjar.core.stamp.Author;
 import dev.nightjar.core.stamp.Stamp;
 import dev.nightjar.core.storage.FaultyFileSystem;
 import dev.nightjar.core.storage.MemoryRecordStore;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
@@ -68,35 +65,6 @@ class RevisionTimesTest {
     @Test
     void clock_that_was_slightly_ahead_stops_the_time_until_it_has_caught_up() throws IOException {
         assertThat(write(0, 2, 1, 3)).containsExactly(0L, 2L, 2L, 3L);
-    }
-
-    @Test
-    void first_stamp_raises_the_format_of_the_store_and_of_those_that_install_it() throws IOException {
-        Path checkpoint = Path.of("/checkpoint");
-        files.createDirectories(checkpoint);
-        try (MvccStore leader = MvccStore.open(StoreTestUtil.log(files, "/leader"));
-                MvccStore follower = MvccStore.open(StoreTestUtil.log(files, "/follower"))) {
-            StoreTestUtil.put(leader, "k", "without a stamp");
-            assertThat(formatOf("/leader/format")).isEqualTo(1);
-
-            leader.startTimes(START_MILLIS);
-            StoreTestUtil.put(leader, "k", "with a stamp");
-            leader.rollSegment();
-            leader.checkpoint(checkpoint);
-            follower.install(checkpoint);
-        }
-        assertThat(List.of(
-                        formatOf("/leader/format"), formatOf("/checkpoint/checkpoint"), formatOf("/follower/format")))
-                .containsOnly(2);
-    }
-
-    private int formatOf(String path) throws IOException {
-        ByteBuffer content = ByteBuffer.allocate(100);
-        try (FileHandle file = files.open(Path.of(path), OpenMode.READ)) {
-            var _ = file.readFully(content, 0);
-        }
-        return Integer.parseInt(
-                StoreTestUtil.text(content.flip()).lines().toList().get(1).substring("format ".length()));
     }
 
     @Test

@@ -13,7 +13,6 @@ import io.netty.handler.codec.http.QueryStringDecoder;
 import java.nio.charset.StandardCharsets;
 import java.util.HashSet;
 import java.util.Set;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -29,12 +28,6 @@ record SubscribeQuery(SubscribeRequest request, BytesEncoding encoding, String t
 
     /** The event ID of a reset. An empty ID would make an {@code EventSource} resume with the token in its URL. */
     static final String NO_POSITION = "0";
-
-    /**
-     * Matches {@link #NO_POSITION}, and the revisions that release 0.1.0 sent as event IDs. An error for those would
-     * close an {@code EventSource} for good when the server is upgraded.
-     */
-    private static final Pattern ID_WITHOUT_TOKEN = Pattern.compile("[0-9]{1,15}");
 
     /** More than any valid request has. */
     private static final int MAX_PARAMETERS = 1024;
@@ -66,7 +59,7 @@ record SubscribeQuery(SubscribeRequest request, BytesEncoding encoding, String t
             throw invalid("query", "add a prefix or key parameter; an empty prefix selects all keys");
         }
         if (lastEventId != null && !lastEventId.isEmpty()) {
-            parser.request.setResumeToken(ID_WITHOUT_TOKEN.matcher(lastEventId).matches() ? "" : lastEventId);
+            parser.request.setResumeToken(lastEventId.equals(NO_POSITION) ? "" : lastEventId);
         }
         return new SubscribeQuery(parser.request.build(), parser.encoding, parser.token);
     }

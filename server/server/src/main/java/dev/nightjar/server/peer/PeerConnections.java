@@ -210,14 +210,6 @@ public final class PeerConnections implements PeerNetwork {
     }
 
     @Override
-    public int minorVersion(MemberId member) {
-        RemotePeer peer = peers.get(member);
-        return peer == null
-                ? PeerProtocol.MINOR_VERSION
-                : peer.link(PeerChannel.CONTROL).minorVersion();
-    }
-
-    @Override
     public OptionalLong clockMillis(MemberId member) {
         RemotePeer peer = peers.get(member);
         return peer == null

@@ -34,7 +34,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * This member's requests to one peer on one channel, and the connections that can carry them. {@link #send}, {@link
- * #sendOneWay}, {@link #minorVersion}, {@link #peerClockMillis} and {@link #openSinceNanos} are thread-safe; everything else is confined to the peer event loop.
+ * #sendOneWay}, {@link #peerClockMillis} and {@link #openSinceNanos} are thread-safe; everything else is confined to the
+ * peer event loop.
  *
  * <p>Requests normally use a connection that this member dials. Reconnects use exponential backoff, during which requests
  * fail immediately. If dialing does not succeed although the peer is connected, the link <em>falls back</em>: it asks the
@@ -116,7 +117,6 @@ final class PeerLink implements PeerStream.Listener {
     private long backoffEndNanos = System.nanoTime();
     private PeerException lastFailure = new PeerException(Reason.UNREACHABLE, "not connected yet", null);
     private boolean closedPermanently;
-    private volatile int minorVersion = PeerProtocol.MINOR_VERSION;
 
     /** The peer's wall clock minus the local monotonic one, which a step of the local wall clock does not change. */
     private volatile OptionalLong clockOffsetMillis = OptionalLong.empty();
@@ -149,10 +149,6 @@ final class PeerLink implements PeerStream.Listener {
 
     long openSinceNanos() {
         return status.activeSinceNanos();
-    }
-
-    int minorVersion() {
-        return minorVersion;
     }
 
     OptionalLong peerClockMillis() {
@@ -379,9 +375,7 @@ final class PeerLink implements PeerStream.Listener {
     }
 
     @Override
-    public void onReady(int peerMinorVersion) {
-        minorVersion = peerMinorVersion;
-
+    public void onReady() {
         selectStream();
     }
 

@@ -32,14 +32,9 @@ public interface PeerNetwork extends AutoCloseable {
         var _ = send(target, channel, request, Transport.STALL_TIMEOUT);
     }
 
-    /** Returns the minor protocol version that a member has last announced, or this member's if it has not connected. */
-    default int minorVersion(MemberId member) {
-        return PeerProtocol.MINOR_VERSION;
-    }
-
     /**
      * Estimates a member's wall clock in milliseconds from its last keepalive, however old. Empty if it has not connected
-     * with version 2 since this member started.
+     * since this member started.
      */
     default OptionalLong clockMillis(MemberId member) {
         return OptionalLong.empty();

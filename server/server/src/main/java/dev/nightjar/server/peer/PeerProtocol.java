@@ -39,18 +39,15 @@ final class PeerProtocol {
     static final byte OK = 0;
     static final byte REJECTED = 1;
 
-    /**
-     * Incremented when requests are added that only some peers understand. 0 is version 0.2.0, 1 adds those of the
-     * read barrier, and 2 the clock in keepalives and log entries with times.
-     */
-    static final int MINOR_VERSION = 2;
+    /** Not read here. Release 0.3.0 needs it to use the read barrier and to record times. */
+    private static final byte MINOR_VERSION = 2;
 
-    /** The ID of a request that needs no response. Version 0.2.0 sends one anyway, which is ignored. */
+    /** The ID of a request that needs no response. */
     static final long ONE_WAY_ID = Long.MAX_VALUE;
 
     /**
-     * The signal that shows that the connection works. It carries the {@link #MINOR_VERSION}, unless that is 0, and since
-     * version 2 the sender's wall clock in milliseconds (8 bytes).
+     * The signal that shows that the connection works. It carries the {@link #MINOR_VERSION} and the sender's wall
+     * clock in milliseconds (8 bytes).
      */
     static final int KEEPALIVE = 0;
 
@@ -83,7 +80,7 @@ final class PeerProtocol {
     private static final String URLS_HEADER = "nightjar-peer-urls";
     private static final String HELLO_HEADER = "nightjar-hello";
 
-    /** Version 0.1.0 does not send this header, and 0.2.0 sends no signals without it. */
+    /** Not read here. Release 0.3.0 rejects a stream without it. */
     private static final String DUPLEX_HEADER = "nightjar-duplex";
 
     static final int GRPC_PREFIX_BYTES = 5;
@@ -149,9 +146,6 @@ final class PeerProtocol {
         if (!header(headers, VERSION_HEADER).equals(VERSION)) {
             throw new RejectedException("unsupported peer protocol version, expected " + VERSION);
         }
-        if (!headers.contains(DUPLEX_HEADER)) {
-            throw new RejectedException("version 0.1.0 is not supported; upgrade all members to 0.2.0 first");
-        }
         if (headers.contains("grpc-encoding")) { // 160 kB could inflate to the maximum message size
             throw new RejectedException("compression is not supported between members");
         }
@@ -200,7 +194,7 @@ final class PeerProtocol {
                 0,
                 (byte) KEEPALIVE,
                 ByteBuffer.allocate(1 + Long.BYTES)
-                        .put((byte) MINOR_VERSION)
+                        .put(MINOR_VERSION)
                         .putLong(clockMillis)
                         .flip());
     }

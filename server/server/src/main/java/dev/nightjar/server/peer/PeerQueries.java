@@ -26,7 +26,7 @@ public final class PeerQueries {
     private final TaskRunner tasks;
     private final Map<Integer, PeerHandler> handlers = new ConcurrentHashMap<>();
 
-    /** The type of a query. The numbers are part of the wire protocol, and 13 was used by version 0.1.0. */
+    /** The type of a query. The numbers are part of the wire protocol. */
     public enum Topic {
         /** Computes the hash of the key-value history. */
         HASH(2),

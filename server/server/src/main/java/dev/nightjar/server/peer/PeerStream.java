@@ -37,7 +37,7 @@ abstract class PeerStream {
         void onResponse(PeerStream stream, long id, boolean accepted, ByteBuf body);
 
         /** Called on the peer's first signal, after which it accepts requests. */
-        void onReady(int minorVersion);
+        void onReady();
 
         /** Returns this member's wall clock, for a keepalive. */
         long clockMillis();
@@ -197,17 +197,16 @@ abstract class PeerStream {
     }
 
     private void onSignal(int signal, ByteBuf body) {
-        int minorVersion = signal == PeerProtocol.KEEPALIVE && body.isReadable() ? body.readUnsignedByte() : 0;
+        if (signal == PeerProtocol.KEEPALIVE && !body.isReadable(1 + Long.BYTES)) {
+            fail("incompatible peer protocol: a keepalive has no clock");
+            return;
+        }
         if (!signalReceived) {
             signalReceived = true;
-            listener.onReady(minorVersion);
+            listener.onReady();
         }
         switch (signal) {
-            case PeerProtocol.KEEPALIVE -> {
-                if (body.isReadable(Long.BYTES)) {
-                    listener.onClock(body.readLong());
-                }
-            }
+            case PeerProtocol.KEEPALIVE -> listener.onClock(body.skipBytes(1).readLong());
             case PeerProtocol.CHUNK, PeerProtocol.LAST_CHUNK -> onChunk(body, signal == PeerProtocol.LAST_CHUNK);
             case PeerProtocol.ACK_REQUEST -> signal(PeerProtocol.ACK);
             case PeerProtocol.ACK -> {

@@ -78,11 +78,6 @@ public final class RaftTransport implements Transport {
     }
 
     @Override
-    public boolean supportsReadBarrier(MemberId member) {
-        return network.minorVersion(member) >= 1;
-    }
-
-    @Override
     public Executor eventLoop() {
         return network.eventLoop();
     }

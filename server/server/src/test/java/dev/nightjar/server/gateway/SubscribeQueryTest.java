@@ -64,7 +64,7 @@ class SubscribeQueryTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"new, new", "0, ''", "9, ''", "'', old"})
+    @CsvSource({"new, new", "0, ''", "'', old"})
     void last_event_id_overrides_the_resume_token(String header, String token) throws StatusException {
         assertThat(SubscribeQuery.parse("/?key=a&resume_token=old", header)
                         .request()

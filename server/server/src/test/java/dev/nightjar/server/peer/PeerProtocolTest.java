@@ -27,11 +27,4 @@ class PeerProtocolTest {
         assertThatThrownBy(() -> PeerProtocol.readSender(headers))
                 .hasMessage("compression is not supported between members");
     }
-
-    @Test
-    void stream_of_version_0_1_0_is_rejected() {
-        Http2Headers headers = new DefaultHttp2Headers().set("nightjar-protocol", "1");
-
-        assertThatThrownBy(() -> PeerProtocol.readSender(headers)).hasMessageContaining("upgrade all members to 0.2.0");
-    }
 }

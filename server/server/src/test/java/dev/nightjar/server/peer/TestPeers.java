@@ -130,7 +130,7 @@ public final class TestPeers implements AddressBook, AutoCloseable {
         loops.close();
     }
 
-    /** Accepts every peer, like a version without a handshake. */
+    /** Accepts every peer. */
     @Override
     public @Nullable Handshake handshake() {
         if (starting) {

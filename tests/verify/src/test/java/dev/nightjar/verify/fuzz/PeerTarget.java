@@ -12,7 +12,6 @@ import com.alipay.sofa.jraft.entity.RaftOutter.SnapshotMeta;
 import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.GetFileRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.InstallSnapshotRequest;
-import com.alipay.sofa.jraft.rpc.RpcRequests.ReadIndexRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.TimeoutNowRequest;
 import com.google.common.primitives.Bytes;
@@ -90,7 +89,6 @@ final class PeerTarget implements FuzzTarget {
     private static final int APPEND_ENTRIES = 1;
     private static final int REQUEST_VOTE = 3;
     private static final int TIMEOUT_NOW = 5;
-    private static final int READ_INDEX = 7;
     private static final int INSTALL_SNAPSHOT = 9;
     private static final int GET_FILE = 11;
     private static final int BARRIER_TERM = 13;
@@ -181,12 +179,6 @@ final class PeerTarget implements FuzzTarget {
                                 TIMEOUT_NOW, raft(TimeoutNowRequest.newBuilder().setTerm(1))),
                         Map.entry(
                                 TIMEOUT_NOW, raft(TimeoutNowRequest.newBuilder().setTerm(Long.MAX_VALUE))),
-                        Map.entry(READ_INDEX, raft(ReadIndexRequest.newBuilder().addEntries(ByteString.EMPTY))),
-                        Map.entry(
-                                READ_INDEX,
-                                Bytes.concat(
-                                        raft(ReadIndexRequest.newBuilder()),
-                                        Template.repeat(20, Template.field(3, new byte[1])))),
                         Map.entry(
                                 INSTALL_SNAPSHOT,
                                 raft(InstallSnapshotRequest.newBuilder()

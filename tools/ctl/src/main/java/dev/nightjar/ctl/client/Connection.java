@@ -114,7 +114,7 @@ public final class Connection implements AutoCloseable {
             }
             throw new CtlException(
                     ExitCode.ERROR,
-                    "the server knows only revisions: etcd keeps no times or authors, nor does Nightjar 0.2.0",
+                    "the server knows only revisions: etcd keeps no times or authors",
                     e);
         }
     }

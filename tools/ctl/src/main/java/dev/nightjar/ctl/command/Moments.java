@@ -50,8 +50,7 @@ public final class Moments {
     public static FindRevisionResponse findBefore(Connection connection, Instant time) {
         FindRevisionResponse found = connection.findRevision(time.toEpochMilli() - 1);
         if (found.getOldestRevision() == 0) {
-            throw new CtlException(
-                    ExitCode.ERROR, "the cluster records no times until all members are upgraded; use a revision");
+            throw new CtlException(ExitCode.ERROR, "the cluster has recorded no times yet; use a revision");
         }
         return found;
     }

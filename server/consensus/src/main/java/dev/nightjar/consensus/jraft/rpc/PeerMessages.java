@@ -12,8 +12,6 @@ import com.alipay.sofa.jraft.rpc.RpcRequests.GetFileRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.GetFileResponse;
 import com.alipay.sofa.jraft.rpc.RpcRequests.InstallSnapshotRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.InstallSnapshotResponse;
-import com.alipay.sofa.jraft.rpc.RpcRequests.ReadIndexRequest;
-import com.alipay.sofa.jraft.rpc.RpcRequests.ReadIndexResponse;
 import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteResponse;
 import com.alipay.sofa.jraft.rpc.RpcRequests.TimeoutNowRequest;
@@ -70,18 +68,17 @@ public final class PeerMessages {
         REQUEST_VOTE_RESPONSE(4, RequestVoteResponse.getDefaultInstance(), Channel.CONTROL),
         TIMEOUT_NOW(5, TimeoutNowRequest.getDefaultInstance(), Channel.CONTROL),
         TIMEOUT_NOW_RESPONSE(6, TimeoutNowResponse.getDefaultInstance(), Channel.CONTROL),
-        READ_INDEX(7, ReadIndexRequest.getDefaultInstance(), Channel.CONTROL),
-        READ_INDEX_RESPONSE(8, ReadIndexResponse.getDefaultInstance(), Channel.CONTROL),
         INSTALL_SNAPSHOT(9, InstallSnapshotRequest.getDefaultInstance(), Channel.FILES),
         INSTALL_SNAPSHOT_RESPONSE(10, InstallSnapshotResponse.getDefaultInstance(), Channel.FILES),
         GET_FILE(11, GetFileRequest.getDefaultInstance(), Channel.FILES),
         GET_FILE_RESPONSE(12, GetFileResponse.getDefaultInstance(), Channel.FILES);
 
         private static final Map<Class<?>, Type> BY_CLASS = new HashMap<>();
-        private static final Type[] BY_NUMBER = values();
+        private static final Map<Byte, Type> BY_NUMBER = new HashMap<>();
 
         static {
-            for (Type type : BY_NUMBER) {
+            for (Type type : values()) {
+                BY_NUMBER.put(type.number, type);
                 BY_CLASS.put(type.prototype.getClass(), type);
             }
         }
@@ -186,11 +183,12 @@ public final class PeerMessages {
             throw new InvalidProtocolBufferException(
                     "message of " + message.remaining() + " bytes with a wrong checksum");
         }
-        int number = message.get(4);
-        if (number < 0 || number >= Type.BY_NUMBER.length) {
+        byte number = message.get(4);
+        Type type = Type.BY_NUMBER.get(number);
+        if (type == null) {
             throw new InvalidProtocolBufferException("unknown message type " + number);
         }
-        Message prototype = Type.BY_NUMBER[number].prototype;
+        Message prototype = type.prototype;
         message.position(HEADER_BYTES);
         if (message.remaining() > MAX_UNCHECKED_BYTES) {
             checkParsingCost(prototype.getDescriptorForType(), toInput(message));

@@ -13,7 +13,6 @@ import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.ErrorResponse;
 import com.alipay.sofa.jraft.rpc.RpcRequests.GetFileRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.InstallSnapshotRequest;
-import com.alipay.sofa.jraft.rpc.RpcRequests.ReadIndexRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.TimeoutNowRequest;
 import com.alipay.sofa.jraft.storage.FileService;
@@ -231,11 +230,6 @@ public final class RequestReceiver implements Transport.Receiver {
             case TimeoutNowRequest request -> {
                 checkSender(from, request.getServerId());
                 yield raft.handleTimeoutNowRequest(request, done);
-            }
-            case ReadIndexRequest _ -> {
-                Supervisor.observe(
-                        BarrierRpc.serveLegacy(current.barriers, from).thenAccept(context::sendResponse));
-                yield null;
             }
             case InstallSnapshotRequest request -> {
                 checkSender(from, request.getServerId());

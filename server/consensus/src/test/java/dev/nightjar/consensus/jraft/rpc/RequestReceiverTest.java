@@ -148,19 +148,6 @@ class RequestReceiverTest {
     }
 
     @Test
-    void read_index_request_of_the_previous_release_is_served_without_jraft() throws Exception {
-        ReadIndexRequest request = ReadIndexRequest.newBuilder()
-                .setGroupId("group")
-                .setServerId(PeerIds.peerOf(new MemberId(3)).toString())
-                .build();
-        assertThat(awaitResponse(receiver.receive(SENDER, Channel.CONTROL, PeerMessages.encode(request))))
-                .isEqualTo(ReadIndexResponse.newBuilder()
-                        .setSuccess(true)
-                        .setIndex(7)
-                        .build());
-    }
-
-    @Test
     void malformed_request_is_rejected() throws Exception {
         assertThat(errorOf(receiver.receive(SENDER, Channel.LOG, ByteBuffer.allocate(100))))
                 .isEqualTo(RaftError.EREQUEST.getNumber());

@@ -32,9 +32,8 @@ import org.jspecify.annotations.Nullable;
  *
  * @param endPosition log position of the end of the last segment
  * @param last the state after the last frame
- * @param format the format that is needed to read the segments
  */
-public record Checkpoint(long endPosition, FrameInfo last, int format) {
+public record Checkpoint(long endPosition, FrameInfo last) {
 
     private static final String FILE = "checkpoint";
     private static final String END = "end";
@@ -53,7 +52,7 @@ public record Checkpoint(long endPosition, FrameInfo last, int format) {
         values.put(APPLIED_TERM, Long.toString(last.appliedTerm()));
         values.put(REVISION, Long.toString(last.revision()));
         values.put(COMPACTED, Long.toString(last.compactedRevision()));
-        TextFile.write(files, directory.resolve(FILE), FILE, format, values);
+        TextFile.write(files, directory.resolve(FILE), FILE, values);
     }
 
     static Checkpoint read(FileSystem files, Path directory) throws IOException {
@@ -69,8 +68,7 @@ public record Checkpoint(long endPosition, FrameInfo last, int format) {
                             Long.parseLong(required(values, APPLIED_INDEX)),
                             Long.parseLong(required(values, APPLIED_TERM)),
                             Long.parseLong(required(values, REVISION)),
-                            Long.parseLong(required(values, COMPACTED))),
-                    TextFile.formatOf(values));
+                            Long.parseLong(required(values, COMPACTED))));
         } catch (IllegalArgumentException e) {
             throw new CorruptStoreException(path, 0, "a field is missing or malformed");
         }
@@ -134,7 +132,6 @@ public record Checkpoint(long endPosition, FrameInfo last, int format) {
     static Path linkInto(FileSystem files, Path checkpoint, StoreDirectory store) throws IOException {
         Recovery.Result source = verifyStructure(files, checkpoint);
         Segment last = source.segments().getLast();
-        store.raiseFormat(read(files, checkpoint).format);
         Path data = store.createNext();
         for (Segment segment : source.segments()) {
             linkOrCopy(files, SegmentName.of(segment.header()).in(data), segment.path());

@@ -55,15 +55,14 @@ final class CheckpointWriter implements RecordStore.PendingCheckpoint {
             SegmentTable table,
             IndexSnapshotManager indexSnapshots,
             LogSyncer syncer,
-            Path target,
-            int format) {
+            Path target) {
         this.files = files;
         this.table = table;
         this.syncer = syncer;
         this.target = target;
         int active = table.count() - 1;
         this.checkpoint = new Checkpoint(
-                table.get(active - 1).endPosition(), table.get(active).header().before(), format);
+                table.get(active - 1).endPosition(), table.get(active).header().before());
         for (int i = 0; i < active; i++) {
             uncopied.add(table.get(i));
         }

@@ -379,8 +379,7 @@ final class Recovery {
         values.put("offset", Long.toString(cause.offset()));
         values.put(MARKER_SYNCED, HexFormat.of().toHexDigits(syncedPosition));
         try {
-            TextFile.write(
-                    files, directory.resolve(CORRUPTION_MARKER), CORRUPTION_MARKER, TextFile.FIRST_FORMAT, values);
+            TextFile.write(files, directory.resolve(CORRUPTION_MARKER), CORRUPTION_MARKER, values);
         } catch (IOException e) {
             LOG.warn("failed to mark the store as corrupt: {}", e.getMessage());
         }

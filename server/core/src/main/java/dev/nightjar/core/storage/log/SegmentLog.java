@@ -373,8 +373,7 @@ public final class SegmentLog implements RecordStore {
     @Override
     public PendingCheckpoint beginCheckpoint(Path target) {
         synchronized (fileNamesLock) {
-            CheckpointWriter writer =
-                    new CheckpointWriter(options.files, acquire(), indexSnapshots, syncer, target, directory.format());
+            CheckpointWriter writer = new CheckpointWriter(options.files, acquire(), indexSnapshots, syncer, target);
             IOException linkFailure = writer.linkFailure();
             if (linkFailure != null && !linkFailureLogged && !FileErrors.isOutOfSpace(linkFailure)) {
                 linkFailureLogged = true;
@@ -442,9 +441,6 @@ public final class SegmentLog implements RecordStore {
                 written.seal(info, syncer.position(), before.segment().header().storeId());
         // A failed append publishes nothing, so it can be retried from the start.
         runWithRetry("write", () -> {
-            if (written.hasStamps()) {
-                directory.raiseFormat(TextFile.FORMAT_WITH_STAMPS);
-            }
             before.segment().append(sealed.duplicate(), info, written.rowBytes());
             tail = Tail.of(before.segment(), info);
         });

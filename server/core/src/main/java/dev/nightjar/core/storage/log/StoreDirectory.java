@@ -52,7 +52,6 @@ final class StoreDirectory implements AutoCloseable {
     private final Path root;
     private final Closeable lock;
     private volatile @Nullable Path data;
-    private volatile int format = TextFile.FIRST_FORMAT;
 
     private StoreDirectory(FileSystem files, Path root, Closeable lock) {
         this.files = files;
@@ -75,9 +74,6 @@ final class StoreDirectory implements AutoCloseable {
 
     private void load() throws IOException {
         data = currentData(files, root);
-        if (data != null) {
-            format = TextFile.formatOf(TextFile.read(files, root.resolve(FORMAT), KIND));
-        }
         deleteStale();
     }
 
@@ -236,28 +232,8 @@ final class StoreDirectory implements AutoCloseable {
     void switchTo(Path next) throws IOException {
         files.syncDirectory(next);
         files.syncDirectory(root);
-        writeFormatFile(format, next);
+        TextFile.write(files, root.resolve(FORMAT), KIND, Map.of(DATA, String.valueOf(next.getFileName())));
         data = next;
-    }
-
-    /** Returns the format that is needed to read the store. Thread-safe. */
-    int format() {
-        return format;
-    }
-
-    /** Durably locks out the versions that cannot read a format. Call before anything in that format is written. */
-    void raiseFormat(int needed) throws IOException {
-        if (needed > format) {
-            Path current = data;
-            if (current != null) {
-                writeFormatFile(needed, current);
-            }
-            format = needed;
-        }
-    }
-
-    private void writeFormatFile(int version, Path current) throws IOException {
-        TextFile.write(files, root.resolve(FORMAT), KIND, version, Map.of(DATA, String.valueOf(current.getFileName())));
     }
 
     @Override

@@ -22,17 +22,17 @@ import java.util.zip.CRC32C;
  *
  * <pre>
  *   nightjar store
- *   format 1
+ *   format 2
  *   data data-00000001
  *   crc32c 9ae0daaf
  * </pre>
  */
 final class TextFile {
 
-    static final int FIRST_FORMAT = 1;
+    private static final String CURRENT_FORMAT = "2";
 
-    /** The format of a store or checkpoint whose records may have stamps, which version 0.2.0 would take for damage. */
-    static final int FORMAT_WITH_STAMPS = 2;
+    /** Release 0.3.0 writes this until a store has its first stamp. Both formats are read alike. */
+    private static final String OLDEST_FORMAT = "1";
 
     private static final String FORMAT = "format";
     /** Far larger than any valid file. */
@@ -42,11 +42,10 @@ final class TextFile {
 
     private TextFile() {}
 
-    static void write(FileSystem files, Path path, String kind, int format, Map<String, String> values)
-            throws IOException {
+    static void write(FileSystem files, Path path, String kind, Map<String, String> values) throws IOException {
         StringBuilder text = new StringBuilder();
         text.append("nightjar ").append(kind).append('\n');
-        text.append("format ").append(format).append('\n');
+        text.append("format ").append(CURRENT_FORMAT).append('\n');
         values.forEach(
                 (name, value) -> text.append(name).append(' ').append(value).append('\n'));
         String crc = crc(text.toString());
@@ -69,16 +68,11 @@ final class TextFile {
             values.put(line.substring(0, Math.max(space, 0)), line.substring(space + 1));
         });
         String format = values.getOrDefault(FORMAT, "");
-        if (!format.equals(Integer.toString(FIRST_FORMAT)) && !format.equals(Integer.toString(FORMAT_WITH_STAMPS))) {
+        if (!format.equals(OLDEST_FORMAT) && !format.equals(CURRENT_FORMAT)) {
             throw new IOException(
-                    path + " has format " + format + "; this version reads formats up to " + FORMAT_WITH_STAMPS);
+                    path + " has format " + format + "; this version reads formats up to " + CURRENT_FORMAT);
         }
         return values;
-    }
-
-    /** Returns the format among the values of {@link #read}. */
-    static int formatOf(Map<String, String> values) {
-        return Integer.parseInt(values.get(FORMAT));
     }
 
     private static String text(FileSystem files, Path path) throws IOException {

@@ -104,10 +104,7 @@ final class EtcdData {
     static void requireNotMixed(Path dataDir) throws IOException, UnusableFilesException {
         Path root = dataDir.resolve(DataDirectory.MEMBER);
         if (!DataDirectory.findRoot(dataDir).equals(root)) {
-            throw Files.isDirectory(database(dataDir))
-                    ? memberDirectoryAsDataDir(dataDir)
-                    : new UnusableFilesException("the data directory " + dataDir + " holds data of Nightjar 0.1.0."
-                            + " Start version 0.2.0 on it first, or restore a backup into a new directory");
+            throw memberDirectoryAsDataDir(dataDir);
         }
         List<Path> files = find(root);
         if (files.isEmpty()) {

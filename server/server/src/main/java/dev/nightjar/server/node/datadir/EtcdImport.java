@@ -128,11 +128,6 @@ public final class EtcdImport implements AutoCloseable {
     }
 
     private void requireNoEarlierMigration() throws IOException, UnusableFilesException {
-        Path migrated = dataDir.resolve("nightjar"); // where 0.1.0 told operators to restore etcd's data
-        if (Identity.existsIn(migrated)) {
-            throw refusal(
-                    "it was already migrated. Start with --data-dir=" + migrated + ", or move that directory away");
-        }
         List<String> found = DataDirectory.memberFiles(dataDir);
         if (Files.exists(root.resolve(ORIGINAL))) {
             found.add(dataDir.relativize(root.resolve(ORIGINAL)).toString());

@@ -16,7 +16,7 @@ import java.util.List;
  * <ul>
  *   <li>etcd opens {@code snap/db} before it changes anything. The placeholder is a directory, so that a backup script
  *       that copies this path fails too.
- *   <li>Nightjar 0.1.0 looks into {@code member} only for file names of the shape of etcd's WAL.
+ *   <li>etcd does not create a new WAL in a directory that has a file named {@code *.wal}.
  * </ul>
  */
 final class Placeholders {
@@ -57,9 +57,6 @@ final class Placeholders {
                 If member/wal is a mount point, first mount it elsewhere, and treat it in the same way.
 
             Nightjar never reads etcd-original. Delete it when you no longer need it.
-
-            Nightjar 0.1.0 cannot read this directory either, and mistakes the log for etcd's. Do not move the log
-            away as it suggests: save a snapshot, and restore it with 0.1.0 into a new data directory.
             """;
 
     private Placeholders() {}

@@ -221,7 +221,7 @@ public final class StateLimit {
         pool.setServerUse(resource, Use.STATE, Math.min(bytes, pool.longLivedLimit(resource) / 16 * 15));
     }
 
-    /** A member that does not respond, or is of release 0.2.0, sets no limit. */
+    /** A member that does not respond sets no limit. */
     private void poll() {
         List<MemberId> peers = registries.members().withoutReplicas().stream()
                 .map(Member::getID)

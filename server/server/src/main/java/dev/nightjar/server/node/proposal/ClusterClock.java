@@ -33,9 +33,6 @@ public final class ClusterClock {
     /** A shorter skew may be the effect of a pause, after which the next keepalives are old. */
     private static final long WARN_AFTER_NANOS = TimeUnit.SECONDS.toNanos(3);
 
-    /** The minor version of the peer protocol from which a member reads entries with times. */
-    private static final int TIMED_ENTRIES_VERSION = 2;
-
     private final MemberId self;
     private final InstantSource wallClock;
     private final Supplier<List<Member>> members;
@@ -57,29 +54,6 @@ public final class ClusterClock {
         this.members = members;
         this.network = network;
         this.times = times;
-    }
-
-    /** Returns whether this member has applied an entry with a time, so that all members can read one. */
-    boolean isStarted() {
-        return times.get().isStarted();
-    }
-
-    /** Returns whether the leader may append an entry with a time. */
-    boolean canStart() {
-        return isStarted() || members.get().stream().allMatch(this::readsTimes);
-    }
-
-    /**
-     * A member that is down may return with another version. One that has never started has no client URLs, and is
-     * expected to run this version.
-     */
-    private boolean readsTimes(Member member) {
-        MemberId id = new MemberId(member.getID());
-        return id.equals(self)
-                || (network.minorVersion(id) >= TIMED_ENTRIES_VERSION
-                        && (member.getClientURLsCount() == 0
-                                || (network.connectedSinceNanos(id) != 0
-                                        && network.clockMillis(id).isPresent())));
     }
 
     /** Returns the time in milliseconds since the Unix epoch. */

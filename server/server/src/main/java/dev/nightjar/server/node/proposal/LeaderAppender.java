@@ -9,7 +9,6 @@ import dev.nightjar.consensus.Proposal;
 import dev.nightjar.consensus.Proposal.ProposalFailure;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.CommandCodec;
-import dev.nightjar.core.apply.CommandCodec.EntryOrigin;
 import dev.nightjar.core.apply.LeaseTimestamps;
 import dev.nightjar.core.lease.Lessor;
 import dev.nightjar.server.node.proposal.Proposer.Clocks;
@@ -63,16 +62,9 @@ final class LeaderAppender {
         this.callbackExecutor = callbackExecutor;
     }
 
-    /** Encodes an entry of this member in the newest format that every leader accepts. */
-    ByteBuffer encode(EntryOrigin origin, List<PendingWrite> writes) {
-        return PendingWrite.encodeEntry(origin, writes, clocks.wall().isStarted());
-    }
-
     /** Appends an entry, which it may modify, with the contract of {@link Consensus#propose}. */
     void append(ByteBuffer proposed, long term, Proposal proposal) {
-        ByteBuffer entry = CommandCodec.hasTime(proposed) || clocks.wall().canStart()
-                ? CommandCodec.withTime(proposed, clocks.wall().millis())
-                : proposed;
+        ByteBuffer entry = CommandCodec.withTime(proposed, clocks.wall().millis());
         LeaseTimestamps timestamps = new LeaseTimestamps(entry);
         if (timestamps.isEmpty()) {
             consensus.propose(entry, term, proposal);

@@ -10,7 +10,6 @@ import dev.nightjar.core.apply.CommandCodec.EntryOrigin;
 import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.auth.Caller;
-import dev.nightjar.core.stamp.Author;
 import dev.nightjar.server.node.proposal.Proposer.SpaceGuard;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -176,21 +175,15 @@ public abstract class PendingWrite {
         groups.forEach((eventLoop, group) -> eventLoop.execute(() -> group.forEach(write -> write.fail(error))));
     }
 
-    /** @param timed whether to use the format with a time and authors */
-    static ByteBuffer encodeEntry(EntryOrigin origin, List<PendingWrite> writes, boolean timed) {
+    static ByteBuffer encodeEntry(EntryOrigin origin, List<PendingWrite> writes) {
         int bytes = CommandCodec.ENTRY_HEADER_BYTES;
         for (PendingWrite write : writes) {
             bytes += write.encodedBytes();
         }
         ByteBuffer entry = ByteBuffer.allocate(bytes);
-        if (timed) {
-            CommandCodec.writeTimedEntryHeader(entry, origin, writes.size());
-        } else {
-            CommandCodec.writeEntryHeader(entry, origin, writes.size());
-        }
+        CommandCodec.writeTimedEntryHeader(entry, origin, writes.size());
         for (PendingWrite write : writes) {
-            CommandCodec.writeCommand(
-                    entry, write.type, timed ? write.caller : write.caller.withOrigin(Author.UNKNOWN), write.body);
+            CommandCodec.writeCommand(entry, write.type, write.caller, write.body);
         }
         return entry.flip();
     }

@@ -144,7 +144,7 @@ final class ProposalRouter {
         }
         if (status.isLeader()) {
             appender.append(
-                    appender.encode(batch.origin(), batch.writes()), sent.term(), new LocalProposal(batch, sent));
+                    PendingWrite.encodeEntry(batch.origin(), batch.writes()), sent.term(), new LocalProposal(batch, sent));
         } else {
             forward(batch, sent, leader);
         }
@@ -155,7 +155,7 @@ final class ProposalRouter {
         Supervisor.observe(network.send(
                         leader,
                         channel,
-                        encodeRequest(sent.term(), appender.encode(batch.origin(), batch.writes())),
+                        encodeRequest(sent.term(), PendingWrite.encodeEntry(batch.origin(), batch.writes())),
                         timeout)
                 .whenComplete((response, failure) -> {
                     boolean neverSent = PeerException.reasonOf(failure) == PeerException.Reason.UNREACHABLE;

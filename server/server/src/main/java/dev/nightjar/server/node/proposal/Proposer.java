@@ -119,7 +119,7 @@ public final class Proposer {
         if (writes.stream().anyMatch(spaceGuard::shouldReject)) {
             PendingWrite.failAll(writes, ApiError.NO_SPACE);
         } else {
-            appender.append(appender.encode(pending.nextOrigin(), writes), term, new LeaderProposal(writes));
+            appender.append(PendingWrite.encodeEntry(pending.nextOrigin(), writes), term, new LeaderProposal(writes));
         }
     }
 

@@ -52,7 +52,7 @@ public final class ManualProposer {
     }
 
     static ByteBuffer encode(ProposalBatch batch) {
-        return PendingWrite.encodeEntry(batch.origin(), batch.writes(), true);
+        return PendingWrite.encodeEntry(batch.origin(), batch.writes());
     }
 
     static Proposer.Clocks clocks() {
@@ -65,7 +65,7 @@ public final class ManualProposer {
     /** Returns an entry with one put that no write waits for. */
     public static ByteBuffer entry(byte[] put) {
         return PendingWrite.encodeEntry(
-                EntryOrigin.NONE, List.of(PendingWrite.of(CommandType.PUT, put, Runnable::run, _ -> {})), true);
+                EntryOrigin.NONE, List.of(PendingWrite.of(CommandType.PUT, put, Runnable::run, _ -> {})));
     }
 
     /** Marks the most recent entry as sent to a leader. */

@@ -78,7 +78,7 @@ public final class UsageCommand extends CtlCommand {
                 case UNIMPLEMENTED ->
                     new CtlException(
                             ExitCode.ERROR,
-                            "the server cannot report usage; this is an extension of Nightjar 0.2 that etcd lacks",
+                            "the server cannot report usage; this is a Nightjar extension that etcd lacks",
                             e);
                 case PERMISSION_DENIED ->
                     new CtlException(ExitCode.ERROR, RpcErrors.message(e) + "; usage requires the root role", e);

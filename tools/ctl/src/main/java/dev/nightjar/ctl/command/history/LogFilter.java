@@ -46,7 +46,7 @@ final class LogFilter {
         if (entry.getTimeMs() == 0 && !reportedMissingTime) {
             reportedMissingTime = true;
             console.notice("Note: revision " + entry.getRevision() + " and earlier ones have no time or author,"
-                    + " because they were written by etcd or before an upgrade from Nightjar 0.2.0.");
+                    + " because they were written by etcd.");
         }
         return (kind == null || kind == entry.getType()) && (author == null || matches(entry.getAuthor()));
     }
