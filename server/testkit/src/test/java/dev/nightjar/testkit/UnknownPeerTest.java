@@ -12,6 +12,7 @@ import dev.nightjar.api.etcdserverpb.LeaseGrantRequest;
 import dev.nightjar.api.etcdserverpb.LeaseGrpc;
 import dev.nightjar.api.etcdserverpb.ResponseHeader;
 import dev.nightjar.server.StartupException;
+import dev.nightjar.server.config.Version;
 import dev.nightjar.server.peer.PeerChannel;
 import dev.nightjar.testkit.ClusterSettings.MemberPorts;
 import io.grpc.CallOptions;
@@ -198,9 +199,7 @@ final class UnknownPeerTest {
         Metadata headers = new Metadata();
         Map.of(
                         "nightjar-protocol",
-                        "1",
-                        "nightjar-duplex",
-                        "1",
+                        Integer.toString(Version.PEER_PROTOCOL),
                         "nightjar-cluster",
                         Long.toHexString(ids.getClusterId()),
                         "nightjar-to",

@@ -143,6 +143,9 @@ public final class Bootstrapper {
         MembersClient.Cluster running =
                 peers.isEmpty() ? null : new MembersClient(config.peer()).fetch(peers, NEW_CLUSTER_TIMEOUT);
         if (running != null) {
+            if (running.id() == bootstrap.identity().clusterId()) {
+                running.requireSameProtocol();
+            }
             running.requireNeverStarted(bootstrap.identity().memberId());
         }
         return bootstrap;
@@ -162,6 +165,7 @@ public final class Bootstrapper {
             throw new BootstrapException("cannot fetch cluster info from peer urls: could not retrieve cluster"
                     + " information from the given URLs");
         }
+        running.requireSameProtocol();
         MemberId self = config.cluster().readReplica()
                 ? findReplicaId(name, initialCluster, running)
                 : findMemberId(name, initialCluster, running);

@@ -12,6 +12,7 @@ import dev.nightjar.consensus.MemberId;
 import dev.nightjar.server.config.InitialCluster.HostResolver;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerUrl;
+import dev.nightjar.server.config.Version;
 import dev.nightjar.server.http.PeerHandler;
 import dev.nightjar.server.node.datadir.MemberJsonParser;
 import dev.nightjar.server.node.handshake.MemberLostException;
@@ -50,9 +51,22 @@ record MembersClient(ServerConfig.Peer peer) {
      *
      * @param members in ascending ID order
      * @param replicas those of the members that are read replicas
-     * @param isNightjar whether the response came from Nightjar rather than etcd
+     * @param release the Nightjar version of the member that has responded; empty for etcd
+     * @param protocol its {@link Version#PEER_PROTOCOL}, or 0 if that is unknown
      */
-    record Cluster(long id, List<Member> members, List<Member> replicas, boolean isNightjar) {
+    record Cluster(long id, List<Member> members, List<Member> replicas, String release, int protocol) {
+        boolean isNightjar() {
+            return !release.isEmpty();
+        }
+
+        /** Rejects a Nightjar cluster that would refuse this member's connections. */
+        void requireSameProtocol() throws BootstrapException {
+            if (isNightjar() && protocol != Version.PEER_PROTOCOL) {
+                throw new BootstrapException("incompatible peer protocol: the running cluster (Nightjar " + release
+                        + ") has version " + protocol + ", and this member (Nightjar " + Version.NIGHTJAR
+                        + ") has version " + Version.PEER_PROTOCOL + "; run the same release on all members");
+            }
+        }
 
         boolean isReplicaUrl(ServerUrl url) {
             return replicas.stream()
@@ -175,10 +189,9 @@ record MembersClient(ServerConfig.Peer peer) {
         List<Member> replicas = members.stream()
                 .filter(member -> replicaIds.contains(Long.toHexString(member.getID())))
                 .toList();
-        return new Cluster(
-                Long.parseUnsignedLong(id, 16),
-                members,
-                replicas,
-                response.headers().contains(PeerHandler.NIGHTJAR_VERSION));
+        String release = response.headers().get(PeerHandler.NIGHTJAR_VERSION, "");
+        // Release 0.3.0 does not send the header.
+        int protocol = response.headers().getInt(PeerHandler.PEER_PROTOCOL, release.equals("0.3.0") ? 1 : 0);
+        return new Cluster(Long.parseUnsignedLong(id, 16), members, replicas, release, protocol);
     }
 }

@@ -25,6 +25,9 @@ public final class PeerHandler implements HttpHandler {
     /** Identifies a Nightjar cluster to a joining member, as the peer protocol is not compatible with etcd's. */
     public static final String NIGHTJAR_VERSION = "X-Nightjar-Version";
 
+    /** Lets a joining member compare {@link Version#PEER_PROTOCOL} before it creates any file. */
+    public static final String PEER_PROTOCOL = "X-Nightjar-Peer-Protocol";
+
     /** The comma-separated hexadecimal IDs of the members that are read replicas. */
     public static final String READ_REPLICAS = "X-Nightjar-Read-Replicas";
 
@@ -68,8 +71,10 @@ public final class PeerHandler implements HttpHandler {
                 .sorted(Comparator.comparing(Member::getID, Long::compareUnsigned))
                 .map(MemberJson::of)
                 .collect(Collectors.joining(",", "[", "]\n"));
-        Response response =
-                Response.json(json).withHeader(CLUSTER_ID, clusterId).withHeader(NIGHTJAR_VERSION, Version.NIGHTJAR);
+        Response response = Response.json(json)
+                .withHeader(CLUSTER_ID, clusterId)
+                .withHeader(NIGHTJAR_VERSION, Version.NIGHTJAR)
+                .withHeader(PEER_PROTOCOL, Integer.toString(Version.PEER_PROTOCOL));
         (replicas.isEmpty() ? response : response.withHeader(READ_REPLICAS, replicas)).send(exchange);
     }
 }

@@ -6,6 +6,7 @@ package dev.nightjar.server.peer;
 
 import dev.nightjar.common.Supervisor;
 import dev.nightjar.consensus.MemberId;
+import dev.nightjar.server.config.Version;
 import dev.nightjar.server.logging.LogRateLimiter;
 import dev.nightjar.server.peer.PeerNetwork.PeerHandler;
 import dev.nightjar.server.peer.PeerProtocol.RejectedException;
@@ -88,6 +89,7 @@ final class ChannelService implements RawHandler {
     @Override
     public RawCall.Listener start(RawCall call, Http2Headers headers) {
         try {
+            checkVersion(call, PeerProtocol.readVersion(headers));
             PeerProtocol.Sender sender = PeerProtocol.readSender(headers);
             MemberId peer = sender.member();
             checkClusterId(sender);
@@ -125,6 +127,27 @@ final class ChannelService implements RawHandler {
                     PeerProtocol.REJECTED, System.currentTimeMillis(), handshake.hello()));
             throw new RejectedException(String.valueOf(e.getMessage()));
         }
+    }
+
+    /**
+     * Runs first, because the other headers may differ between versions. Neither side exits: the sender is unverified,
+     * and either member may be part of a quorum.
+     */
+    private void checkVersion(RawCall call, int version) throws RejectedException {
+        if (version == Version.PEER_PROTOCOL) {
+            return;
+        }
+        String reason = "incompatible peer protocol: member " + self + " (Nightjar " + Version.NIGHTJAR
+                + ") has version " + Version.PEER_PROTOCOL + ", and the connecting member has version " + version
+                + "; run the same release on all members";
+        String host = call.remoteAddress() instanceof InetSocketAddress inet ? inet.getHostString() : "";
+        if (mismatchLog.tryAcquire(host)) {
+            LOG.atWarn()
+                    .addKeyValue("remote-addr", host)
+                    .addKeyValue("error", reason)
+                    .log("rejected an incompatible peer");
+        }
+        throw new RejectedException(reason);
     }
 
     private void checkClusterId(PeerProtocol.Sender sender) throws RejectedException {

@@ -8,6 +8,7 @@ import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.Transport;
 import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.ServerUrl;
+import dev.nightjar.server.config.Version;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufAllocator;
 import io.netty.buffer.Unpooled;
@@ -70,9 +71,6 @@ final class PeerProtocol {
 
     static final String MEMBER_STARTING = "this member is still starting";
 
-    /** Incremented on incompatible changes. */
-    private static final String VERSION = "1";
-
     private static final String VERSION_HEADER = "nightjar-protocol";
     private static final String CLUSTER_HEADER = "nightjar-cluster";
     private static final String FROM_HEADER = "nightjar-from";
@@ -122,7 +120,7 @@ final class PeerProtocol {
                 .toString();
         return Map.of(
                 VERSION_HEADER,
-                VERSION,
+                Integer.toString(Version.PEER_PROTOCOL),
                 CLUSTER_HEADER,
                 Long.toHexString(sender.clusterId),
                 FROM_HEADER,
@@ -137,15 +135,17 @@ final class PeerProtocol {
                 encodedHello);
     }
 
+    /** Returns the sender's {@link Version#PEER_PROTOCOL}, or 0 if it is absent or malformed. */
+    static int readVersion(Http2Headers headers) {
+        return headers.getInt(VERSION_HEADER, 0);
+    }
+
     /**
      * Validates the headers of an inbound stream and returns its sender.
      *
      * @throws RejectedException if they violate the protocol
      */
     static Sender readSender(Http2Headers headers) throws RejectedException {
-        if (!header(headers, VERSION_HEADER).equals(VERSION)) {
-            throw new RejectedException("unsupported peer protocol version, expected " + VERSION);
-        }
         if (headers.contains("grpc-encoding")) { // 160 kB could inflate to the maximum message size
             throw new RejectedException("compression is not supported between members");
         }

@@ -10,6 +10,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.server.config.ServerConfig;
+import dev.nightjar.server.config.Version;
 import dev.nightjar.server.http.PeerHandler;
 import dev.nightjar.server.security.tls.Certificates;
 import dev.nightjar.server.security.tls.TlsEndpoint;
@@ -208,6 +209,25 @@ final class JoinClusterTest {
                     }
                 })
                 .hasMessageEndingWith(": member count is unequal");
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {-1, 1})
+    void cluster_with_another_peer_protocol_is_refused_before_any_file_is_created(int difference) {
+        int protocol = Version.PEER_PROTOCOL + difference;
+        HttpHandler other = exchange -> exchange.respond(
+                200,
+                "application/json",
+                "[{\"id\":1,\"peerURLs\":[\"http://127.0.0.1:1\"]}]".getBytes(UTF_8),
+                Map.of(
+                        PeerHandler.CLUSTER_ID, "ac302df1356ac949",
+                        PeerHandler.NIGHTJAR_VERSION, "9.9.9",
+                        PeerHandler.PEER_PROTOCOL, Integer.toString(protocol)));
+
+        assertThatThrownBy(() -> join(other))
+                .hasMessageStartingWith("incompatible peer protocol")
+                .hasMessageContaining("(Nightjar 9.9.9) has version " + protocol);
+        assertThat(directory).isEmptyDirectory();
     }
 
     /** The response was captured from etcd 3.7.3. */

@@ -11,10 +11,13 @@ import dev.nightjar.common.ThreadTracker;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.server.LogCapture;
 import dev.nightjar.server.config.ServerUrl;
+import dev.nightjar.server.config.Version;
 import dev.nightjar.server.peer.PeerException.Reason;
 import dev.nightjar.server.peer.TestPeers.Peer;
+import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.client.ClientStream;
 import dev.nightjar.wire.client.StreamClient;
+import dev.nightjar.wire.server.WireServer;
 import dev.nightjar.wire.testing.Polling;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
@@ -22,16 +25,16 @@ import io.netty.buffer.Unpooled;
 import io.netty.channel.EventLoop;
 import java.io.IOException;
 import java.net.InetAddress;
+import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.ByteBuffer;
 import java.time.Duration;
-import java.time.InstantSource;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
@@ -48,6 +51,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 @Timeout(120)
 class PeerConnectionsTest {
@@ -201,25 +206,23 @@ class PeerConnectionsTest {
         private final CompletableFuture<Integer> sent = new CompletableFuture<>();
 
         RawStream(TestPeers peers) {
+            this(peers, Version.PEER_PROTOCOL);
+        }
+
+        RawStream(TestPeers peers, int version) {
             loop = peers.loops.all().getFirst();
             var client = new StreamClient(peers.loops, Runnable::run, new StreamClient.Limits(1000, LONG, LONG));
-            var dialer = new PeerDialer(
-                    new PeerProtocol.Sender(TestPeers.CLUSTER, ONE),
-                    peers,
-                    client,
-                    () -> {
-                        throw new IllegalStateException("no TLS");
-                    },
-                    _ -> Optional.empty(),
-                    64 << 20,
-                    InstantSource.system());
-            loop.execute(() -> {
-                try {
-                    stream.complete(dialer.dial(TWO, PeerChannel.LOG, 0, loop, this));
-                } catch (IOException e) {
-                    stream.completeExceptionally(e);
-                }
-            });
+            var url = peers.urls(TWO).getFirst();
+            var target = new StreamClient.Target(
+                    InetSocketAddress.createUnresolved(url.host(), url.port()),
+                    PeerProtocol.methodName(PeerChannel.LOG),
+                    null,
+                    0,
+                    null);
+            Map<String, String> headers = new HashMap<>(PeerProtocol.headers(
+                    new PeerProtocol.Sender(TestPeers.CLUSTER, ONE), TWO, List.of(), ByteBuffer.allocate(0)));
+            headers.put("nightjar-protocol", Integer.toString(version));
+            loop.execute(() -> stream.complete(client.open(loop, target, headers, this)));
         }
 
         void send(byte[] bytes) {
@@ -391,6 +394,73 @@ class PeerConnectionsTest {
         assertThat(failureOf(send(one, TWO, number(1))).reason()).isEqualTo(Reason.LOST);
         assertThat(failureOf(send(one, TWO, number(1))))
                 .hasMessage("the member has been permanently removed from the cluster");
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {-1, 1})
+    void stream_of_another_protocol_is_rejected_without_disturbing_the_member_that_it_names(int difference)
+            throws Exception {
+        Peer two = peers.start(2);
+        Peer one = peers.start(1);
+        CompletableFuture<ByteBuffer> received = new CompletableFuture<>();
+        CompletableFuture<ByteBuffer> response = new CompletableFuture<>();
+        two.network().serve(PeerChannel.LOG, (_, request) -> {
+            received.complete(request);
+            return response;
+        });
+        CompletableFuture<ByteBuffer> inFlight = send(one, TWO, number(1));
+        assertThat(received.get()).isEqualTo(number(1));
+
+        int version = Version.PEER_PROTOCOL + difference;
+        for (int attempt = 0; attempt < 2; attempt++) {
+            RawStream other = new RawStream(peers, version);
+            assertThat(other.closed.get())
+                    .startsWith("incompatible peer protocol")
+                    .contains(") has version " + Version.PEER_PROTOCOL, "connecting member has version " + version);
+            assertThat(other.handshakeResponse).isNotDone();
+        }
+
+        assertThat(serviceLog.messages()).containsExactly("rejected an incompatible peer");
+        response.complete(number(2));
+        assertThat(inFlight.get()).isEqualTo(number(2));
+    }
+
+    @Test
+    void member_that_is_rejected_for_its_protocol_logs_the_reason_and_stays() throws Exception {
+        String reason = "incompatible peer protocol: as worded by another release";
+        WireServer other = WireServer.builder(peers.loops)
+                .addMethod(PeerProtocol.methodName(PeerChannel.CONTROL), (call, _) -> {
+                    call.finish(Status.FAILED_PRECONDITION.withDescription(reason));
+                    return RawCall.Listener.NOOP;
+                })
+                .listen(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0))
+                .start();
+        try {
+            int port = ((InetSocketAddress) other.addresses().getFirst()).getPort();
+            peers.urls.put(TWO, List.of(ServerUrl.parse("http://localhost:" + port)));
+            Peer one = peers.start(1);
+
+            Polling.await()
+                    .until(() -> log.events().stream()
+                            .anyMatch(event -> String.valueOf(event.getKeyValuePairs()).contains(reason)));
+            assertThat(one.network().isLocalMemberRemoved()).isFalse();
+        } finally {
+            other.shutdown(Duration.ZERO).join();
+        }
+    }
+
+    @Test
+    void keepalive_without_a_clock_closes_the_stream() throws Exception {
+        var _ = peers.start(2);
+        RawStream stream = new RawStream(peers);
+        assertThat(stream.handshakeResponse.get()).isPositive();
+
+        int bytes = Long.BYTES + 1;
+        stream.send(ByteBuffer.allocate(PeerProtocol.GRPC_PREFIX_BYTES + bytes)
+                .putInt(1, bytes)
+                .array());
+
+        assertThat(stream.closed.get()).startsWith("incompatible peer protocol");
     }
 
     @Test

@@ -39,6 +39,7 @@ import dev.nightjar.core.apply.LeaseCommand.LeaseRenewals;
 import dev.nightjar.core.apply.MemberChange;
 import dev.nightjar.core.auth.Caller;
 import dev.nightjar.core.stamp.Author;
+import dev.nightjar.server.config.Version;
 import dev.nightjar.server.peer.PeerChannel;
 import dev.nightjar.verify.driver.Await;
 import java.io.IOException;
@@ -345,10 +346,8 @@ final class PeerTarget implements FuzzTarget {
                 1,
                 "/nightjar.Peer/" + method,
                 "application/grpc",
-                "nightjar-duplex",
-                "1",
                 "nightjar-protocol",
-                "1",
+                Integer.toString(Version.PEER_PROTOCOL),
                 "nightjar-cluster",
                 Long.toHexString(server.identity().clusterId()),
                 "nightjar-to",
