@@ -145,7 +145,7 @@ public final class Cluster implements AutoCloseable {
         }
         ServerUnderTest server = newServer.apply(directory.resolve(name), arguments);
         Optional<SmallDisk> disk = hasDisks ? Optional.of(SmallDisk.mount(server.dataDirectory())) : Optional.empty();
-        handles.add(new MemberHandle(name, urls, server, server.newClient(), disk));
+        handles.add(new MemberHandle(name, urls, server, new ApiClient(server.endpoint()), disk));
         if (links != null) {
             links.add(server);
         }

@@ -129,7 +129,7 @@ public abstract class ServerUnderTest implements AutoCloseable {
         }
     }
 
-    protected List<String> commandLine() {
+    private List<String> commandLine() {
         List<String> command = new ArrayList<>(program());
         String client =
                 (flags.stream().anyMatch(flag -> flag.startsWith("--cert-file")) ? "https://" : "http://") + endpoint();
@@ -144,11 +144,6 @@ public abstract class ServerUnderTest implements AutoCloseable {
                 "--initial-cluster=verify=" + peer));
         command.addAll(flags);
         return command;
-    }
-
-    /** Returns the client that a {@link Cluster} uses for this server. */
-    protected ApiClient newClient() {
-        return new ApiClient(endpoint());
     }
 
     /** Configures this server to use a port or the data directory of another. Call before starting it. */

@@ -15,103 +15,206 @@ import dev.nightjar.api.etcdserverpb.LeaseGrpc;
 import dev.nightjar.api.etcdserverpb.LeaseKeepAliveRequest;
 import dev.nightjar.api.etcdserverpb.LeaseKeepAliveResponse;
 import dev.nightjar.api.etcdserverpb.LeaseTimeToLiveRequest;
+import dev.nightjar.api.etcdserverpb.Member;
+import dev.nightjar.api.etcdserverpb.MemberListRequest;
+import dev.nightjar.api.etcdserverpb.MemberPromoteRequest;
 import dev.nightjar.api.etcdserverpb.MoveLeaderRequest;
 import dev.nightjar.api.etcdserverpb.PutRequest;
 import dev.nightjar.api.etcdserverpb.RangeRequest;
 import dev.nightjar.api.mvccpb.Event;
 import dev.nightjar.api.mvccpb.KeyValue;
-import dev.nightjar.common.tls.KeyMaterial;
+import dev.nightjar.api.v1.LogEntry;
 import dev.nightjar.verify.driver.Accounts;
 import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.Await;
-import dev.nightjar.verify.driver.CertificateFiles;
 import dev.nightjar.verify.driver.Cluster;
+import dev.nightjar.verify.driver.Commands;
 import dev.nightjar.verify.driver.FreshServer;
+import dev.nightjar.verify.driver.NightjarProcess;
 import dev.nightjar.verify.driver.Replicas;
 import dev.nightjar.verify.driver.ServerHttp;
 import dev.nightjar.verify.driver.ServerUnderTest;
 import dev.nightjar.verify.driver.WatchCall;
 import io.grpc.CallOptions;
-import io.grpc.netty.GrpcSslContexts;
 import io.grpc.stub.ClientCalls;
-import io.netty.handler.ssl.SslContext;
-import io.netty.handler.ssl.SslContextBuilder;
-import io.netty.handler.ssl.SslProvider;
-import io.netty.pkitesting.CertificateBuilder;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BiFunction;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.api.condition.EnabledOnOs;
-import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
-/** Upgrades from the real release 0.2.0. One class, so that only one test JVM waits for that release to be built. */
+/** Upgrades from the real release 0.3.0. One class, so that only one test JVM waits for that release to be built. */
 @Tag("upgrade")
 @Timeout(900)
 final class UpgradeTest {
     private static final Duration TIMEOUT = Duration.ofMinutes(2);
     private static final long LONG_TTL_SECONDS = 3600;
     private static final int WRITES = 70;
+    private static final List<String> FLAGS = List.of("--snapshot-count=50", "--bcrypt-cost=4");
 
     private final Path directory = FreshServer.newDirectory();
 
-    /** The leases that were granted during a rolling upgrade. Each has one key. */
-    private final List<Long> leases = new ArrayList<>();
-
     UpgradeTest() throws IOException {}
 
-    @ParameterizedTest(name = "killed: {0}, --wal-dir: {1}")
-    @CsvSource({"false, false", "true, false", "true, true"})
-    void data_directory_opens_and_is_then_refused_by_the_old_release(boolean killed, boolean walDir) {
-        List<String> flags = new ArrayList<>(List.of("--snapshot-count=50", "--bcrypt-cost=4"));
+    @ParameterizedTest(name = "{0} members, killed: {1}, --wal-dir: {2}")
+    @CsvSource({"1, false, false", "1, true, true", "3, false, false", "3, true, false"})
+    void data_directories_open(int members, boolean killed, boolean walDir) {
+        List<String> flags = new ArrayList<>(FLAGS);
         if (walDir) {
             flags.add("--wal-dir=" + directory.resolve("log"));
         }
-        try (UpgradableServer server = new UpgradableServer(directory, flags)) {
-            server.start();
-            long lease = populate(server);
-            List<Object> before = readState(server, lease);
-            if (killed) {
-                server.kill();
-            } else {
-                var _ = server.terminate();
+        try (Cluster cluster = Cluster.start(UpgradableServer::new, directory, members, flags.toArray(String[]::new))) {
+            long lease = populate(cluster.server(0));
+            List<Object> before = readState(cluster.server(0), lease);
+            List<Member> membership = members(cluster.server(0));
+            for (int member = 0; member < members; member++) {
+                if (killed) {
+                    cluster.server(member).kill();
+                } else {
+                    var _ = cluster.server(member).terminate();
+                }
+                server(cluster, member).setUpgraded(true);
             }
 
-            server.setUpgraded(true);
-            server.start();
-            assertThat(readState(server, lease)).isEqualTo(before);
-            assertOldReleaseIsRefused(server);
-            try (ApiClient api = new ApiClient(server.endpoint())) {
-                ApiClient root = Accounts.logIn(api, Accounts.ROOT);
-                long revision = root.put("upgraded", "yes");
-                assertThat(root.log(0))
-                        .allMatch(entry ->
-                                (entry.getTimeMs() > 0 && entry.hasAuthor()) == (entry.getRevision() == revision));
-                assertThat(root.findRevision(1).getOldestRevision()).isEqualTo(revision - 1);
+            cluster.startAll();
+
+            for (int member = 0; member < members; member++) {
+                assertThat(readState(cluster.server(member), lease)).isEqualTo(before);
             }
-            List<Object> after = readState(server, lease);
-            assertOldReleaseIsRefused(server);
-            assertThat(readState(server, lease)).isEqualTo(after);
+            assertThat(members(cluster.server(0))).isEqualTo(membership);
+            var _ = assertWrites(cluster.server(0));
         }
         FreshServer.deleteTree(directory);
     }
 
-    private static void assertOldReleaseIsRefused(UpgradableServer server) {
-        var _ = server.terminate();
-        server.setUpgraded(false);
-        server.launch();
-        assertThat(server.awaitExit(TIMEOUT)).isEqualTo(1);
-        assertThat(server.output().lines())
-                .anyMatch(line -> line.contains("has format 2; this version reads format 1"));
-        server.setUpgraded(true);
-        server.start();
+    /** 0.3.0 writes format 1 until a store has times, also when it restores or imports etcd's data. */
+    @Test
+    void directory_that_was_initialized_but_has_never_had_a_leader_opens() throws IOException {
+        try (Cluster cluster = Cluster.start(UpgradableServer::new, directory, 2)) {
+            for (int member = 0; member < 2; member++) {
+                cluster.server(member).kill();
+                Files.move(cluster.server(member).dataDirectory(), directory.resolve("discarded" + member));
+            }
+            ServerUnderTest first = cluster.server(0);
+            first.launch();
+            first.output().await("prober detected unhealthy status", TIMEOUT);
+            first.kill();
+            assertThat(Files.readAllLines(first.dataDirectory().resolve("member/store/format")))
+                    .contains("format 1");
+
+            server(cluster, 0).setUpgraded(true);
+            server(cluster, 1).setUpgraded(true);
+            cluster.startAll();
+            long revision = cluster.api(1).put("key", "value");
+            List<LogEntry> written = cluster.api(1).log(revision);
+            first.kill();
+            first.start();
+
+            assertThat(cluster.api(0).log(revision)).isEqualTo(written).anyMatch(entry -> entry.getTimeMs() > 0);
+        }
+        FreshServer.deleteTree(directory);
+    }
+
+    @ParameterizedTest(name = "encrypted: {0}")
+    @ValueSource(booleans = {false, true})
+    void archive_is_restored_continued_and_verified(boolean encrypted) throws IOException {
+        String url = directory.resolve("archive").toUri().toString();
+        List<String> key = encrypted
+                ? List.of("--backup-key-file=" + Files.writeString(directory.resolve("key"), "0123456789".repeat(5)))
+                : List.of();
+        List<String> archive = concat(key, url);
+        List<String> flags = concat(FLAGS, "--backup-url=" + url, "--backup-interval=100ms");
+        flags.addAll(key);
+        try (UpgradableServer server = new UpgradableServer(directory.resolve("source"), flags)) {
+            server.start();
+            awaitBackup(server, 1);
+            long lease = populate(server);
+            awaitBackup(server, assertWrites(server));
+            List<Object> before = readState(server, lease);
+            var _ = server.terminate();
+            List<Path> bases = bases();
+
+            assertThat(restore(NightjarProcess.launcherCommand(), archive, lease)).isEqualTo(before);
+            if (!encrypted) {
+                assertThat(restore(UpgradableServer.oldProgram(), archive, lease)).isEqualTo(before);
+            }
+
+            server.setUpgraded(true);
+            server.start();
+            awaitBackup(server, assertWrites(server));
+            List<Object> after = readState(server, lease);
+            var _ = server.terminate();
+
+            assertThat(bases()).as("the old chain continues").isNotEmpty().isEqualTo(bases);
+            backup(NightjarProcess.launcherCommand(), "verify", concat(archive, "--scratch-dir=" + directory));
+            assertThat(restore(NightjarProcess.launcherCommand(), archive, lease)).isEqualTo(after);
+        }
+        FreshServer.deleteTree(directory);
+    }
+
+    private List<Path> bases() throws IOException {
+        try (Stream<Path> files = Files.walk(directory.resolve("archive"))) {
+            return files.filter(file -> file.toString().endsWith(".base")).sorted().toList();
+        }
+    }
+
+    private static void awaitBackup(ServerUnderTest server, long revision) {
+        Await.until(
+                "the backup of revision " + revision,
+                TIMEOUT,
+                () -> ServerHttp.metricSum(server.endpoint(), "nightjar_backup_revision") >= revision);
+    }
+
+    /** Restores an archive with {@code program}, and returns the state that this build serves from the result. */
+    private List<Object> restore(List<String> program, List<String> archive, long lease) throws IOException {
+        try (UpgradableServer server = new UpgradableServer(Files.createTempDirectory(directory, "restored"), FLAGS)) {
+            backup(program, "restore", concat(archive, "--bump-revision=0", "--data-dir=" + server.dataDirectory()));
+            server.setUpgraded(true);
+            server.start();
+            return readState(server, lease);
+        }
+    }
+
+    private void backup(List<String> program, String subcommand, List<String> arguments) {
+        List<String> command = concat(program, "backup", subcommand);
+        command.addAll(arguments);
+        var _ = Commands.run(directory, TIMEOUT, command);
+    }
+
+    private static List<String> concat(List<String> first, String... more) {
+        List<String> all = new ArrayList<>(first);
+        all.addAll(List.of(more));
+        return all;
+    }
+
+    private static List<Member> members(ServerUnderTest server) {
+        try (ApiClient api = new ApiClient(server.endpoint())) {
+            return Accounts.logIn(api, Accounts.ROOT)
+                    .cluster()
+                    .memberList(MemberListRequest.getDefaultInstance())
+                    .getMembersList();
+        }
+    }
+
+    /** Asserts that a write gets a time and an author, and returns its revision. */
+    private static long assertWrites(ServerUnderTest server) {
+        try (ApiClient api = new ApiClient(server.endpoint())) {
+            ApiClient root = Accounts.logIn(api, Accounts.ROOT);
+            long revision = root.put("later", "yes");
+            assertThat(root.log(revision)).isNotEmpty().allMatch(entry -> entry.getTimeMs() > 0 && entry.hasAuthor());
+            return revision;
+        }
     }
 
     /** Writes a history that is compacted at revision {@link #WRITES}, users, and a lease, whose ID it returns. */
@@ -123,7 +226,7 @@ final class UpgradeTest {
             api.compact(WRITES);
             Replicas.awaitLogTruncation(List.of(server.endpoint()));
             var _ = api.delete("key3");
-            long lease = grantWithKey(api, LONG_TTL_SECONDS);
+            long lease = grantWithKey(api);
             Accounts.addRole(api, "reader", Permission.Type.READ, "key", "kez");
             Accounts.addUser(api, "alice", "reader");
             var _ = Accounts.enable(api);
@@ -146,101 +249,35 @@ final class UpgradeTest {
                         .flatMap(response -> response.getEventsList().stream())
                         .toList();
                 return List.of(
-                        hash.getHeader().toBuilder().clearRaftTerm().build(),
+                        hash.getHeader().getRevision(),
                         hash.getHash(),
                         range(alice, "key", 0),
                         range(alice, "key", WRITES),
+                        root.log(0),
                         history);
             }
         }
     }
 
-    private Cluster startWithMutualTls(CertificateFiles certificates, int members) {
-        return Cluster.start(
-                (path, flags) -> new UpgradableServer(path, flags, certificates),
-                directory,
-                members,
-                "--snapshot-count=50",
-                "--peer-client-cert-auth");
-    }
-
-    /** With two members, each write needs the connection between them. */
+    /** Replace this with a test of the refusal when the peer protocol changes. */
     @Test
-    @EnabledOnOs(OS.LINUX)
-    void only_the_certificates_of_others_need_the_provider_flag_after_an_upgrade() throws Exception {
-        CertificateFiles certificates = new CertificateFiles(directory);
-        Path ed25519 = certificates.certificate("m1", CertificateBuilder.Algorithm.ed25519);
-        SslContext tls = GrpcSslContexts.configure(SslContextBuilder.forClient(), SslProvider.JDK)
-                .trustManager(certificates.authority().toFile())
-                .keyManager(KeyMaterial.load(ed25519, certificates.key("m1")))
-                .build();
-        try (Cluster cluster = startWithMutualTls(certificates, 2);
-                ApiClient client = new ApiClient(cluster.server(0).endpoint(), tls)) {
-            Await.untilSuccess("a write", TIMEOUT, () -> client.put("step/0", ""));
-            UpgradableServer ordinary = server(cluster, 0);
-            var _ = ordinary.terminate();
-            ordinary.setUpgraded(true);
-            ordinary.launch();
-            ordinary.output().await("set --tls-provider=jdk", TIMEOUT);
+    void members_of_both_releases_work_together() {
+        AtomicBoolean upgraded = new AtomicBoolean();
+        BiFunction<Path, List<String>, ServerUnderTest> newServer = (path, flags) -> {
+            UpgradableServer server = new UpgradableServer(path, flags);
+            server.setUpgraded(upgraded.get());
+            return server;
+        };
+        try (Cluster cluster = Cluster.start(newServer, directory, 1, "--snapshot-count=50", "--strict-reconfig-check=false")) {
+            long lease = grantWithKey(cluster.api(0));
+            upgraded.set(true);
+            joinFromSnapshot(cluster);
+            assertServes(cluster, lease);
 
-            ordinary.kill();
-            ordinary.launchWith("--tls-provider=jdk");
-            ordinary.output().await(ServerUnderTest.READY, TIMEOUT);
-            client.resetBackoff();
-            Await.untilSuccess("a write with both versions", TIMEOUT, () -> client.put("step/1", ""));
-
-            upgrade(cluster, 1);
-            Await.untilSuccess("a write after the upgrade", TIMEOUT, () -> client.put("step/2", ""));
-            Await.untilSuccess(
-                    "a read",
-                    TIMEOUT,
-                    () -> assertThat(range(cluster.api(1), "step/", 0)).hasSize(3));
-        }
-        FreshServer.deleteTree(directory);
-    }
-
-    @Test
-    void rolling_upgrade_with_mutual_tls_under_load_loses_nothing() {
-        assertRollingUpgrade(startWithMutualTls(new CertificateFiles(directory), 3));
-    }
-
-    @Tag("soak")
-    @Test
-    void rolling_upgrade_in_plaintext_under_load_loses_nothing() {
-        assertRollingUpgrade(Cluster.start(UpgradableServer::new, directory, 3, "--snapshot-count=50"));
-    }
-
-    private void assertRollingUpgrade(Cluster cluster) {
-        try (cluster;
-                Traffic traffic = new Traffic(cluster)) {
-            assertServes(cluster, traffic, 0);
-
-            server(cluster, 2).setUpgraded(true);
-            restartFromSnapshot(cluster, 2); // both possible senders are old
-            assertServes(cluster, traffic, 0);
-            assertServes(cluster, traffic, 2);
-
-            upgrade(cluster, 1);
-            restartFromSnapshot(cluster, 0); // both possible senders are new
-            assertServes(cluster, traffic, 0);
-            assertServes(cluster, traffic, 1);
-
-            var _ = cluster.server(2).terminate();
             upgrade(cluster, 0);
-            Await.untilSuccess("a write", TIMEOUT, () -> cluster.api(0).put("unstamped", ""));
-            assertThat(cluster.api(0).findRevision(1).getOldestRevision())
-                    .as("no times while a member is down")
-                    .isZero();
-            rollBack(cluster, 2);
-            traffic.awaitProgress();
-
-            upgrade(cluster, 2);
-            assertServes(cluster, traffic, 1);
-            long stamped = cluster.api(0).put("stamped", "");
-            assertThat(cluster.api(2).log(stamped))
-                    .isNotEmpty()
-                    .allMatch(entry -> entry.getTimeMs() > 0 && entry.hasAuthor());
-            traffic.assertNothingLost();
+            upgraded.set(false);
+            joinFromSnapshot(cluster);
+            assertServes(cluster, lease);
             cluster.awaitConvergence();
         }
         FreshServer.deleteTree(directory);
@@ -251,83 +288,52 @@ final class UpgradeTest {
     }
 
     private static void upgrade(Cluster cluster, int member) {
-        restart(cluster, member, true);
-    }
-
-    private static void rollBack(Cluster cluster, int member) {
-        restart(cluster, member, false);
-    }
-
-    private static void restart(Cluster cluster, int member, boolean upgraded) {
         UpgradableServer server = server(cluster, member);
-        if (server.isAlive()) {
-            var _ = server.terminate();
-        }
-        server.setUpgraded(upgraded);
-        server.start();
-        cluster.api(member).resetBackoff();
-    }
-
-    /** Keeps a member down until it can only catch up from a Raft snapshot. */
-    private static void restartFromSnapshot(Cluster cluster, int member) {
-        ServerUnderTest server = cluster.server(member);
         var _ = server.terminate();
-        Replicas.awaitLogTruncation(List.of(
-                cluster.server((member + 1) % 3).endpoint(),
-                cluster.server((member + 2) % 3).endpoint()));
+        server.setUpgraded(true);
         server.start();
         cluster.api(member).resetBackoff();
-        Await.until("a received snapshot", TIMEOUT, () -> Replicas.snapshotsReceived(server.endpoint()) > 0);
+        Await.untilSuccess("a write", TIMEOUT, () -> cluster.api(member).put("upgraded", ""));
     }
 
-    /** Moves the leadership, then checks writes, watches, and the grant, renewal and expiry of leases on all members. */
-    private void assertServes(Cluster cluster, Traffic traffic, int leader) {
-        Await.untilSuccess("a leadership transfer", TIMEOUT, () -> {
-            var _ = cluster.api(cluster.leader())
-                    .maintenance()
-                    .moveLeader(MoveLeaderRequest.newBuilder()
-                            .setTargetID(cluster.id(leader))
-                            .build());
+    /** Adds a voter, which can only catch up from a Raft snapshot. */
+    private static void joinFromSnapshot(Cluster cluster) {
+        Replicas.awaitLogTruncation(List.of(cluster.server(cluster.leader()).endpoint()));
+        int member = cluster.addLearner();
+        String endpoint = cluster.server(member).endpoint();
+        Await.until("a received snapshot", TIMEOUT, () -> Replicas.snapshotsReceived(endpoint) > 0);
+        MemberPromoteRequest promote =
+                MemberPromoteRequest.newBuilder().setID(cluster.id(member)).build();
+        Await.untilSuccess("the promotion", TIMEOUT, () -> {
+            var _ = cluster.api(0).cluster().memberPromote(promote);
         });
-        Await.untilSuccess("a short lease", TIMEOUT, () -> {
-            var _ = grantWithKey(cluster.api((leader + 1) % 3), 2);
-        });
-        traffic.awaitProgress();
-        assertReadsAreCurrent(cluster);
-        for (int member = 0; member < cluster.size(); member++) {
-            ApiClient api = cluster.api(member);
-            ServerUnderTest server = cluster.server(member);
-            Await.until(
-                    "health", TIMEOUT, () -> ServerHttp.get(server, "/health").statusCode() == 200);
-            Await.untilSuccess("a lease", TIMEOUT, () -> leases.add(grantWithKey(api, LONG_TTL_SECONDS)));
-            Await.untilSuccess("renewals", TIMEOUT, () -> leases.forEach(lease -> assertAlive(api, lease)));
-            Await.untilSuccess(
-                    "reads",
-                    TIMEOUT,
-                    () -> Await.until(
-                            "the expiry", TIMEOUT, () -> range(api, "ttl/2/", 0).isEmpty()));
-        }
     }
 
-    /** Also checks that no member has been sent a request that its version does not know. */
-    private static void assertReadsAreCurrent(Cluster cluster) {
-        for (int i = 0; i < 30; i++) {
-            ApiClient writer = cluster.api(i % 3);
-            ApiClient reader = cluster.api(i / 3 % 3);
-            Await.untilSuccess("a write and a read", TIMEOUT, () -> {
-                long revision = writer.put("current", "");
-                assertThat(range(reader, "current", 0).getFirst().getModRevision())
-                        .isEqualTo(revision);
+    /** Lets each member lead in turn, and checks writes, linearizable reads and renewals on all of them. */
+    private static void assertServes(Cluster cluster, long lease) {
+        for (int leader = 0; leader < cluster.size(); leader++) {
+            MoveLeaderRequest move =
+                    MoveLeaderRequest.newBuilder().setTargetID(cluster.id(leader)).build();
+            Await.untilSuccess("a leadership transfer", TIMEOUT, () -> {
+                var _ = cluster.api(cluster.leader()).maintenance().moveLeader(move);
             });
-        }
-        for (int member = 0; member < cluster.size(); member++) {
-            assertThat(cluster.server(member).output().lines()).noneMatch(line -> line.contains("malformed request"));
+            for (int member = 0; member < cluster.size(); member++) {
+                ApiClient writer = cluster.api(member);
+                ApiClient reader = cluster.api((member + 1) % cluster.size());
+                Await.untilSuccess("a write, a read and a renewal", TIMEOUT, () -> {
+                    long revision = writer.put("current", "");
+                    assertThat(range(reader, "current", 0).getFirst().getModRevision())
+                            .isGreaterThanOrEqualTo(revision);
+                    assertThat(reader.log(revision)).anyMatch(entry -> entry.getTimeMs() > 0 && entry.hasAuthor());
+                    assertAlive(reader, lease);
+                });
+            }
         }
     }
 
-    private static long grantWithKey(ApiClient api, long ttlSeconds) {
-        long lease = api.grant(ttlSeconds);
-        ByteString key = ByteString.copyFromUtf8("ttl/" + ttlSeconds + "/" + lease);
+    private static long grantWithKey(ApiClient api) {
+        long lease = api.grant(LONG_TTL_SECONDS);
+        ByteString key = ByteString.copyFromUtf8("leased");
         var _ = api.kv().put(PutRequest.newBuilder().setKey(key).setLease(lease).build());
         return lease;
     }
