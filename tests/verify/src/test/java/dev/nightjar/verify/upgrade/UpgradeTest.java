@@ -55,8 +55,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Upgrades from the real release 0.3.0. One class, so that only one test JVM waits for that release to be built. */
-@Tag("upgrade")
 @Timeout(900)
+@Tag("operations")
 final class UpgradeTest {
     private static final Duration TIMEOUT = Duration.ofMinutes(2);
     private static final long LONG_TTL_SECONDS = 3600;
