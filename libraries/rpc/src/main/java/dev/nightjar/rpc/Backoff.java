@@ -4,7 +4,7 @@
  */
 package dev.nightjar.rpc;
 
-import java.util.concurrent.ThreadLocalRandom;
+import java.util.Random;
 
 /** Exponential backoff with jitter. Not thread-safe. */
 public final class Backoff {
@@ -18,10 +18,10 @@ public final class Backoff {
         nextMillis = minMillis;
     }
 
-    public long nextMillis() {
+    public long nextMillis(Random random) {
         long bound = nextMillis;
         nextMillis = Math.min(2 * bound, maxMillis);
-        return ThreadLocalRandom.current().nextLong(bound / 2, bound + 1);
+        return random.nextLong(bound / 2, bound + 1);
     }
 
     public void reset() {

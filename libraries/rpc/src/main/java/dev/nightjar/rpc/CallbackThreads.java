@@ -7,66 +7,38 @@ package dev.nightjar.rpc;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.nightjar.common.ElasticExecutor;
 import io.grpc.Status;
-import java.util.List;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
-import org.jspecify.annotations.Nullable;
 
-/**
- * Runs the callbacks and timers of a store. The pool grows when all threads are busy, so a callback that blocks delays
- * no other one. It uses platform threads, because the JDK's scheduler for virtual threads would outlive the store.
- * Thread-safe.
- */
+/** Runs the callbacks and timers of a store until it is closed. A callback that blocks delays no other one. Thread-safe. */
 public final class CallbackThreads implements Executor {
-
-    private static final long CLOSE_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(2);
-
-    private final Set<Thread> threads = ConcurrentHashMap.newKeySet();
-    private final @Nullable ClassLoader hostLoader = Thread.currentThread().getContextClassLoader();
-    private final AtomicInteger nextNumber = new AtomicInteger();
     private final CountDownLatch closed = new CountDownLatch(1);
-    private final ElasticExecutor pool = new ElasticExecutor(this::newThread);
-    private final ScheduledThreadPoolExecutor timer = new ScheduledThreadPoolExecutor(1, this::newThread);
     private final ListenerScheduler listeners = new ListenerScheduler(this);
     private final Status closedStatus;
+    private final Scheduler scheduler;
 
     /** @param closedStatus the error of calls and streams once the store is closed */
     public CallbackThreads(Status closedStatus) {
-        this.closedStatus = closedStatus;
-        timer.setRemoveOnCancelPolicy(true);
+        this(closedStatus, new SystemScheduler());
     }
 
-    private Thread newThread(Runnable worker) {
-        threads.removeIf(thread -> thread.getState() == Thread.State.TERMINATED);
-        Thread thread = new Thread(worker, "nightjar-callback-" + nextNumber.getAndIncrement()) {
-            @Override
-            public synchronized void start() {
-                try {
-                    super.start();
-                } catch (Error e) {
-                    threads.remove(this); // it will never terminate
-                    throw e;
-                }
-            }
-        };
-        thread.setDaemon(true);
-        thread.setContextClassLoader(hostLoader);
-        threads.add(thread);
-        return thread;
+    CallbackThreads(Status closedStatus, Scheduler scheduler) {
+        this.closedStatus = closedStatus;
+        this.scheduler = scheduler;
+    }
+
+    public Scheduler scheduler() {
+        return scheduler;
     }
 
     @Override
     public void execute(Runnable task) {
-        pool.execute(task);
+        scheduler.execute(task);
     }
 
     /**
@@ -91,7 +63,7 @@ public final class CallbackThreads implements Executor {
     @CanIgnoreReturnValue
     public Future<?> schedule(Runnable task, long delayNanos) {
         try {
-            return timer.schedule(task, delayNanos, TimeUnit.NANOSECONDS);
+            return scheduler.schedule(task, delayNanos);
         } catch (RejectedExecutionException e) {
             task.run();
             return CompletableFuture.completedFuture(null);
@@ -101,7 +73,7 @@ public final class CallbackThreads implements Executor {
     /** Runs a short task that does not block periodically, until it is cancelled or the store is closed. */
     public Future<?> repeat(Runnable task, long periodNanos) {
         try {
-            return timer.scheduleWithFixedDelay(task, periodNanos, periodNanos, TimeUnit.NANOSECONDS);
+            return scheduler.repeat(task, periodNanos);
         } catch (RejectedExecutionException e) {
             return CompletableFuture.completedFuture(null);
         }
@@ -109,12 +81,12 @@ public final class CallbackThreads implements Executor {
 
     /** Makes requests and streams fail instead of retrying. A delayed retry still runs, and fails its request. */
     public void markClosed() {
-        timer.shutdown();
-        closed.countDown();
+        closed.countDown(); // first, so that a rejected task finds the store closed
+        scheduler.shutdownTimer();
     }
 
     public boolean isClosed() {
-        return timer.isShutdown();
+        return closed.getCount() == 0;
     }
 
     public Status closedStatus() {
@@ -130,7 +102,7 @@ public final class CallbackThreads implements Executor {
 
     /** Waits for at most a timeout, and returns whether {@link #close} has been called. */
     public boolean awaitClose(long timeoutMillis) throws InterruptedException {
-        return closed.await(timeoutMillis, TimeUnit.MILLISECONDS);
+        return scheduler.await(closed, TimeUnit.MILLISECONDS.toNanos(timeoutMillis));
     }
 
     /**
@@ -139,33 +111,6 @@ public final class CallbackThreads implements Executor {
      */
     public void close() {
         markClosed();
-        pool.close();
-        if (!threads.contains(Thread.currentThread()) && !join()) {
-            threads.forEach(Thread::interrupt);
-            boolean unused = join();
-        }
-    }
-
-    private boolean join() {
-        long deadline = System.nanoTime() + CLOSE_TIMEOUT_NANOS;
-        boolean interrupted = Thread.interrupted();
-        try {
-            // A task may start another thread, as a failing cache does for its listeners.
-            while (isAnyAlive() && deadline - System.nanoTime() > 0) {
-                for (Thread thread : List.copyOf(threads)) {
-                    TimeUnit.NANOSECONDS.timedJoin(thread, deadline - System.nanoTime());
-                }
-            }
-        } catch (InterruptedException e) {
-            interrupted = true;
-        }
-        if (interrupted) {
-            Thread.currentThread().interrupt();
-        }
-        return !isAnyAlive();
-    }
-
-    private boolean isAnyAlive() {
-        return threads.stream().anyMatch(Thread::isAlive);
+        scheduler.close();
     }
 }

@@ -43,7 +43,7 @@ final class ListenerScheduler {
 
     /** Starts the tasks that can get a permit. If the store is closed, all can. */
     private void dispatch() {
-        long now = System.nanoTime();
+        long now = threads.scheduler().nanoTime();
         while (!permitted.isEmpty() && now - permitted.element().startNanos >= PERMIT_NANOS) {
             permitted.remove();
         }
@@ -109,11 +109,11 @@ final class ListenerScheduler {
         }
 
         private void run() {
-            long start = System.nanoTime();
+            long start = threads.scheduler().nanoTime();
             boolean called = action.getAsBoolean();
             synchronized (ListenerScheduler.this) {
                 if (called) {
-                    lastNanos = System.nanoTime() - start;
+                    lastNanos = threads.scheduler().nanoTime() - start;
                 }
                 permitted.remove(this);
                 dispatch();

@@ -51,6 +51,10 @@ public record Rpc(Router router, CallbackThreads threads, Duration timeout) {
         }
     }
 
+    public Scheduler scheduler() {
+        return threads.scheduler();
+    }
+
     /**
      * Sends a request without blocking. The future fails with {@link RpcException}, and may complete on an event loop.
      * Cancelling it cancels the call.
@@ -178,7 +182,7 @@ public record Rpc(Router router, CallbackThreads threads, Duration timeout) {
         Response await() throws InterruptedException, ExecutionException, TimeoutException {
             for (long arrived = 0; ; ) {
                 try {
-                    return result.get(TimeUnit.NANOSECONDS.convert(timeout), TimeUnit.NANOSECONDS);
+                    return scheduler().get(result, TimeUnit.NANOSECONDS.convert(timeout));
                 } catch (TimeoutException e) {
                     long before = arrived;
                     arrived = arrivingBytes();
@@ -290,7 +294,8 @@ public record Rpc(Router router, CallbackThreads threads, Duration timeout) {
         private void retryIf(boolean retryable, Status status) {
             if (retryable && router.failsOver()) {
                 lastError = status;
-                threads.schedule(this::route, TimeUnit.MILLISECONDS.toNanos(backoff.nextMillis()));
+                long delayMillis = backoff.nextMillis(scheduler().random());
+                threads.schedule(this::route, TimeUnit.MILLISECONDS.toNanos(delayMillis));
             } else if (!retryable || !router.scheduleRetry(status, this::route)) {
                 fail(status);
             }

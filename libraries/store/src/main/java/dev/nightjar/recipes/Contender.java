@@ -68,11 +68,12 @@ final class Contender {
 
     /** Waits to be first, and otherwise leaves the queue. Returns false after the timeout or {@link #cancel}. */
     boolean acquire(long timeoutNanos) throws InterruptedException {
+        Scheduler scheduler = session.scheduler();
         long graceEnd;
         try {
-            decided.await(timeoutNanos);
-            graceEnd = System.nanoTime() + Session.GRACE_NANOS;
-            checked.await(Session.GRACE_NANOS);
+            decided.await(scheduler, timeoutNanos);
+            graceEnd = scheduler.nanoTime() + Session.GRACE_NANOS;
+            checked.await(scheduler, Session.GRACE_NANOS);
         } catch (InterruptedException e) {
             cancel();
             throw e;
@@ -92,7 +93,7 @@ final class Contender {
         if (!responded) {
             throw new UnavailableException("timed out before the store told who holds \"" + layout.name() + "\"", null);
         }
-        cleanedUp.await(graceEnd - System.nanoTime());
+        cleanedUp.await(scheduler, graceEnd - scheduler.nanoTime());
         return false;
     }
 
@@ -128,7 +129,7 @@ final class Contender {
 
     void release() {
         cancel();
-        cleanedUp.awaitUninterruptibly(Session.GRACE_NANOS);
+        cleanedUp.awaitUninterruptibly(session.scheduler(), Session.GRACE_NANOS);
     }
 
     void lose() {
@@ -176,7 +177,7 @@ final class Contender {
                 throw e; // a holder keeps the lock even if it cannot watch its key
             }
             LOG.debug("retrying a request for \"{}\"", key, e);
-            return new Step(ended.orAfter(Session.RETRY_NANOS), this::step);
+            return new Step(ended.orAfter(session.scheduler(), Session.RETRY_NANOS), this::step);
         }
     }
 

@@ -110,7 +110,7 @@ public final class ServiceRegistry {
                 return null;
             } catch (UnavailableException | NoSpaceException e) {
                 LOG.debug("retrying the registration of \"{}\"", put.key(), e);
-                return maintain(put, session, stop, stop.orAfter(Session.RETRY_NANOS));
+                return maintain(put, session, stop, stop.orAfter(session.scheduler(), Session.RETRY_NANOS));
             }
         });
     }

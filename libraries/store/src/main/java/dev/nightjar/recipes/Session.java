@@ -54,6 +54,7 @@ public final class Session implements AutoCloseable {
     private static final String CLOSED = "it was closed";
 
     private final Store store;
+    private final Scheduler scheduler;
     private final Lease lease;
     private final long marginNanos;
     private final long intervalNanos;
@@ -71,7 +72,8 @@ public final class Session implements AutoCloseable {
     private long renewedAtNanos;
     private volatile String lastError = "";
 
-    private Session(Store store, Lease lease, long sentAtNanos) {
+    private Session(Store store, Lease lease, long sentAtNanos, Scheduler scheduler) {
+        this.scheduler = scheduler;
         this.store = store;
         this.lease = lease;
         renewedAtNanos = sentAtNanos;
@@ -94,18 +96,18 @@ public final class Session implements AutoCloseable {
      * @throws UnavailableException if no lease was granted in time
      */
     public static Session open(Store store, Duration ttl) {
-        return open(store, ttl, () -> store);
+        return open(store, ttl, () -> store, SystemScheduler.INSTANCE);
     }
 
     /** Makes each attempt on the view that {@code views} then supplies. */
-    static Session open(Store store, Duration ttl, Supplier<Store> views) {
+    static Session open(Store store, Duration ttl, Supplier<Store> views, Scheduler scheduler) {
         OutcomeUnknownException failure = null;
         for (int i = 0; i < MAX_ATTEMPTS && !Thread.currentThread().isInterrupted(); i++) {
-            long sentAtNanos = System.nanoTime();
+            long sentAtNanos = scheduler.nanoTime();
             try {
                 Lease lease = views.get().grantLease(ttl);
-                if (System.nanoTime() - sentAtNanos < lease.ttl().toNanos() / 2) {
-                    Session session = new Session(store, lease, sentAtNanos);
+                if (scheduler.nanoTime() - sentAtNanos < lease.ttl().toNanos() / 2) {
+                    Session session = new Session(store, lease, sentAtNanos, scheduler);
                     session.run();
                     return session;
                 }
@@ -161,13 +163,17 @@ public final class Session implements AutoCloseable {
         endReason.compareAndSet(null, CLOSED);
         ended.fire();
         if (CLOSED.equals(endReason.get())) {
-            revoked.awaitUninterruptibly(GRACE_NANOS);
+            revoked.awaitUninterruptibly(scheduler, GRACE_NANOS);
         }
     }
 
     @Override
     public String toString() {
         return "session " + Long.toHexString(lease.id());
+    }
+
+    Scheduler scheduler() {
+        return scheduler;
     }
 
     Signal ended() {
@@ -203,16 +209,16 @@ public final class Session implements AutoCloseable {
 
     private long remainingNanos() {
         synchronized (deadlineLock) {
-            return lease.ttl().toNanos() - marginNanos - (System.nanoTime() - renewedAtNanos);
+            return lease.ttl().toNanos() - marginNanos - (scheduler.nanoTime() - renewedAtNanos);
         }
     }
 
     private void run() {
-        new Step(Signal.fired(), this::step).run(task -> Threads.schedule(task, 0), error -> {
+        new Step(Signal.fired(), this::step).run(task -> scheduler.schedule(task, 0), error -> {
             lose(error == null ? expiry() : "its renewal has failed with " + error);
             boolean hasHolders =
                     !store.isClosed() && !CLOSED.equals(endReason.get()) && !REVOKED.equals(endReason.get());
-            Threads.schedule(() -> revoke(1), hasHolders ? marginNanos : 0); // their time to stop
+            scheduler.schedule(() -> revoke(1), hasHolders ? marginNanos : 0); // their time to stop
         });
     }
 
@@ -223,11 +229,11 @@ public final class Session implements AutoCloseable {
         }
         renew();
         lockKeys.sweep();
-        return new Step(ended.orAfter(Math.min(intervalNanos, remainingNanos())), this::step);
+        return new Step(ended.orAfter(scheduler, Math.min(intervalNanos, remainingNanos())), this::step);
     }
 
     private void renew() {
-        long sentAtNanos = System.nanoTime();
+        long sentAtNanos = scheduler.nanoTime();
         var unused = background.renewLease(lease.id()).whenComplete((renewed, error) -> {
             if (error == null) {
                 lastError = "";

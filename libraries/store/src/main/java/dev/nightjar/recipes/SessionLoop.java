@@ -80,7 +80,7 @@ final class SessionLoop implements WatchListener.Registration {
             if (isOver()) {
                 finished.fire();
             } else {
-                runAfter(stop.orAfter(PAUSE_NANOS), task);
+                runAfter(stop.orAfter(SystemScheduler.INSTANCE, PAUSE_NANOS), task);
             }
         });
     }
@@ -111,7 +111,7 @@ final class SessionLoop implements WatchListener.Registration {
     public void close() {
         stop.fire();
         if (session != null && !threads.contains(Thread.currentThread())) {
-            finished.awaitUninterruptibly(CLOSE_TIMEOUT_NANOS);
+            finished.awaitUninterruptibly(SystemScheduler.INSTANCE, CLOSE_TIMEOUT_NANOS);
         }
     }
 }

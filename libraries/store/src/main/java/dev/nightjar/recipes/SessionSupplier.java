@@ -26,6 +26,7 @@ public final class SessionSupplier implements Supplier<Session>, AutoCloseable {
 
     private final Store store;
     private final Duration ttl;
+    private final Scheduler scheduler;
 
     // Guarded by this, which is not held during a request.
     private @Nullable Session current;
@@ -38,6 +39,11 @@ public final class SessionSupplier implements Supplier<Session>, AutoCloseable {
      * @throws IllegalArgumentException unless {@code ttl} is positive
      */
     public SessionSupplier(Store store, Duration ttl) {
+        this(store, ttl, SystemScheduler.INSTANCE);
+    }
+
+    SessionSupplier(Store store, Duration ttl, Scheduler scheduler) {
+        this.scheduler = scheduler;
         this.store = Objects.requireNonNull(store, "store");
         this.ttl = SessionLoop.checkTtl(ttl);
     }
@@ -60,9 +66,9 @@ public final class SessionSupplier implements Supplier<Session>, AutoCloseable {
 
     /** Like {@link #get()}, with another timeout. Takes at most three seconds longer. */
     public Session get(Duration timeout) {
-        long start = System.nanoTime();
+        long start = scheduler.nanoTime();
         return get(() -> {
-            Duration left = timeout.minusNanos(System.nanoTime() - start);
+            Duration left = timeout.minusNanos(scheduler.nanoTime() - start);
             return store.withTimeout(left.compareTo(MIN_ATTEMPT) > 0 ? left : MIN_ATTEMPT);
         });
     }
@@ -72,7 +78,7 @@ public final class SessionSupplier implements Supplier<Session>, AutoCloseable {
         if (valid != null) {
             return valid;
         }
-        Session opened = Session.open(store, ttl, views);
+        Session opened = Session.open(store, ttl, views, scheduler);
         try {
             valid = validOr(opened);
             return Objects.requireNonNull(valid);

@@ -8,7 +8,6 @@ import dev.nightjar.WatchListener;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.TimeUnit;
 
 /** An event that happens once. Unlike those of a future, its listeners can be removed. Thread-safe. */
 final class Signal {
@@ -41,17 +40,17 @@ final class Signal {
         }
     }
 
-    boolean await(long timeoutNanos) throws InterruptedException {
-        return fired.await(timeoutNanos, TimeUnit.NANOSECONDS);
+    boolean await(Scheduler scheduler, long timeoutNanos) throws InterruptedException {
+        return scheduler.await(fired, timeoutNanos);
     }
 
     /** Waits for the signal or the timeout, and preserves the thread's interrupt status. */
-    void awaitUninterruptibly(long timeoutNanos) {
-        long start = System.nanoTime();
+    void awaitUninterruptibly(Scheduler scheduler, long timeoutNanos) {
+        long start = scheduler.nanoTime();
         boolean interrupted = false;
         while (true) {
             try {
-                await(timeoutNanos - (System.nanoTime() - start));
+                await(scheduler, timeoutNanos - (scheduler.nanoTime() - start));
                 break;
             } catch (InterruptedException e) {
                 interrupted = true;
@@ -72,9 +71,9 @@ final class Signal {
     }
 
     /** Returns a signal that fires after a delay, or earlier with this one. */
-    Signal orAfter(long delayNanos) {
+    Signal orAfter(Scheduler scheduler, long delayNanos) {
         Signal any = any(this);
-        Threads.schedule(any::fire, delayNanos);
+        scheduler.schedule(any::fire, delayNanos);
         return any;
     }
 

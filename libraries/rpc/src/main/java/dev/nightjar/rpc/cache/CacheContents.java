@@ -188,12 +188,12 @@ final class CacheContents {
      * @throws NightjarException if the cache terminates first, or the thread is interrupted
      */
     synchronized boolean await(long revision, long timeoutNanos) {
-        long start = System.nanoTime();
+        long start = callbacks.scheduler().nanoTime();
         while (snapshot.revision() < revision) {
             if (isTerminated()) {
                 throw Objects.requireNonNull(error);
             }
-            long elapsed = System.nanoTime() - start;
+            long elapsed = callbacks.scheduler().nanoTime() - start;
             if (elapsed >= timeoutNanos) {
                 return false;
             }

@@ -138,11 +138,11 @@ public final class SubscribedCache implements LocalCache {
 
     /** Without progress responses, only a read can show that the ranges are unchanged. It is expensive, hence the backoff. */
     private boolean awaitWithReads(long revision, long timeoutNanos) {
-        long start = System.nanoTime();
+        long start = rpc.scheduler().nanoTime();
         long remaining = timeoutNanos;
         while (!contents.await(
                 revision, Math.min(remaining, Math.max(MIN_READ_DELAY_NANOS, timeoutNanos - remaining)))) {
-            remaining = timeoutNanos - (System.nanoTime() - start);
+            remaining = timeoutNanos - (rpc.scheduler().nanoTime() - start);
             if (remaining <= 0) {
                 return false;
             }

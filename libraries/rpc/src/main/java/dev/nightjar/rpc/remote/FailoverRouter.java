@@ -23,12 +23,8 @@ import dev.nightjar.rpc.Request;
 import dev.nightjar.rpc.Router;
 import dev.nightjar.rpc.Rpc;
 import dev.nightjar.rpc.RpcException;
+import dev.nightjar.rpc.Scheduler;
 import io.grpc.Status;
-import io.netty.channel.EventLoopGroup;
-import io.netty.channel.MultiThreadIoEventLoopGroup;
-import io.netty.channel.nio.NioIoHandler;
-import io.netty.channel.socket.nio.NioSocketChannel;
-import io.netty.util.concurrent.DefaultThreadFactory;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.time.Duration;
@@ -114,12 +110,11 @@ public final class FailoverRouter implements Router, AutoCloseable {
     }
 
     private final Options options;
-    private final MemberConnection.Settings settings;
+    private final Connector connector;
+    private final Scheduler scheduler;
     private final long timeoutNanos;
     private final CallbackThreads threads;
     private final Consumer<Boolean> stateListener;
-    private final EventLoopGroup eventLoop = new MultiThreadIoEventLoopGroup(
-            1, new DefaultThreadFactory("nightjar-client", true), NioIoHandler.newFactory());
     private final BlockingQueue<Boolean> trouble = new ArrayBlockingQueue<>(1);
     private final Set<MemberConnection> connections = ConcurrentHashMap.newKeySet();
 
@@ -153,16 +148,15 @@ public final class FailoverRouter implements Router, AutoCloseable {
      * @param stateListener called on each change of {@link #isConnected}, under a lock; must not block
      */
     public FailoverRouter(Options options, CallbackThreads threads, Consumer<Boolean> stateListener) {
+        this(options, new NettyConnector(options.connection(), threads), threads, stateListener);
+    }
+
+    FailoverRouter(Options options, Connector connector, CallbackThreads threads, Consumer<Boolean> stateListener) {
         this.options = options;
+        this.connector = connector;
         this.threads = threads;
         this.stateListener = stateListener;
-        MemberConnection.Settings given = options.connection();
-        settings = new MemberConnection.Settings(
-                given.tls(),
-                given.serverName(),
-                given.credentials(),
-                given.channel()
-                        .andThen(builder -> builder.eventLoopGroup(eventLoop).channelFactory(NioSocketChannel::new)));
+        scheduler = threads.scheduler();
         timeoutNanos = options.timeout().toNanos();
         notConnected = Status.UNAVAILABLE.withDescription("not yet connected to " + options.endpoints());
         startSearch();
@@ -216,9 +210,9 @@ public final class FailoverRouter implements Router, AutoCloseable {
      * @throws RpcException with the error of each endpoint, if there is none in time
      */
     public synchronized void awaitConnected(Duration timeout) throws InterruptedException {
-        long start = System.nanoTime();
+        long start = scheduler.nanoTime();
         while (!connected) {
-            long remaining = TimeUnit.NANOSECONDS.convert(timeout) - (System.nanoTime() - start);
+            long remaining = TimeUnit.NANOSECONDS.convert(timeout) - (scheduler.nanoTime() - start);
             if (closed || remaining <= 0) {
                 throw new RpcException(notConnected, false);
             }
@@ -232,7 +226,7 @@ public final class FailoverRouter implements Router, AutoCloseable {
                 long pauseNanos = timeoutNanos / 2 - TimeUnit.MILLISECONDS.toNanos(MIN_CHECK_INTERVAL_MILLIS);
                 try {
                     if (connected) {
-                        var unused = trouble.poll(pauseNanos, TimeUnit.NANOSECONDS);
+                        var unused = scheduler.poll(trouble, pauseNanos);
                     }
                     MemberConnection connection = current;
                     if (connection != null) {
@@ -303,9 +297,9 @@ public final class FailoverRouter implements Router, AutoCloseable {
                         .build());
     }
 
-    private static Health await(CompletableFuture<Health> check, long nanos) throws InterruptedException {
+    private Health await(CompletableFuture<Health> check, long nanos) throws InterruptedException {
         try {
-            return check.get(nanos, TimeUnit.NANOSECONDS);
+            return scheduler.get(check, nanos);
         } catch (TimeoutException | ExecutionException e) {
             return Health.of(NO_RESPONSE);
         }
@@ -445,7 +439,7 @@ public final class FailoverRouter implements Router, AutoCloseable {
                 .flatMap(url -> Endpoint.tryParse(url, tls).stream())
                 .filter(endpoint -> endpoint.tls() == tls)
                 .collect(Collectors.toCollection(ArrayList::new));
-        Collections.shuffle(endpoints);
+        Collections.shuffle(endpoints, scheduler.random());
         return endpoints;
     }
 
@@ -456,8 +450,8 @@ public final class FailoverRouter implements Router, AutoCloseable {
         AtomicInteger timeouts = new AtomicInteger(1);
         try {
             for (long delay = firstDelayMillis;
-                    !ended.await(delay, TimeUnit.MILLISECONDS);
-                    delay = backoff.nextMillis()) {
+                    !scheduler.await(ended, TimeUnit.MILLISECONDS.toNanos(delay));
+                    delay = backoff.nextMillis(scheduler.random())) {
                 try {
                     for (InetAddress address : resolve(endpoint)) {
                         if (ended.getCount() > 0 && trying.add(address)) {
@@ -467,7 +461,7 @@ public final class FailoverRouter implements Router, AutoCloseable {
                                 trying.remove(address);
                                 done.countDown();
                             });
-                            var unused = done.await(STAGGER_MILLIS, TimeUnit.MILLISECONDS);
+                            var unused = scheduler.await(done, TimeUnit.MILLISECONDS.toNanos(STAGGER_MILLIS));
                         }
                     }
                 } catch (UnknownHostException | RuntimeException | OutOfMemoryError e) {
@@ -482,7 +476,7 @@ public final class FailoverRouter implements Router, AutoCloseable {
     /** Returns the addresses of a name in random order, except that the one that has just failed is last. */
     private List<InetAddress> resolve(Endpoint endpoint) throws UnknownHostException {
         List<InetAddress> addresses = new ArrayList<>(List.of(InetAddress.getAllByName(endpoint.host())));
-        Collections.shuffle(addresses);
+        Collections.shuffle(addresses, scheduler.random());
         MemberConnection failed = current;
         if (failed != null && addresses.remove(failed.address())) {
             addresses.add(failed.address());
@@ -518,7 +512,7 @@ public final class FailoverRouter implements Router, AutoCloseable {
                 && !isLocal(Objects.requireNonNull(current).address())) {
             throw new IllegalArgumentException("a member on another machine advertises a local address");
         }
-        var connection = new MemberConnection(endpoint, address, settings, threads, () -> trouble.offer(true));
+        MemberConnection connection = connector.connect(endpoint, address, () -> trouble.offer(true));
         connections.add(connection);
         boolean used = false;
         try {
@@ -595,6 +589,6 @@ public final class FailoverRouter implements Router, AutoCloseable {
         threads.markClosed();
         trouble.offer(true);
         connections.forEach(this::discard);
-        var unused = eventLoop.shutdownGracefully(100, 2000, TimeUnit.MILLISECONDS);
+        connector.close();
     }
 }

@@ -10,6 +10,7 @@ import dev.nightjar.rpc.CallbackThreads;
 import dev.nightjar.rpc.Credentials;
 import dev.nightjar.rpc.Login;
 import dev.nightjar.rpc.Request;
+import dev.nightjar.rpc.Scheduler;
 import io.grpc.ConnectivityState;
 import io.grpc.ManagedChannel;
 import io.grpc.Metadata;
@@ -30,8 +31,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 
 /**
  * The connection to one address of a member. It is opened again after a GOAWAY, which proxies send routinely. If that
@@ -59,9 +62,10 @@ public final class MemberConnection implements CallTransport {
 
     private final Endpoint endpoint;
     private final InetAddress address;
-    private final NettyChannelBuilder builder;
+    private final Supplier<ManagedChannel> newChannel;
     private final ManagedChannel channel;
     private final CallbackThreads threads;
+    private final Scheduler scheduler;
     private final Login login;
     private final Runnable onTrouble;
     private final Set<RemoteCall> calls = ConcurrentHashMap.newKeySet();
@@ -85,15 +89,34 @@ public final class MemberConnection implements CallTransport {
      */
     public MemberConnection(
             Endpoint endpoint, InetAddress address, Settings settings, CallbackThreads threads, Runnable onTrouble) {
+        this(endpoint, address, settings.credentials(), nettyChannels(endpoint, address, settings, threads), threads, onTrouble);
+    }
+
+    MemberConnection(
+            Endpoint endpoint,
+            InetAddress address,
+            Credentials credentials,
+            Supplier<ManagedChannel> newChannel,
+            CallbackThreads threads,
+            Runnable onTrouble) {
+        this.newChannel = newChannel;
         this.threads = threads;
         this.endpoint = endpoint;
         this.address = address;
         this.onTrouble = onTrouble;
-        login = new Login(settings.credentials());
+        scheduler = threads.scheduler();
+        login = new Login(credentials);
+        channel = newChannel.get();
+        channels.put(channel, 0);
+        observe(ConnectivityState.IDLE);
+    }
+
+    private static Supplier<ManagedChannel> nettyChannels(
+            Endpoint endpoint, InetAddress address, Settings settings, Executor threads) {
         String name = settings.serverName().isEmpty() ? endpoint.host() : settings.serverName();
         // Without the host name, which gRPC rejects here if it has an underscore.
         var socketAddress = new InetSocketAddress(address.getHostAddress(), endpoint.port());
-        builder = NettyChannelBuilder.forAddress(socketAddress)
+        NettyChannelBuilder builder = NettyChannelBuilder.forAddress(socketAddress)
                 .overrideAuthority(new Endpoint(endpoint.tls(), name, endpoint.port()).authority())
                 .offloadExecutor(threads)
                 .directExecutor()
@@ -114,9 +137,7 @@ public final class MemberConnection implements CallTransport {
             builder.usePlaintext();
         }
         settings.channel().accept(builder);
-        channel = builder.build();
-        channels.put(channel, 0);
-        observe(ConnectivityState.IDLE);
+        return builder::build;
     }
 
     private void observe(ConnectivityState state) {
@@ -177,7 +198,7 @@ public final class MemberConnection implements CallTransport {
 
     /** Returns the time since the health check started, a write succeeded, or data for an earlier call arrived. */
     long nanosSinceProgress() {
-        return System.nanoTime() - progressAtNanos;
+        return scheduler.nanoTime() - progressAtNanos;
     }
 
     @Override
@@ -210,7 +231,7 @@ public final class MemberConnection implements CallTransport {
         headers.forEach((name, value) -> metadata.put(Metadata.Key.of(name, Metadata.ASCII_STRING_MARSHALLER), value));
         long checksBefore = healthChecks.get();
         ManagedChannel target = request.kind().isUnary() ? channel : addStream();
-        RemoteCall call = new RemoteCall(target, request, () -> onData(checksBefore), (ended, status) -> {
+        RemoteCall call = new RemoteCall(target, request, scheduler, () -> onData(checksBefore), (ended, status) -> {
             if (!request.kind().isUnary()) {
                 synchronized (channels) {
                     channels.merge(target, -1, Integer::sum);
@@ -232,7 +253,7 @@ public final class MemberConnection implements CallTransport {
                     .filter(entry -> entry.getValue() < MAX_STREAMS_PER_CHANNEL || channel.isShutdown())
                     .map(Map.Entry::getKey)
                     .findFirst()
-                    .orElseGet(builder::build);
+                    .orElseGet(newChannel);
             channels.merge(target, 1, Integer::sum);
             return target;
         }
@@ -252,20 +273,20 @@ public final class MemberConnection implements CallTransport {
     /** Call before each health check. */
     void resetProgress() {
         healthChecks.incrementAndGet();
-        progressAtNanos = System.nanoTime();
+        progressAtNanos = scheduler.nanoTime();
     }
 
     /** Only earlier calls can be ahead of the health check. A hung member may still serve later serializable reads. */
     private void onData(long checksBefore) {
         if (checksBefore < healthChecks.get()) {
-            progressAtNanos = System.nanoTime();
+            progressAtNanos = scheduler.nanoTime();
         }
     }
 
     private void onEnd(RemoteCall call, Status status) {
         calls.remove(call);
         if (status.isOk() && call.kind() == Request.Kind.WRITE) {
-            progressAtNanos = System.nanoTime();
+            progressAtNanos = scheduler.nanoTime();
         } else if (status.getCode() == Status.Code.UNAVAILABLE) {
             onTrouble.run();
         }

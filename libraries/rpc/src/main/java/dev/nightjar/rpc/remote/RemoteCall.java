@@ -10,6 +10,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.nightjar.rpc.Call;
 import dev.nightjar.rpc.Errors;
 import dev.nightjar.rpc.Request;
+import dev.nightjar.rpc.Scheduler;
 import io.grpc.Attributes;
 import io.grpc.CallOptions;
 import io.grpc.Channel;
@@ -68,6 +69,7 @@ final class RemoteCall implements Call {
     };
 
     private final Request.Kind kind;
+    private final Scheduler scheduler;
     private final boolean upload;
     private final long maxSilenceNanos;
     private final BiConsumer<RemoteCall, Status> onEnd;
@@ -82,7 +84,7 @@ final class RemoteCall implements Call {
     private volatile boolean receivedSinceCheck;
 
     // Confined to the thread of the health checks.
-    private long silentSinceNanos = System.nanoTime();
+    private long silentSinceNanos;
     private int silentChecks;
 
     /** Set until the reader has caught up. gRPC reports bytes when they are parsed, maybe long after their arrival. */
@@ -102,9 +104,16 @@ final class RemoteCall implements Call {
     private boolean aborted;
 
     /** @param onData runs when a part of the first message, or of a large one, has arrived */
-    RemoteCall(Channel channel, Request request, Runnable onData, BiConsumer<RemoteCall, Status> onEnd) {
+    RemoteCall(
+            Channel channel,
+            Request request,
+            Scheduler scheduler,
+            Runnable onData,
+            BiConsumer<RemoteCall, Status> onEnd) {
         this.kind = request.kind();
+        this.scheduler = scheduler;
         this.onEnd = onEnd;
+        silentSinceNanos = scheduler.nanoTime();
         maxSilenceNanos = request.maxSilenceNanos();
         upload = kind == Request.Kind.WRITE && request.message().length >= MIN_UPLOAD_BYTES;
         var method = MethodDescriptor.newBuilder(BYTES, BYTES)
@@ -202,10 +211,10 @@ final class RemoteCall implements Call {
     void onHealthCheckPassed() {
         if (receivedSinceCheck || backlogged || hasUnread()) {
             receivedSinceCheck = false;
-            silentSinceNanos = System.nanoTime();
+            silentSinceNanos = scheduler.nanoTime();
             silentChecks = 0;
         } else if (++silentChecks >= MAX_SILENT_CHECKS
-                && System.nanoTime() - silentSinceNanos - MAX_OVERDUE_NANOS > maxSilenceNanos) {
+                && scheduler.nanoTime() - silentSinceNanos - MAX_OVERDUE_NANOS > maxSilenceNanos) {
             abort(SILENT);
         }
     }

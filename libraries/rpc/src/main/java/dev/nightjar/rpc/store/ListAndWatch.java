@@ -198,7 +198,7 @@ final class ListAndWatch implements Source<SubscriptionMessage> {
             throw e;
         }
         if (message != null) {
-            lastMessageNanos = System.nanoTime();
+            lastMessageNanos = rpc.scheduler().nanoTime();
         }
         return message;
     }
@@ -252,13 +252,13 @@ final class ListAndWatch implements Source<SubscriptionMessage> {
         }
         boolean holding = inputs.stream().anyMatch(input -> !input.events.isEmpty());
         if (!holding || advanced || !wasHolding) {
-            heldSinceNanos = System.nanoTime();
-        } else if (System.nanoTime() - heldSinceNanos > MAX_HOLD_NANOS) {
+            heldSinceNanos = rpc.scheduler().nanoTime();
+        } else if (rpc.scheduler().nanoTime() - heldSinceNanos > MAX_HOLD_NANOS) {
             watchSpan();
             listener.run();
         }
         wasHolding = holding;
-        long remainingNanos = subscription.bookmarkInterval().toNanos() - (System.nanoTime() - lastMessageNanos);
+        long remainingNanos = subscription.bookmarkInterval().toNanos() - (rpc.scheduler().nanoTime() - lastMessageNanos);
         boolean due = remainingNanos <= 0;
         if (holding || due) {
             inputs.forEach(Input::requestProgress);
@@ -352,10 +352,10 @@ final class ListAndWatch implements Source<SubscriptionMessage> {
     }
 
     /** A watcher, and what is left of its last batch. */
-    private static final class Input {
+    private final class Input {
         private final WatchSource watcher;
         private final Queue<Event> events = new ArrayDeque<>();
-        private long nextRequestNanos = System.nanoTime();
+        private long nextRequestNanos = rpc.scheduler().nanoTime();
 
         Input(WatchSource watcher) {
             this.watcher = watcher;
@@ -370,14 +370,14 @@ final class ListAndWatch implements Source<SubscriptionMessage> {
                 }
                 batch.events().stream().filter(wanted).forEach(events::add);
                 if (batch.revision() > before) {
-                    nextRequestNanos = System.nanoTime();
+                    nextRequestNanos = rpc.scheduler().nanoTime();
                 }
             }
         }
 
         void requestProgress() {
-            if (events.isEmpty() && System.nanoTime() - nextRequestNanos >= 0) {
-                nextRequestNanos = System.nanoTime() + PROGRESS_INTERVAL_NANOS;
+            if (events.isEmpty() && rpc.scheduler().nanoTime() - nextRequestNanos >= 0) {
+                nextRequestNanos = rpc.scheduler().nanoTime() + PROGRESS_INTERVAL_NANOS;
                 watcher.requestProgress();
             }
         }

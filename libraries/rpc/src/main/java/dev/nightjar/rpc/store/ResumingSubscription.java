@@ -67,7 +67,7 @@ final class ResumingSubscription implements Source<SubscriptionMessage> {
 
     private void resume() {
         try {
-            while (!rpc.threads().awaitClose(backoff.nextMillis()) && !closed) {
+            while (!rpc.threads().awaitClose(backoff.nextMillis(rpc.scheduler().random())) && !closed) {
                 try {
                     current = SubscribeSource.open(rpc, messages, subscription.withResumeToken(resumeToken), true);
                     current.onChange(listener);

@@ -249,7 +249,8 @@ final class WatchSource implements Source<WatchBatch> {
             return expected.verify(rpc, messages);
         });
         var unused = resumed.whenComplete((same, error) -> listener.run());
-        rpc.threads().schedule(() -> delayed.complete(request), TimeUnit.MILLISECONDS.toNanos(backoff.nextMillis()));
+        long delayMillis = backoff.nextMillis(rpc.scheduler().random());
+        rpc.threads().schedule(() -> delayed.complete(request), TimeUnit.MILLISECONDS.toNanos(delayMillis));
     }
 
     private void finishResuming(CompletableFuture<Boolean> sameHistory) {

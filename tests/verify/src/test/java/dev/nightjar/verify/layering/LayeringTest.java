@@ -63,6 +63,11 @@ class LayeringTest {
             .withImportOption(location -> !location.contains("-tests.jar"))
             .importPackages(MODULES.stream().map(ROOT::concat).toList());
 
+    private static final JavaClasses STORE = new ClassFileImporter()
+            .withImportOption(ImportOption.Predefined.DO_NOT_INCLUDE_TESTS)
+            .withImportOption(location -> location.matches(STORE_CLASS))
+            .importPackages("dev.nightjar");
+
     @Test
     void every_module_is_on_the_class_path() {
         Set<String> modules = ALL.stream()
@@ -130,10 +135,25 @@ class LayeringTest {
                 .should()
                 .onlyDependOnClassesThat()
                 .resideInAnyPackage("dev.nightjar", "dev.nightjar.recipes", "java..", "org.slf4j", "..annotations..")
-                .check(new ClassFileImporter()
-                        .withImportOption(ImportOption.Predefined.DO_NOT_INCLUDE_TESTS)
-                        .withImportOption(location -> location.matches(STORE_CLASS))
-                        .importPackages("dev.nightjar"));
+                .check(STORE);
+    }
+
+    @Test
+    void rpc_and_recipes_read_the_clock_only_through_their_scheduler() {
+        ArchRule rule = noClasses()
+                .that()
+                .resideInAnyPackage("dev.nightjar.rpc..", "dev.nightjar.recipes")
+                .and()
+                .doNotHaveSimpleName("SystemScheduler")
+                .should()
+                .accessTargetWhere(describe("is the system clock", LayeringTest::isSystemClock));
+        rule.check(ALL);
+        rule.check(STORE);
+    }
+
+    private static boolean isSystemClock(JavaAccess<?> access) {
+        return access.getTargetOwner().isEquivalentTo(System.class)
+                && access.getName().matches("nanoTime|currentTimeMillis");
     }
 
     @Test

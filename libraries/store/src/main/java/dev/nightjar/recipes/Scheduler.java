@@ -1,0 +1,19 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.recipes;
+
+import java.util.concurrent.CountDownLatch;
+
+/** The clock and timer of a session. Tests simulate them, so timed waits go through it too. Thread-safe. */
+interface Scheduler {
+    /** Reads the monotonic clock. */
+    long nanoTime();
+
+    /** Runs a task that does not block after a delay. */
+    void schedule(Runnable task, long delayNanos);
+
+    /** Like {@link CountDownLatch#await(long, TimeUnit)}. */
+    boolean await(CountDownLatch latch, long timeoutNanos) throws InterruptedException;
+}
