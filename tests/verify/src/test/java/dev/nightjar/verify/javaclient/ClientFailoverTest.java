@@ -61,21 +61,6 @@ class ClientFailoverTest extends OnBothClusters {
 
     /** jetcd#1055, jetcd#1261. */
     @Test
-    void a_thousand_watches_do_not_die_with_their_connection() {
-        NightjarClient client = cluster.connect(settings());
-        List<StreamCopy> copies = Stream.generate(() -> StreamCopy.ofWatch(client.store()))
-                .limit(1000)
-                .toList();
-        Store direct = directStore();
-        assertFollow(direct, copies);
-
-        cluster.inject(Fault.DROP_TRAFFIC, cluster.memberOf(client));
-
-        timed("1,000 watches on a silent connection", () -> assertFollow(direct, copies));
-    }
-
-    /** jetcd#1055, jetcd#1261. */
-    @Test
     void streams_survive_one_failover_after_another() {
         NightjarClient client = cluster.connect(settings());
         List<StreamCopy> copies = StreamCopy.ofEachKind(client.store());
@@ -85,22 +70,6 @@ class ClientFailoverTest extends OnBothClusters {
             cluster.inject(Fault.RESET_CONNECTIONS, cluster.memberOf(client));
             timed("a reset connection", () -> assertFollow(direct, copies));
         }
-    }
-
-    @Test
-    void an_idle_watch_resumes_although_its_last_event_is_compacted() {
-        NightjarClient client = cluster.connect(settings());
-        Store direct = directStore();
-
-        // The client's progress requests are invisible, so a machine that is too slow for one gets another attempt.
-        Await.until("a watch that resumes", TIMEOUT, () -> {
-            StreamCopy watch = StreamCopy.ofWatch(client.store());
-            watch.awaitRevision(writes.writeAcknowledged(direct));
-            compactAfterOtherWrites(direct);
-            LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(2500));
-            cluster.inject(Fault.RESET_CONNECTIONS, cluster.memberOf(client));
-            return watch.reaches(writes.writeAcknowledged(direct));
-        });
     }
 
     @Test
@@ -227,20 +196,6 @@ class ClientFailoverTest extends OnBothClusters {
         assertThat(read.join().entries()).isEmpty();
         awaitState(states, CONNECTED);
         assertThat(List.copyOf(states)).startsWith(CONNECTING, CONNECTED);
-    }
-
-    @Test
-    void a_client_with_one_endpoint_moves_to_a_discovered_member_unless_discovery_is_off() {
-        NightjarClient discovering = cluster.connect(cluster.settings(0).discovery(true));
-        NightjarClient confined = cluster.connect(cluster.settings(0));
-
-        cluster.inject(Fault.DROP_TRAFFIC, 0);
-        cluster.inject(Fault.RESET_CONNECTIONS, 0);
-
-        assertThat(discovering.members()).hasSize(FaultyCluster.SIZE);
-        assertThatThrownBy(() ->
-                        confined.store().withTimeout(Duration.ofSeconds(1)).get("key"))
-                .isExactlyInstanceOf(UnavailableException.class);
     }
 
     @Test

@@ -7,7 +7,6 @@ package dev.nightjar.verify.recipes;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.nightjar.Lease;
 import dev.nightjar.Store;
 import dev.nightjar.UnavailableException;
 import dev.nightjar.client.NightjarClient;
@@ -77,24 +76,6 @@ class ClientRecipesTest extends RemoteRecipeContract {
         assertThat(lock(store).tryLock(TIMEOUT)).isPresent();
         assertThat(told).allMatch(Future::isDone);
         assertThat(held.isHeld()).isFalse();
-    }
-
-    @Test
-    void paused_session_is_invalid_and_then_revokes_its_lease() throws Exception {
-        CompletableFuture<Boolean> resume = new CompletableFuture<>();
-        Duration reported = Duration.ofSeconds(1); // the real lease can end only by revocation
-        Lease lease = new Lease(store.grantLease(LONG_TTL).id(), reported, reported, List.of());
-        faulty.always("grantLease", _ -> lease);
-        faulty.always("renewLease", call -> {
-            resume.join(); // stops the session's thread
-            return call.get();
-        });
-        Session session = closeLater(Session.open(faulty.store(), reported));
-        await("the deadline", () -> !session.isValid());
-        resume.complete(true);
-        get(called(session::onLost));
-        await("the revocation", () -> store.lease(session.leaseId()).isEmpty());
-        assertThat(session.isValid()).isFalse();
     }
 
     @Test

@@ -22,7 +22,6 @@ import java.util.function.Supplier;
 /** A view of a real store that records, delays or drops calls, also those of its derived views. Thread-safe. */
 final class FaultyStore {
     private final Map<String, Fault> once = new ConcurrentHashMap<>();
-    private final Map<String, Fault> always = new ConcurrentHashMap<>();
     private final List<String> completed = new CopyOnWriteArrayList<>();
     private final Store view;
 
@@ -41,10 +40,6 @@ final class FaultyStore {
 
     void once(String method, Fault fault) {
         once.put(method, fault);
-    }
-
-    void always(String method, Fault fault) {
-        always.put(method, fault);
     }
 
     int completed(String method) {
@@ -75,8 +70,7 @@ final class FaultyStore {
         return type.cast(Proxy.newProxyInstance(
                 type.getClassLoader(), new Class<?>[] {type}, (_, method, arguments) -> {
                     String name = method.getName();
-                    Fault fault =
-                            Objects.requireNonNullElse(once.remove(name), always.getOrDefault(name, Supplier::get));
+                    Fault fault = Objects.requireNonNullElse(once.remove(name), Supplier::get);
                     Object result = fault.apply(() -> invoke(method, target, arguments));
                     completed.add(name);
                     if (result instanceof Store derived) {
